@@ -1,6 +1,8 @@
 // The journal's fate after a crash: replayed by its own writer, discarded when anybody else ran on
 // the directory since; and what it does while it fills, fails, or holds what is no longer true.
+#include <algorithm>
 #include <set>
+#include <span>
 #include <tuple>
 #include <vector>
 
@@ -298,6 +300,63 @@ TEST(Journal, RecyclesItsRegions) {
   filled.log = filled.world.open("t");
   EXPECT_EQ(filled.log->end_offset(), Offset(420));
   EXPECT_EQ(filled.world.read_all(*filled.log).size(), 420U);
+}
+
+TEST(Journal, FreesAllClosedRegionsAtOneTime) {
+  Filled filled(10);
+  World& world = filled.world;
+  const auto used = [&] { return world.storage->store(0).stats().journal_used_percent; };
+  while (world.marks("journal region recycled") == 0) {
+    ASSERT_TRUE(world.append(*filled.log, {.value_bytes = 9'000}).has_value());
+    world.simulation.run_for(1s);
+  }
+  EXPECT_LT(used(), 10U) << "only the open one of sixteen is left";
+}
+
+// A log on each of two loops, and a disk whose syncs all take the same time.
+struct TwoLoops {
+  static constexpr base::Duration kSync = 10ms;
+
+  TwoLoops() : world(14) {
+    world.start();
+    logs = {world.open("t", 0), world.open("t", 1)};
+    world.simulation.run_for(2s);
+    world.node->disk_options().sync = {.low = kSync, .high = kSync};
+    world.node->disk_options().write = {.low = 1us, .high = 1us};
+  }
+  // How long it takes until a batch for each of so many loops is durable; they come a moment apart.
+  base::Duration request(int loops) {
+    world.simulation.run_for(100ms);
+    const base::Instant began = world.simulation.now();
+    for (Log* log : std::span(logs).first(static_cast<std::size_t>(loops))) {
+      EXPECT_TRUE(world.append(*log, {}).has_value());
+      world.simulation.run_for(100us);
+    }
+    const auto durable = [](Log* log) { return log->durable_end() == log->end_offset(); };
+    EXPECT_TRUE(world.simulation.run_until([&] { return std::ranges::all_of(logs, durable); }, 1s));
+    return world.simulation.now() - began;
+  }
+  base::Duration median(int loops) {
+    std::vector<base::Duration> times;
+    for (int i = 0; i < 11; ++i) times.push_back(request(loops));
+    std::ranges::sort(times);
+    return times[times.size() / 2];
+  }
+
+  World world;
+  std::vector<Log*> logs;
+};
+
+TEST(Journal, WritesWhatOneRequestBringsToTwoLoopsInOneRound) {
+  EXPECT_LT(TwoLoops().median(2), TwoLoops::kSync * 3 / 2);
+}
+
+TEST(Journal, WaitsOnlyOnceForALoopThatComesNoMore) {
+  TwoLoops two;
+  const base::Duration alone = two.median(1);
+  std::ignore = two.median(2);
+  EXPECT_LT(two.request(1), alone + 1ms);
+  EXPECT_LT(two.median(1), alone + 100us);
 }
 
 // A slot was written anew while the header that says so was in the page cache only: the replay

@@ -72,7 +72,7 @@ class LoopDisk final : public rt::Disk {
   // A read that is longer goes off the loop even when it is cached: copying takes its time too.
   static constexpr std::size_t kInlineReadBytesMax = 128 << 10;
   // One batch is written by one thread: more bytes make another batch.
-  static constexpr std::size_t kBatchBytesMax = 256 << 10;
+  static constexpr std::size_t kBatchBytesMax = 1 << 20;
   static constexpr std::size_t kBatchesMax = 64;
   // More syncs of one turn start faster on threads, which all wake at once; the kernel's workers
   // behind a ring wake each other one by one.

@@ -23,6 +23,8 @@ constexpr std::size_t kSlotsToBeReady = 2;
 constexpr std::size_t kSlotsAtStart = 4;
 // What one write takes at most, over all loops.
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
+// A round after a pause waits for the other loops half as long as a write takes, and at most this.
+constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
 constexpr std::size_t kTouchedAtOnceMax = 256;
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
 // Adopted regions are left alone so long, unless their room is needed: the node is opening its
@@ -282,6 +284,7 @@ rt::Task<JournalReceipt> Journal::submit(JournalSubmission submission) {
   Waiting waiting{.submission = submission, .receipt = {}, .done = false};
   queue_.push_back(&waiting);
   submitted_.notify_one();
+  if (all_came_ != nullptr && queue_.size() >= expected_) all_came_->set();
   while (!waiting.done) co_await finished_.wait();
   co_return waiting.receipt;
 }
@@ -303,12 +306,35 @@ rt::Task<> Journal::run() {
       co_await submitted_.wait(scope_.token());
       continue;
     }
+    if (queue_.size() < expected_) co_await wait_for_expected();
+    const std::size_t came = co_await write_rounds();
+    expected_ = std::min(came, participants_.size());
+  }
+}
+
+// One request brings batches to several loops, a moment apart, and is answered when the last of
+// them is durable. If the first went alone, the others would wait for its write before their own.
+rt::Task<> Journal::wait_for_expected() {
+  rt::TimedEvent all_came(*loop_, loop_->now() + std::min(round_took_ / 2, kExpectedWaitMax));
+  all_came_ = &all_came;
+  co_await all_came.wait(scope_.token());
+  all_came_ = nullptr;
+}
+
+// One after the other until nothing waits. Yields how many submissions they had.
+rt::Task<std::size_t> Journal::write_rounds() {
+  std::size_t submissions = 0;
+  while (!queue_.empty() && !scope_.stop_requested()) {
     take_round();
     if (round_.empty()) continue;
+    const base::Instant began = loop_->now();
     const auto written = co_await write_round();
+    round_took_ = loop_->now() - began;
     if (!written) fail(io_error("write or sync", path(), written.error()).error());
     for (Waiting* waiting : round_) finish(*waiting, written.has_value());
+    submissions += round_.size();
   }
+  co_return submissions;
 }
 
 rt::Task<rt::IoResult<std::size_t>> Journal::write_round() {
@@ -432,7 +458,7 @@ void Journal::stop_growing(const Error& cause) {
   slot_count_max_ = slot_count_;
 }
 
-// Keeps slots free: more slots while the file may grow, then the oldest regions.
+// Keeps slots free: more slots while the file may grow, then the regions that are closed.
 rt::Task<> Journal::recycle() {
   while (!scope_.stop_requested() && !failed_) {
     const bool opening_logs =
@@ -446,9 +472,9 @@ rt::Task<> Journal::recycle() {
       if (!grown) stop_growing(grown.error());
       update_ready();
       space_changed_.notify_all();
-    } else if (something_to_free() && (is_scarce || draining_ || adopted)) {
+    } else if (closed_regions() > 0 && (is_scarce || draining_ || adopted)) {
       draining_ = false;
-      if (!co_await free_oldest_region()) {
+      if (!co_await free_closed_regions()) {
         co_await rt::sleep_for(*loop_, kRetryDelay, scope_.token());
       }
     } else {
@@ -457,21 +483,26 @@ rt::Task<> Journal::recycle() {
   }
 }
 
-rt::Task<bool> Journal::free_oldest_region() {
+// All at one time: a sync of a log does for all its regions, and each change of the header is two
+// syncs that rounds wait behind.
+rt::Task<bool> Journal::free_closed_regions() {
   auto guard = co_await free_mutex_.lock();
-  if (!something_to_free()) co_return true;
-  const std::uint64_t region = live_.front().number;
-  if (region < adopted_upto_ && !co_await flush_touched()) co_return false;
+  const std::size_t count = closed_regions();
+  if (count == 0) co_return true;
+  const std::uint64_t region = live_[count - 1].number;
+  if (live_.front().number < adopted_upto_ && !co_await flush_touched()) co_return false;
   if (!co_await flush_participants(region) || is_offline()) co_return false;
-  ASSERT(live_.front().number == region);
+  ASSERT(live_[count - 1].number == region);
   loop_->mark("journal region recycled");
   header_.first_live_region = region + 1;
   // Durable before the slot is written to: a replay that began in a region half of which is
   // overwritten would miss the notes in that half.
   const auto written = co_await write_header();
   if (written) {
-    free_slots_.push_back(live_.front().slot);
-    live_.pop_front();
+    for (std::size_t i = 0; i < count; ++i) {
+      free_slots_.push_back(live_.front().slot);
+      live_.pop_front();
+    }
   } else {
     fail(written.error());
   }
@@ -546,7 +577,7 @@ rt::Task<bool> Journal::drain() {
   region_open_ = false;
   update_ready();
   while (!live_.empty() && !failed_) {
-    if (!co_await free_oldest_region()) co_return false;
+    if (!co_await free_closed_regions()) co_return false;
   }
   co_return !failed_;
 }
@@ -600,6 +631,7 @@ rt::Task<> Journal::retire() {
   if (!done) co_return;
   gone_ = true;
   has_content_ = false;
+  region_open_ = false;
   live_.clear();
   file_.reset();
   space_changed_.notify_all();

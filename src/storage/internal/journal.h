@@ -29,6 +29,7 @@
 #include "rt/loop.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "rt/timed_event.h"
 #include "storage/error.h"
 #include "storage/internal/journal_format.h"
 #include "storage/internal/space_budget.h"
@@ -165,6 +166,8 @@ class Journal {
   void become_writer(const JournalEvidence& evidence);
 
   [[nodiscard]] rt::Task<> run();
+  [[nodiscard]] rt::Task<> wait_for_expected();
+  [[nodiscard]] rt::Task<std::size_t> write_rounds();
   [[nodiscard]] rt::Task<rt::IoResult<std::size_t>> write_round();
   void take_round();
   [[nodiscard]] bool make_room(std::size_t bytes);
@@ -173,7 +176,7 @@ class Journal {
   [[nodiscard]] rt::Task<JournalReceipt> submit(JournalSubmission submission);
 
   [[nodiscard]] rt::Task<> recycle();
-  [[nodiscard]] rt::Task<bool> free_oldest_region();
+  [[nodiscard]] rt::Task<bool> free_closed_regions();
   [[nodiscard]] rt::Task<bool> flush_participants(std::uint64_t region);
   [[nodiscard]] rt::Task<> flush_participant(JournalParticipant& participant, std::uint64_t region,
                                              std::size_t& left, bool& ok, rt::Signal& changed);
@@ -188,7 +191,9 @@ class Journal {
   void fail(Error cause);
   [[nodiscard]] rt::Task<> retire();
 
-  [[nodiscard]] bool something_to_free() const { return live_.size() > (region_open_ ? 1U : 0U); }
+  [[nodiscard]] std::size_t closed_regions() const {
+    return live_.size() - (region_open_ ? 1U : 0U);
+  }
   // Tells the committers anew, after each change of what is taken.
   void update_ready();
 
@@ -230,6 +235,9 @@ class Journal {
   std::uint64_t round_position_ = 0;
   std::uint64_t round_first_entry_ = 0;
   std::size_t round_bytes_ = 0;
+  base::Duration round_took_{0};
+  std::size_t expected_ = 0;            // submissions: as many as came between the last two pauses
+  rt::TimedEvent* all_came_ = nullptr;  // while they are waited for
 
   rt::Mutex header_mutex_;
   rt::Mutex free_mutex_;

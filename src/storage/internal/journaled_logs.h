@@ -1,8 +1,8 @@
 // JournaledLogs knows which logs of one loop have entries in which region of the journal. A region
 // is free once each of them has synced its own files. One sync of a log does for all its regions,
-// so as soon as one log of the oldest region needs it, all logs are synced, at one time: the next
-// regions become free without a sync, and the file system takes many files at once
-// (docs/decisions/0014-many-syncs-at-once.md). One loop.
+// so as soon as one log of the regions that are to be free needs it, all logs are synced, at one
+// time: the file system takes many files at once (docs/decisions/0014-many-syncs-at-once.md). One
+// loop.
 #pragma once
 
 #include <cstddef>
