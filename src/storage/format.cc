@@ -36,7 +36,9 @@ rt::Task<Result<void>> write_metadata_checkpoint(rt::Disk& disk, std::string dir
   if (!made) co_return io_error("create", directory, made.error());
   SnapshotWriter writer = CO_TRY(co_await SnapshotWriter::create(disk, directory, SnapshotName{}));
   CO_TRY(co_await writer.append(base::ByteChain(std::move(content))));
-  co_return co_await writer.finish();
+  CO_TRY(co_await writer.finish());
+  // Or a power loss might keep the name of meta.properties, and not this one.
+  co_return co_await sync_name(disk, directory);
 }
 
 }  // namespace

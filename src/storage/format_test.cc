@@ -1,6 +1,8 @@
 // Small files: what we write, byte for byte, and what we refuse to read.
 #include "storage/format.h"
 
+#include <tuple>
+
 #include <gtest/gtest.h>
 
 #include "storage/internal/checkpoint_file.h"
@@ -180,6 +182,28 @@ TEST(Directory, StaysFormattedWhereverTheFormatWasKilled) {
     ASSERT_TRUE(after.has_value() && after->has_value()) << "killed after " << i * 20 << " us";
   }
   EXPECT_GT(started, 1);
+}
+
+// Regression: the name of the metadata log was synced only together with meta.properties. A power
+// loss that kept the one and not the other left a node without a voter, which never started.
+TEST(Directory, IsWholeOrNotFormattedWhereverThePowerWent) {
+  int formatted = 0;
+  for (int i = 0; i < 1'000; ++i) {
+    World world(static_cast<std::uint64_t>(i));
+    const FormatOptions options{.path = std::string(kPath),
+                                .cluster_id = std::string(kClusterId),
+                                .node_id = base::BrokerId(2),
+                                .directory_id = base::DirectoryId(uuid(8)),
+                                .metadata_checkpoint = base::SharedBytes::copy_of("voters")};
+    const std::string before = world.file("meta.properties");
+    std::ignore = sim::try_task(world.simulation, world.node->loop(0),
+                                format_as(world.node->disk(), options), i * 7us);
+    world.crash(sim::CrashKind::kPower);
+    if (world.file("meta.properties") == before) continue;
+    ++formatted;
+    ASSERT_EQ(world.list(std::string(kMetadataLogName)).size(), 1U) << "seed " << i;
+  }
+  EXPECT_GT(formatted, 0);
 }
 
 TEST(Directory, IsLocked) {
