@@ -188,7 +188,7 @@ bool Committer::admit(LogState& log) {
   log.phase = CommitPhase::kIdle;
   if (log.failed() || !log.has_unwritten()) return false;
   if (!log.gate.try_enter()) return false;  // resume() brings it back.
-  if (files_open(log) && !has_filled_rolled(log) && !log.end_doubted) {
+  if (next_file_open(log) && !has_filled_rolled(log) && !log.end_doubted) {
     log.phase = CommitPhase::kBusy;
     return true;
   }
@@ -233,9 +233,11 @@ void Committer::add(Round& round, LogState& log) {
     const TailBatch& batch = log.tail().at(number);
     const bool next_segment = write != nullptr && batch.position != write->position + write->bytes;
     if (write == nullptr || next_segment) {
+      SegmentRef segment = log.segment_for(batch.base_offset);
+      if (next_segment && segment->file == nullptr) break;  // The next round opens it.
       write = &round.writes.emplace_back();
       write->log = index;
-      write->segment = log.segment_for(batch.base_offset);
+      write->segment = std::move(segment);
       write->file = write->segment->file;
       write->position = batch.position;
       write->first_slice = round.slices.size();

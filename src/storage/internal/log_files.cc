@@ -198,12 +198,13 @@ rt::Task<Result<base::TopicId>> read_topic_id(rt::Disk& disk, std::string direct
   co_return parse_partition_metadata(content->text()).value_or(base::TopicId());
 }
 
-bool files_open(const LogState& log) {
+bool next_file_open(const LogState& log) {
+  bool first_is_open = true;
   for (auto at = log.segments.rbegin(); at != log.segments.rend(); ++at) {
     if ((*at)->written == (*at)->size && (*at)->exists) break;
-    if ((*at)->written < (*at)->size && (*at)->file == nullptr) return false;
+    if ((*at)->written < (*at)->size) first_is_open = (*at)->file != nullptr;
   }
-  return true;
+  return first_is_open;
 }
 
 rt::Task<Result<void>> open_for_append(LogState& log) {
@@ -211,10 +212,14 @@ rt::Task<Result<void>> open_for_append(LogState& log) {
   CO_TRY(co_await settle_end(log));
   CO_TRY(co_await cut_filled_rolled(log));
   const auto segments = log.segments;  // The list may grow while a file is opened.
+  SegmentRef first;
   for (const SegmentRef& segment : segments) {
     if (segment->written == segment->size) continue;
-    CO_TRY(co_await open_segment(log, segment));
+    if (first == nullptr) first = segment;
+    if (!segment->exists) CO_TRY(co_await open_segment(log, segment));
   }
+  // Last, since there may be more of them than can be open at one time.
+  if (first != nullptr) CO_TRY(co_await open_segment(log, first));
   co_return Result<void>();
 }
 

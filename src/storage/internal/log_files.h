@@ -17,9 +17,9 @@
 
 namespace moldau::storage::internal {
 
-// Whether every segment with unwritten batches has its file open.
-[[nodiscard]] bool files_open(const LogState& log);
-// Creates the directory and partition.metadata when missing and opens those files.
+// Whether the first segment with unwritten batches has its file open: a round can begin with it.
+[[nodiscard]] bool next_file_open(const LogState& log);
+// Sees to that, and creates what is missing: the directory, partition.metadata, segments.
 [[nodiscard]] rt::Task<Result<void>> open_for_append(LogState& log);
 [[nodiscard]] rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment);
 

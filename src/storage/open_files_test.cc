@@ -1,0 +1,69 @@
+// Open files of segments: no more than the limit, and none for logs that nobody uses.
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "storage/internal/world_test.h"
+
+namespace moldau::storage {
+namespace {
+
+using namespace testing;
+
+// Ten logs of one loop with a record each.
+struct TenLogs {
+  explicit TenLogs(LogStoreOptions store) : world(1, {.store = store}, 1) {
+    world.start();
+    world.simulation.run_for(2s);  // The journal gets ready.
+    other_files = world.node->open_files();
+    for (int i = 0; i < 10; ++i) {
+      logs.push_back(world.open("t", i));
+      fill(world, *logs.back(), 1);
+    }
+  }
+  // As the machine counts them.
+  std::size_t open_after(base::Duration time) {
+    world.simulation.run_for(time);
+    return world.node->open_files() - other_files;
+  }
+  void expect_usable() {
+    for (Log* log : logs) {
+      fill(world, *log, 1);
+      expect_dense(world, *log, Offset(0), Offset(2));
+    }
+  }
+
+  World world;
+  std::size_t other_files = 0;
+  std::vector<Log*> logs;
+};
+
+TEST(OpenFiles, StayWithinTheirLimit) {
+  TenLogs ten({.tail_cache_bytes_max = 0, .open_files_max = 2});
+  EXPECT_EQ(ten.open_after(1s), 2U);
+  ten.expect_usable();
+  EXPECT_EQ(ten.open_after(1s), 2U);
+}
+
+// Regression: a round waited until all of them were open at one time, for ever.
+TEST(OpenFiles, MayBeFewerThanTheSegmentsThatWaitToBeWritten) {
+  World world(1, {.store = {.open_files_max = 2}});
+  world.start();
+  Log* log = world.open("t", 0, {.segment_bytes = 1'000});
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(world.append(*log, {.value_bytes = 600}).has_value());
+  world.simulation.run_for(2s);
+  EXPECT_EQ(log->durable_end(), Offset(10));
+  world.crash(sim::CrashKind::kPower);
+  world.start();
+  expect_dense(world, *world.open("t"), Offset(0), Offset(10));
+}
+
+TEST(OpenFiles, AreClosedWhenTheirLogsAreIdle) {
+  TenLogs ten({.tail_cache_bytes_max = 0});
+  EXPECT_EQ(ten.open_after(1s), 10U);
+  EXPECT_EQ(ten.open_after(200s), 0U);
+  ten.expect_usable();
+}
+
+}  // namespace
+}  // namespace moldau::storage
