@@ -15,8 +15,10 @@ enum class PlantedBug : std::uint8_t {
   kTailNotCut,          // a log goes on behind the bytes of a torn write
   kProducersForgotten,  // a start does not restore what producers had stored
   kCutTooEarly,         // a whole batch goes with the torn one behind it
+  kIndexTrusted,        // recovery takes the end of an index for the end of its segment
   kNamesNotSynced,      // a new segment's name may be lost, and it with all that is in it
   kOldJournalReplayed,  // although somebody else has used the directory since
+  kReplayedTwice,       // what a segment has of the journal already is written behind itself
   kDeletionForgotten,   // DeleteRecords is answered before the log's new start is durable
   kFullForEver,         // a node whose disk was full takes no records when there is space again
   kDamageNotTold,       // records are given up, and the log of the node does not say so

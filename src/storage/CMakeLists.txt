@@ -7,8 +7,9 @@ add_fuzzer(storage_files_fuzz
 # others.
 set(planted_in internal/compaction.cc internal/log_cleaner.cc)
 set_source_files_properties(
-  internal/committer.cc internal/log_change.cc internal/log_files.cc internal/log_loader.cc
-  internal/log_mending.cc internal/space_budget.cc internal/storage_recovery.cc ${planted_in}
+  internal/committer.cc internal/journal_replay.cc internal/log_change.cc internal/log_files.cc
+  internal/log_loader.cc internal/log_mending.cc internal/space_budget.cc
+  internal/storage_recovery.cc ${planted_in}
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_test_binary(storage_planted_test TIER unit
   SOURCES planted/compaction_planted_test.cc ${planted_in}

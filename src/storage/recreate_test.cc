@@ -101,6 +101,30 @@ TEST(Recreate, InheritsNothingAfterACrashDuringTheRemoval) {
   }
 }
 
+// Regression: the power went when the removal was in the journal and the directory not yet renamed.
+// It took the topic's id along, and the new topic served the old one's records.
+TEST(Recreate, InheritsNothingFromFilesThatLostTheirIdDuringTheRemoval) {
+  World world(1);
+  world.start();
+  world.simulation.run_for(2s);  // The journal gets ready.
+  Log* log = world.open("t", 0, {}, kOldIds[0]);
+  fill(world, *log, 3);
+  log->set_high_watermark(Offset(3));
+  world.simulation.run_for(10s);
+  ASSERT_EQ(world.checkpoint("replication-offset-checkpoint"), "t 0 3\n");
+  world.node->disk_faults().rename_errors = 1'000'000;
+  ASSERT_FALSE(world.run(0, world.storage->store(0).remove(*log)).has_value());
+  world.node->disk_faults() = {};
+  world.crash(sim::CrashKind::kProcess);
+  ASSERT_TRUE(world.run(0, world.node->disk().remove("/data/t-0/partition.metadata")).has_value());
+  world.start();
+  world.simulation.run_for(3s);  // The journal forgets the removal.
+  world.crash(sim::CrashKind::kProcess);
+  world.start();
+  world.sets_aside = true;
+  expect_new_topic_survives(world);
+}
+
 // The journal still has entries of the old topic. After a power loss they must not take the name
 // from the new one, whose directory only the journal knows.
 TEST(Recreate, InheritsNothingFromFilesThatWereSetAside) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "record/placeholder.h"
 #include "rt/scope.h"
@@ -125,12 +126,14 @@ rt::Task<> JournalReplay::in_turn(rt::Task<Result<void>> step, rt::Semaphore& tu
 // earlier topic of the name may have entries, too.
 rt::Task<Result<void>> JournalReplay::publish() {
   for (const auto& [key, plan] : plans_) {
-    if (plan.removed || plan.ghost) continue;
+    if (plan.ghost) continue;
     const base::TopicPartition name{base::TopicName(plan.topic), key.partition};
+    if (plan.removed && !directory_->partitions().contains(name)) continue;
     if (plan.entries.empty()) {
       rt::FileRef file;
       const auto found = CO_TRY(co_await id_in_directory(name, file));
-      if (!found.has_value() || !may_be_id(*found, key.topic_id)) continue;
+      if (plan.removed && !found.has_value()) outcome_.maybe_removed.push_back(name);
+      if (plan.removed || !found.has_value() || !may_be_id(*found, key.topic_id)) continue;
     }
     ReplayedLog& log = outcome_.logs[name];
     log.key = key;
@@ -302,6 +305,7 @@ rt::Task<Result<void>> JournalReplay::rewrite_run(std::span<const LogEntry> run)
     same.clear();
     same_from = first.position + end;
   }
+  if (base::planted(base::PlantedBug::kReplayedTwice)) same_from = first.position + size;
   co_return co_await write(file, same_from, same);
 }
 

@@ -39,6 +39,8 @@ struct ReplayedLog {
 struct ReplayOutcome {
   AdoptedRegions adopted;
   std::map<base::TopicPartition, ReplayedLog> logs;
+  // Directories without a topic id, where a log of their name was removed: they may be that log's.
+  std::vector<base::TopicPartition> maybe_removed;
   bool damaged = false;       // entries are missing
   std::uint64_t entries = 0;  // that counted
   std::uint64_t bytes = 0;

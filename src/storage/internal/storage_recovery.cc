@@ -242,6 +242,12 @@ rt::Task<Result<JournalOutcome>> StorageState::replay_one(std::size_t index,
 // What the replay learnt about the directory's logs.
 void StorageState::take_over(std::size_t index, const ReplayOutcome& outcome) {
   auto& partitions = directories[index]->partitions_;
+  // Their id may have been in entries that count no more. With a high watermark they would pass for
+  // the damaged files of whatever topic has the name now.
+  for (const base::TopicPartition& name : outcome.maybe_removed) {
+    partitions.at(name).high_watermark.reset();
+    states[index]->checkpoints_behind = true;
+  }
   for (const auto& [name, log] : outcome.logs) {
     if (!log.created && !partitions.contains(name)) continue;
     FoundPartition& found = partitions[name];
