@@ -8,6 +8,7 @@ add_test_binary(sim_planted_test TIER sim
   SOURCES planted_test.cc ${storage}/committer.cc ${storage}/compaction.cc ${storage}/log_change.cc
           ${storage}/log_cleaner.cc ${storage}/log_files.cc ${storage}/log_loader.cc
           ${storage}/log_mending.cc ${storage}/space_budget.cc ${storage}/storage_recovery.cc
+          ${storage}/journal_replay.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/sync.cc
           ${broker}/groups/group_driver.cc ${broker}/quorum/loop_raft_driver.cc
   DEPS sim)

@@ -8,8 +8,12 @@
 namespace moldau::sim {
 
 BrokerProcess::BrokerProcess(Simulation& world, Node& node, config::BrokerConfig config,
-                             broker::Guards guards)
-    : world_(&world), node_(&node), config_(std::move(config)), guards_(guards) {}
+                             broker::Guards guards, storage::LogStoreOptions store)
+    : world_(&world),
+      node_(&node),
+      config_(std::move(config)),
+      guards_(guards),
+      store_options_(store) {}
 
 BrokerProcess::~BrokerProcess() {
   if (running() && node_->alive()) crash(CrashKind::kProcess);
@@ -18,7 +22,7 @@ BrokerProcess::~BrokerProcess() {
 void BrokerProcess::start() {
   serving_ = false;
   failure_.reset();
-  broker_ = std::make_unique<broker::Broker>(node_->loops(), config_, guards_);
+  broker_ = std::make_unique<broker::Broker>(node_->loops(), config_, guards_, store_options_);
   scope_ = std::make_unique<rt::Scope>(node_->loop(0));
   watching_ = std::make_unique<rt::Scope>(node_->loop(0));
   scope_->spawn(run());

@@ -19,7 +19,7 @@ namespace moldau::sim {
 class BrokerProcess {
  public:
   BrokerProcess(Simulation& world, Node& node, config::BrokerConfig config,
-                broker::Guards guards = {});
+                broker::Guards guards = {}, storage::LogStoreOptions store = {});
   BrokerProcess(const BrokerProcess&) = delete;
   BrokerProcess& operator=(const BrokerProcess&) = delete;
   ~BrokerProcess();
@@ -30,6 +30,7 @@ class BrokerProcess {
   // What the node said when it could not start, or could not go on.
   [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
+  [[nodiscard]] const storage::LogStoreOptions& store_options() const { return store_options_; }
   // Of a running one.
   [[nodiscard]] const broker::Broker& broker() const { return *broker_; }
 
@@ -49,6 +50,7 @@ class BrokerProcess {
   Node* node_;
   config::BrokerConfig config_;
   broker::Guards guards_;
+  storage::LogStoreOptions store_options_;
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<rt::Scope> scope_;
   std::unique_ptr<rt::Scope> watching_;

@@ -14,7 +14,7 @@
 namespace moldau::sim {
 namespace {
 
-constexpr std::array<std::string_view, 17> kProduceConsumeMarks = {
+constexpr std::array<std::string_view, 18> kProduceConsumeMarks = {
     "journal replayed",
     "journal filled a gap",
     "journal discarded",
@@ -22,6 +22,7 @@ constexpr std::array<std::string_view, 17> kProduceConsumeMarks = {
     "opened with its tail in the journal",
     "synced in place",
     "torn tail cut",
+    "walk begun at an entry of the index",
     "duplicate recognised after a crash",
     "snapshot loaded",
     "crash during a segment roll",

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/trace.h"
 #include "broker/broker.h"
+#include "record/batch.h"
 #include "sim/scenario/plan.h"
 
 namespace moldau::sim {
@@ -21,8 +22,20 @@ constexpr base::Duration kHurtPatience = 5s;
 constexpr base::Duration kLimitsLookEvery = 100ms;
 // Open beside segments: locks, what cleaners read, and up to 256 files at a replay of the journal.
 constexpr std::size_t kOtherFilesMax = 300;
+// The tail cache counts so much for each batch beside its bytes; pending bytes are without.
+constexpr std::size_t kCacheEntryBytes = 72;
 // Budgets of memory may be passed by what a few requests have under way.
 constexpr std::size_t kOverBytesMax = std::size_t{8} << 20;
+
+// What a node does after megabytes, or with thousands of files, the small logs of a world would
+// never see.
+storage::LogStoreOptions draw_store_options(base::Rng& rng) {
+  storage::LogStoreOptions options;
+  if (rng.chance(1, 2)) options.checkpoint_bytes = 500 + rng.below(5'000);
+  if (rng.chance(1, 2)) options.recovery_point_bytes = 1'000 + rng.below(20'000);
+  if (rng.chance(1, 4)) options.open_files_max = 4 + rng.below(8);
+  return options;
+}
 
 }  // namespace
 
@@ -30,7 +43,7 @@ Trial::Trial(const WorldOptions& world, TrialOptions options, base::Rng rng)
     : rng_(rng),
       world_({.seed = world.seed, .net = options.net, .on_log = world.on_log}),
       server_(world_.add_node({.name = std::string(kServerName), .loops = options.loops})),
-      broker_(world_, server_, std::move(options.broker)) {
+      broker_(world_, server_, std::move(options.broker), {}, draw_store_options(rng_)) {
   watch_limits();
 }
 
@@ -153,11 +166,13 @@ void Trial::check_limits(const broker::Broker& broker) {
                 shard.answer_budget().bytes_max() + kOverBytesMax);
     if (!broker.has_storage()) continue;
     const storage::LogStoreStats storage = shard.log_store().stats();
+    check_limit("open segments", storage.open_files, broker_.store_options().open_files_max);
     files += storage.open_files;
     // What is not on the disk yet is nowhere else: a slow one fills more than the cache's share.
+    const std::size_t batches_max = storage.pending_bytes / record::kBatchHeaderBytes;
     check_limit("bytes of cached records", storage.tail_cache_bytes,
                 static_cast<std::size_t>(broker.config().log.tail_cache_bytes) +
-                    storage.pending_bytes + kOverBytesMax);
+                    storage.pending_bytes + batches_max * kCacheEntryBytes + kOverBytesMax);
   }
   check_limit("open files", server_.open_files(), files);
 }

@@ -51,10 +51,12 @@ storage::CleanerOptions cleaner_options(const config::Layers& layers) {
 
 }  // namespace
 
-Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards)
+Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
+               storage::LogStoreOptions store)
     : loops_(loops),
       config_(std::move(config)),
       guards_(guards),
+      store_options_(store),
       admissions_(*loops.front(), config_.network.connections,
                   {.count = config_.quotas.window_count, .length = config_.quotas.window_length}),
       group_count_(static_cast<std::size_t>(config_.groups.count_max)),
@@ -129,6 +131,7 @@ rt::Task<StartResult<void>> Broker::open_storage() {
   options.node_id = config_.node_id;
   options.sync =
       config_.log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck;
+  options.store = store_options_;
   options.store.tail_cache_bytes_max = static_cast<std::size_t>(config_.log.tail_cache_bytes);
   if (config_.log.page_cache_bytes >= 0) {
     options.store.page_cache_bytes_max =

@@ -46,7 +46,9 @@ struct Guards {
 
 class Broker {
  public:
-  Broker(rt::Loops loops, config::BrokerConfig config, Guards guards = {});
+  // `store`: sizes that no key of the configuration sets; the simulator makes them small.
+  Broker(rt::Loops loops, config::BrokerConfig config, Guards guards = {},
+         storage::LogStoreOptions store = {});
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
   ~Broker();
@@ -134,6 +136,7 @@ class Broker {
   base::Uuid incarnation_;
   AllowAll allow_all_;
   Guards guards_;
+  storage::LogStoreOptions store_options_;
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::unique_ptr<storage::Storage> storage_;

@@ -398,6 +398,8 @@ rt::Task<Result<std::uint64_t>> LogLoader::trusted_start(SegmentRef segment, bas
   auto offsets = decode_offset_entries(offsets_file->span(), segment->size);
   auto times = decode_time_entries(times_file->span());
   if (!offsets || !times) co_return none;
+  if (base::planted(base::PlantedBug::kIndexTrusted) && !offsets->empty())
+    segment->size = segment->written = static_cast<std::uint64_t>(offsets->back().position);
   const auto at = find_offset(*offsets, start - segment->base_offset - 1);
   if (!at.has_value()) co_return none;
   const OffsetEntry entry = (*offsets)[*at];
@@ -411,6 +413,7 @@ rt::Task<Result<std::uint64_t>> LogLoader::trusted_start(SegmentRef segment, bas
   if (!header || header->last_offset() != segment->base_offset + entry.relative_offset) {
     co_return none;
   }
+  log.store->loop->mark("walk begun at an entry of the index");
   // Entries up to this one stay, and the walk begins with its batch.
   offsets->resize(*at + 1);
   std::erase_if(
