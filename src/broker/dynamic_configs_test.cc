@@ -398,6 +398,37 @@ TEST(DynamicConfigs, AnEmptyPolicyKeepsEverything) {
   EXPECT_TRUE(stage.all_gone());
 }
 
+TEST(DynamicConfigs, BothPoliciesCompactAndDelete) {
+  TestNode node(6, kSettings);
+  Stage stage(node, "t", 2, "t", "cleanup.policy");
+  stage.also("segment.bytes", "1048576");
+  stage.change("compact,delete");
+  stage.fill(6, 400'000);
+  stage.pass(60s);
+  EXPECT_LT(stage.log().size_bytes(), 1'500'000u);
+  EXPECT_EQ(stage.log().log_start_offset(), base::Offset(0));
+  stage.also("retention.ms", "1000");
+  stage.pass(3s);
+  EXPECT_TRUE(stage.all_gone());
+}
+
+TEST(DynamicConfigs, WhatIsOverdueIsCompactedWhateverTheRatio) {
+  TestNode node(7, kSettings);
+  Stage stage(node, "t", 2, "t", "max.compaction.lag.ms");
+  stage.also("min.cleanable.dirty.ratio", "1");
+  compacts(stage, "3600000", "1000");
+}
+
+TEST(DynamicConfigs, ALogHearsWhenToFlush) {
+  TestNode node(8, kSettings);
+  Stage stage(node, "t", 2, "t", "flush.messages");
+  stage.fill(1);
+  stage.change("7");
+  stage.also("flush.ms", "900");
+  EXPECT_EQ(stage.log().options().flush_messages, 7);
+  EXPECT_EQ(stage.log().options().flush_interval, base::Milliseconds64(900));
+}
+
 TEST(DynamicConfigs, WhatIsSlowChangesOnAllLoops) {
   TestNode node(3, kSettings);
   const auto slow = [&](base::Duration took) {

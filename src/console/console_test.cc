@@ -170,6 +170,20 @@ TEST_F(ConsoleTest, TellsWhoTakesMemory) {
   EXPECT_EQ(text.find("{loop=\"1\",owner=\"metadata\"}"), std::string::npos) << "it is there once";
 }
 
+TEST_F(ConsoleTest, TellsHowFarCompactionIs) {
+  admin_.node.shards.resize(1);
+  auto& storage = admin_.node.shards[0].storage;
+  storage.cleaner_left_bytes = 2;
+  storage.dirty_bytes = 3;
+  storage.oldest_dirty_ms = 4'500;
+  const std::string text = get("/metrics");
+  for (const std::string_view line :
+       {"moldau_cleaner_left_bytes{loop=\"0\"} 2\n", "moldau_cleaner_dirty_bytes{loop=\"0\"} 3\n",
+        "moldau_cleaner_oldest_dirty_seconds{loop=\"0\"} 4.5\n"}) {
+    EXPECT_NE(text.find(line), std::string::npos) << line;
+  }
+}
+
 // Two partitions of a topic, one of them led here and not replicated everywhere.
 broker::TopicSnapshot half_replicated(std::string name) {
   broker::TopicSnapshot topic{

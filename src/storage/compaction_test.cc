@@ -215,6 +215,30 @@ TEST(CompactionRun, FollowsSettingsThatChangeMeanwhile) {
   EXPECT_EQ(runs_in(1min), 0U);
 }
 
+TEST(CompactionRun, TellsItsProgressAndTheAgeOfWhatIsDirty) {
+  const base::Milliseconds64 backoff(100);
+  World world(1, {.cleaner = CleanerOptions{.threads = 0, .backoff = backoff}});
+  world.start();
+  Log* log = world.open("t", 0, compacted());
+  const auto stats_after = [&](base::Duration time) {
+    world.simulation.run_for(time);
+    return world.storage->store(0).stats();
+  };
+  put_rounds(world, *log, 50);
+  world.simulation.run_for(1min);
+  world.storage->set_cleaner({.threads = 1, .io_bytes_per_second = 200, .backoff = backoff});
+  const LogStoreStats early = stats_after(5s);
+  EXPECT_GT(early.dirty_bytes, log->size_bytes() * 9 / 10);
+  EXPECT_GE(early.oldest_dirty_ms, 65'000);
+  EXPECT_LT(early.oldest_dirty_ms, 70'000);
+  const LogStoreStats later = stats_after(1min);
+  EXPECT_GT(later.cleaner_left_bytes, 0U);
+  EXPECT_LT(later.cleaner_left_bytes, early.cleaner_left_bytes);
+  const LogStoreStats done = stats_after(20min);
+  EXPECT_EQ(done.cleaner_left_bytes, 0U);
+  EXPECT_EQ(done.oldest_dirty_ms, 0);
+}
+
 TEST(CompactionRun, WaitsForTheHighWatermarkAndTheMinimumLag) {
   World world(1, quick_cleaner());
   world.start();
