@@ -17,10 +17,13 @@ home=${homes[3]} newest=${homes[4]}
 timed_build release moldau
 # Under the sanitizers, as all tests of ours: what Kafka answers is foreign input.
 timed_build fuzz differential
+if is_named; then group earlier-build tests/kafka/directory/earlier.sh --build; fi
+earlier=$(tests/kafka/directory/earlier.sh)
+[ -n "$earlier" ] || forbidden 2 "the way back to an earlier Moldau; ./test kafka builds one"
 group allowed tests/kafka/differential/allowed_test.py build/fuzz/differential
 start differential tests/kafka/differential/run.py "$MOLDAU" build/fuzz/differential \
   "$newest" "$LOGS"
-MOLDAU_EARLIER=$(tests/kafka/directory/earlier.sh) start directory \
+MOLDAU_EARLIER=$earlier start directory \
   tests/kafka/directory/to_and_fro.py "$MOLDAU" "$LOGS" "$(IFS=: && echo "${homes[*]}")"
 start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
 start fresh tests/kafka/directory/fresh.py "$MOLDAU" "$home" "$LOGS"

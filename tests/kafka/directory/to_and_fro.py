@@ -19,6 +19,7 @@ import cases  # noqa: E402
 import earlier  # noqa: E402
 from client import Client  # noqa: E402
 from journey import PROPERTIES, Journey  # noqa: E402
+from kept import compact_own_topics  # noqa: E402
 from place import METADATA, Failure, Place  # noqa: E402
 
 LEFT_OPEN = "left-open"
@@ -42,7 +43,12 @@ def hand_over(journey, static_quorum):
         journey.write()
         end()
         check_metadata(place, static_quorum)
+    unwritten = place.data / f"round-{journey.round - 1}-0"
+    if unwritten.exists():
+        raise Failure(f"{unwritten.name} has a directory, although nobody wrote to it")
     journey.start("kafka")
+    if not unwritten.exists():
+        raise Failure(f"Apache Kafka has not made {unwritten.name} anew")
 
 
 def files(folder):
@@ -81,6 +87,7 @@ def of_version(moldau, client, logs, homes, number):
         journey = Journey(place, client)
         hand_over(journey, static_quorum)
         if number == len(homes) - 1:
+            compact_own_topics(journey)
             refuse_open_transaction(journey)
         client.ask(place, "forget")
 
