@@ -3,6 +3,8 @@
 A broker that dies, does not become ready or loses records raises BrokerError with its log's end.
 """
 
+import contextlib
+import http.client
 import os
 import pathlib
 import shutil
@@ -87,6 +89,11 @@ class Broker:
                 return int(text.split()[1]) / 1024
         raise self.error(f"no {line}")
 
+    def open_files(self):
+        for link in pathlib.Path(f"/proc/{self.pid}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):  # It was closed meanwhile.
+                yield os.readlink(link)
+
     def end(self, number):
         if not self.alive():
             return
@@ -162,6 +169,19 @@ class Moldau(Broker):
                                             stdin=subprocess.DEVNULL, start_new_session=True)
         self.pid = self.process.pid
         return started
+
+    def wait_until_ready(self):
+        """Until /readyz says so: every partition is served."""
+        until = time.monotonic() + READY_SECONDS_MAX
+        while time.monotonic() < until:
+            self.check_alive()
+            asking = http.client.HTTPConnection("127.0.0.1", self.port + 2, READY_SECONDS_MAX)
+            with contextlib.closing(asking), contextlib.suppress(ConnectionError):
+                asking.request("GET", "/readyz")
+                if asking.getresponse().status == http.HTTPStatus.OK:
+                    return
+            time.sleep(0.01)
+        raise self.error(f"not ready within {READY_SECONDS_MAX} s")
 
     def alive(self):
         return self.process is not None and self.process.poll() is None

@@ -9,6 +9,10 @@ import pathlib
 import subprocess
 import sys
 
+sys.dont_write_bytecode = True
+
+import table  # noqa: E402
+
 HERE = pathlib.Path(__file__).resolve().parent
 LOAD = ["records/s", "broker CPU, us a record", "most memory, MB", "client CPU, us a record",
         "client, % of a core"]
@@ -24,6 +28,7 @@ EXPECTED = {
     "moldau consume, lines": PRODUCE,
     "restart after kill -9": ["first answer, ms", "every end offset, ms",
                               "broker CPU until then, s", "acknowledged before, GB"],
+    "restart with 18 GiB in 190 logs": ["every end offset, ms", "acknowledged before, GB"],
     "many partitions": ["clean stop, ms", "start after clean stop, every end offset, ms",
                         "start after kill -9, every end offset, ms"],
 }
@@ -82,6 +87,12 @@ def main():
                 print(f"FAIL {row} on {system}: no figure for {', '.join(without)}")
             failed += bool(without)
             passed += not without
+    for row, metric, _ in table.LIMITS:
+        measured = (row, metric, "Moldau") in found
+        if not measured:
+            print(f"FAIL {row}: nothing measures the promise about {metric}")
+        failed += not measured
+        passed += measured
     for system in running:
         wrong = list(implausible(found, system))
         for what in wrong:

@@ -15,6 +15,20 @@ CLIENT_CORE = "client, % of a core"
 OTHERS = "others and steal, % of a core"
 CLIENT_BOUND_PERCENT = 85
 QUIET_PERCENT = 5
+# What Moldau promises whatever Kafka does: row, figure, and the most that its median may be.
+LIMITS = [
+    ("start", "first answer, ms", 50),
+    ("start", "idle memory, MB", 30),
+    ("restart with 18 GiB in 190 logs", "every end offset, ms", 500),
+    ("many partitions", "broker CPU to create them, s", 2),
+    ("many partitions", "clean stop, ms", 2000),
+    ("many partitions", "start after kill -9, every end offset, ms", 1000),
+    ("idle partitions", "ready after kill -9, ms", 3000),
+    ("idle partitions", "memory of each, KiB", 1),
+    ("idle partitions", "open files of theirs", 0),
+]
+# Rows without a pair: to create so many partitions would take Apache Kafka ten minutes.
+MOLDAU_ALONE = {"idle partitions"}
 
 
 class FileError(Exception):
@@ -69,10 +83,10 @@ class Figures:
         return statistics.median(found) if found else None
 
     def keep_pairs(self):
-        """Drops what only one system has, and rounds of which nothing is left."""
+        """Drops what lacks the other half of its pair, and rounds of which nothing is left."""
         for at, each in enumerate(self.rounds):
             self.rounds[at] = {key: pair for key, pair in each.items()
-                               if len(pair) == len(SYSTEMS)}
+                               if len(pair) == len(SYSTEMS) or key[0] in MOLDAU_ALONE}
         self.rounds = [each for each in self.rounds if each]
 
     def cells(self):
@@ -163,10 +177,9 @@ def targets(figures):
         if figure is not None:
             found.append((text, figure, met(figure)))
 
-    check("ready from exec, ms, at most 50", figures.median("start", "first answer, ms", "Moldau"),
-          lambda figure: figure <= 50)
-    check("idle memory, MB, at most 30", figures.median("start", "idle memory, MB", "Moldau"),
-          lambda figure: figure <= 30)
+    for row, metric, most in LIMITS:
+        check(f"{row}: {metric}, at most {most}", figures.median(row, metric, "Moldau"),
+              lambda figure, most=most: figure <= most)
     for row, metric in figures.keys():
         if row.startswith("produce") and metric == CPU:
             check(f"{row}: broker CPU a record by Kafka's, at most 0.5",

@@ -118,6 +118,13 @@ class Promises(unittest.TestCase):
             expected = [at != place for at in range(4)]
             self.assertEqual(self.met(promised(**beyond)), expected, beyond)
 
+    def test_a_row_of_moldau_alone_is_kept_and_judged(self):
+        for files, met in (0, True), (1, False):
+            figures = figures_of((None, files), row="idle partitions",
+                                 metric="open files of theirs")
+            figures.keep_pairs()
+            self.assertEqual(self.met(figures), [met])
+
     def test_what_did_not_run_is_not_judged(self):
         self.assertEqual(self.met(figures_of((1, 1))), [])
         self.assertEqual(self.met(figures_of((None, 5), metric=table.CPU)), [])
