@@ -3,6 +3,7 @@
 
 #include "client/admin.h"
 #include "client/producer.h"
+#include "sim/runtime/file_system.h"
 #include "sim/scenario/one_broker_test.h"
 
 namespace moldau::sim {
@@ -105,14 +106,16 @@ TEST(Recovery, OpensALogOnceThereIsSpace) {
   one.process().restart();
   ASSERT_TRUE(one.world().run_until(
       [&] { return one.process().broker().stage().starts_with("opening its partitions"); }, 1min));
-  rt::Loop& loop = server.loop(0);
-  const auto space = run_task(one.world(), loop, loop.disk().space("/data")).value();
-  server.disk_options().capacity_bytes = space.total_bytes - space.free_bytes + 150'000;
   const broker::Broker& broker = one.process().broker();
   const auto waiting = [&] {
     return broker.shard(0).partitions().waiting() + broker.shard(1).partitions().waiting();
   };
-  ASSERT_TRUE(one.world().run_until([&] { return waiting() == 1; }, 1min));
+  // At every step, since the node may give its reserve back before it comes to the log.
+  const auto waits_on_full_disk = [&] {
+    server.disk_options().capacity_bytes = server.file_system().used_bytes() + 150'000;
+    return waiting() == 1;
+  };
+  ASSERT_TRUE(one.world().run_until(waits_on_full_disk, 1min)) << one.log();
   EXPECT_NE(one.log().find("cannot open the log of many-0 yet"), std::string::npos);
   server.disk_options().capacity_bytes.reset();
   EXPECT_TRUE(one.world().run_until([&] { return waiting() == 0; }, 1min));

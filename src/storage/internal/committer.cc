@@ -188,7 +188,7 @@ bool Committer::admit(LogState& log) {
   log.phase = CommitPhase::kIdle;
   if (log.failed() || !log.has_unwritten()) return false;
   if (!log.gate.try_enter()) return false;  // resume() brings it back.
-  if (next_file_open(log) && !has_filled_rolled(log) && !log.end_doubted) {
+  if (files_ready(log) && !has_filled_rolled(log) && !log.end_doubted) {
     log.phase = CommitPhase::kBusy;
     return true;
   }

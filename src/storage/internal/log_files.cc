@@ -198,11 +198,13 @@ rt::Task<Result<base::TopicId>> read_topic_id(rt::Disk& disk, std::string direct
   co_return parse_partition_metadata(content->text()).value_or(base::TopicId());
 }
 
-bool next_file_open(const LogState& log) {
+bool files_ready(const LogState& log) {
   bool first_is_open = true;
   for (auto at = log.segments.rbegin(); at != log.segments.rend(); ++at) {
     if ((*at)->written == (*at)->size && (*at)->exists) break;
-    if ((*at)->written < (*at)->size) first_is_open = (*at)->file != nullptr;
+    if ((*at)->written == (*at)->size) continue;
+    if (!(*at)->exists) return false;
+    first_is_open = (*at)->file != nullptr;
   }
   return first_is_open;
 }

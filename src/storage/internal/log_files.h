@@ -17,8 +17,8 @@
 
 namespace moldau::storage::internal {
 
-// Whether the first segment with unwritten batches has its file open: a round can begin with it.
-[[nodiscard]] bool next_file_open(const LogState& log);
+// Whether every segment with unwritten batches has its file, and that of the first one is open.
+[[nodiscard]] bool files_ready(const LogState& log);
 // Sees to that, and creates what is missing: the directory, partition.metadata, segments.
 [[nodiscard]] rt::Task<Result<void>> open_for_append(LogState& log);
 [[nodiscard]] rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment);
