@@ -52,7 +52,7 @@ TEST(OpenFiles, MayBeFewerThanTheSegmentsThatWaitToBeWritten) {
   Log* log = world.open("t", 0, {.segment_bytes = 1'000});
   for (int i = 0; i < 10; ++i) ASSERT_TRUE(world.append(*log, {.value_bytes = 600}).has_value());
   world.simulation.run_for(2s);
-  EXPECT_EQ(log->durable_end(), Offset(10));
+  ASSERT_EQ(log->durable_end(), Offset(10));
   world.crash(sim::CrashKind::kPower);
   world.start();
   expect_dense(world, *world.open("t"), Offset(0), Offset(10));
