@@ -135,7 +135,10 @@ class GroupsWorld {
                                        .partitions = static_cast<std::int32_t>(partitions_.size()),
                                        .replication_factor = 1}});
     co_await cluster.close();
-    co_return created && created->front().result.has_value();
+    if (!created) co_return false;
+    // The client asks again when an answer is lost.
+    const auto& result = created->front().result;
+    co_return result || result.error().code == wire::ErrorCode::kTopicAlreadyExists;
   }
 
   // What happens to the broker is spread over what happens to the members.
