@@ -76,5 +76,18 @@ TEST(MetadataDamage, IsNotTakenForATornWrite) {
   }
 }
 
+// Regression: producer snapshots beyond its end were removed before the start was refused.
+TEST(MetadataDamage, LeavesTheOtherFilesOfALogThatIsTooShort) {
+  World world(1, {.store = {.checkpoint_bytes = 1}});
+  decide(world);
+  world.crash(sim::CrashKind::kProcess);
+  const std::string bytes = world.file(std::string(kMetadataSegment));
+  write_segment(world, bytes.substr(0, bytes.size() / 2));
+  const auto before = world.list(std::string(kMetadataLogName));
+  world.start();
+  ASSERT_FALSE(open_decisions(world).has_value());
+  EXPECT_EQ(world.list(std::string(kMetadataLogName)), before);
+}
+
 }  // namespace
 }  // namespace moldau::storage

@@ -336,6 +336,8 @@ rt::Task<Result<void>> LogLoader::recover() {
                       "the offsets in " + log.path + " do not grow, up to " +
                           std::to_string(log.producers->end_offset().value()));
     }
+    // A start that is refused changes nothing.
+    if (log.is_metadata) CO_TRY(check_end());
     // The snapshot is ahead of what survived: take an older one and walk again.
     CO_TRY(co_await note_cut());
     CO_TRY(co_await load_producers(next_offset_));
