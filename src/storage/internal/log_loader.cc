@@ -186,6 +186,8 @@ rt::Task<Result<void>> LogLoader::load_producers(base::Offset upto) {
   const auto snapshots = log.producer_snapshots;
   for (auto at = snapshots.rbegin(); at != snapshots.rend() && *at >= first; ++at) {
     if (*at <= upto && CO_TRY(co_await load_snapshot(*at))) break;
+    // The start may yet be refused, and then changes nothing. A torn one goes as older ones do.
+    if (*at <= upto && log.is_metadata) continue;
     co_await remove_producer_snapshots(log, *at, *at + 1);
     ++log.names_version;
   }
