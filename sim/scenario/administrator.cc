@@ -11,6 +11,7 @@
 #include "rt/sleep.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/topic_outcome.h"
 
 namespace moldau::sim {
 namespace {
@@ -115,9 +116,7 @@ rt::Task<> Administrator::create(client::Cluster& cluster, Names names) {
       co_return;
     }
     for (const client::TopicOutcome& outcome : *outcomes) {
-      // An answer may have been lost.
-      const bool created =
-          outcome.result || has_code(outcome.result.error(), ErrorCode::kTopicAlreadyExists);
+      const bool created = is_created(outcome);
       if (!created && goes_on("create a topic", outcome.result.error())) continue;
       std::erase(names, outcome.name);
       if (!created) continue;

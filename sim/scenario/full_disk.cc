@@ -18,6 +18,7 @@
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/topic_outcome.h"
 #include "sim/scenario/trial.h"
 #include "sim/scenario/workload.h"
 
@@ -203,9 +204,7 @@ class FullDisk {
                                        .partitions = 1,
                                        .replication_factor = 1,
                                        .configs = {{"internal.segment.bytes", "500000"}}}});
-    const bool created =
-        outcomes && (outcomes->front().result ||
-                     outcomes->front().result.error().code == wire::ErrorCode::kTopicAlreadyExists);
+    const bool created = outcomes && is_created(outcomes->front());
     if (!created) trial_.problems().add("the topic " + name + " cannot be created");
     co_await cluster.close();
   }

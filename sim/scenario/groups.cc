@@ -15,6 +15,7 @@
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/topic_outcome.h"
 #include "sim/scenario/trial.h"
 
 namespace moldau::sim {
@@ -135,10 +136,7 @@ class GroupsWorld {
                                        .partitions = static_cast<std::int32_t>(partitions_.size()),
                                        .replication_factor = 1}});
     co_await cluster.close();
-    if (!created) co_return false;
-    // The client asks again when an answer is lost.
-    const auto& result = created->front().result;
-    co_return result || result.error().code == wire::ErrorCode::kTopicAlreadyExists;
+    co_return created&& is_created(created->front());
   }
 
   // What happens to the broker is spread over what happens to the members.

@@ -8,6 +8,7 @@
 #include "rt/sleep.h"
 #include "sim/runtime/run_task.h"
 #include "sim/scenario/patient_client.h"
+#include "sim/scenario/topic_outcome.h"
 
 namespace moldau::sim {
 namespace {
@@ -129,9 +130,8 @@ rt::Task<bool> Workload::create(client::Cluster& cluster, WorkloadTopic topic) {
       problems_->add("cannot create " + topic.name.value() + ": " + text_of(outcomes.error()));
       co_return false;
     }
+    if (is_created(outcomes->front())) co_return true;
     const auto& result = outcomes->front().result;
-    // A request whose answer was lost in a crash is repeated.
-    if (result || result.error().code == wire::ErrorCode::kTopicAlreadyExists) co_return true;
     if (!may_pass(result.error())) {
       problems_->add("cannot create " + topic.name.value() + ": " + text_of(result.error()));
       co_return false;
