@@ -21,6 +21,7 @@
 #include "storage/internal/journal.h"
 #include "storage/internal/journaled_logs.h"
 #include "storage/internal/log_state.h"
+#include "storage/internal/write_back.h"
 
 namespace moldau::storage::internal {
 
@@ -117,7 +118,7 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] rt::Task<> write_segments(Round& round, WriteKind kind = WriteKind::kWrite);
   void note_written(Round& round, std::size_t index, WriteKind kind);
   void note_direct(const Round& round, std::size_t index);
-  void write_back(const SegmentRef& segment);
+  void write_back(const Round& round);
   void build_entries(Round& round);
   void append_entry(Round& round, const SegmentWrite& write, std::byte* header);
   [[nodiscard]] rt::Task<> send_to_journal(Round& round);
@@ -134,6 +135,7 @@ class Committer final : public JournalParticipant {
   SpaceBudget* space_;
   DirectorySync names_;
   JournaledLogs journaled_logs_;
+  WriteBack write_back_;
   std::vector<LogState*> queue_;
   std::vector<LogState*> gathering_;
   std::vector<LogState*> in_place_;
