@@ -579,6 +579,15 @@ rt::Task<> LogStore::flush_due() {
   }
 }
 
+rt::Task<> LogStore::end_checkpoint_period() {
+  ++state_->checkpoint_period;
+  for (const internal::LogKey& key : std::exchange(state_->checkpointed, {})) {
+    const auto at = state_->logs.find(key);
+    if (at != state_->logs.end()) internal::start_maintenance(*at->second->state_);
+  }
+  co_return;
+}
+
 rt::Task<> LogStore::close_idle_files() {
   state_->open_files.close_idle();
   co_return;

@@ -44,7 +44,8 @@ struct LogStoreOptions {
   // at most internal::kFillBytesMax.
   std::uint64_t fill_bytes = std::uint64_t{32} << 10;
   // Appended bytes of a log after which a producer snapshot is taken: so much of each log a start
-  // after a crash reads at most, beside what lies above its recovery point.
+  // after a crash reads at most, beside what lies above its recovery point. Of a log that got
+  // more within the last half second, up to eight times as much.
   std::uint64_t checkpoint_bytes = std::uint64_t{2} << 20;
   // Synced bytes of a directory's logs on one loop after which the recovery points are written
   // without waiting for their interval: so much more a start after a crash reads at most.
@@ -186,6 +187,8 @@ class LogStore {
   [[nodiscard]] rt::Task<> apply_retention();
   // Syncs the logs that have waited for it as long as flush.ms allows.
   [[nodiscard]] rt::Task<> flush_due();
+  // Begins the checkpoints that were put off because their logs had one since the last call.
+  [[nodiscard]] rt::Task<> end_checkpoint_period();
   [[nodiscard]] rt::Task<> close_idle_files();
   // Of the logs that are due for compaction, the one that needs it most.
   [[nodiscard]] rt::Task<std::optional<internal::DirtyLog>> find_dirtiest();

@@ -1,6 +1,7 @@
 #include "storage/storage.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/result.h"
@@ -105,9 +106,15 @@ void Storage::start() {
   state.scope.spawn(state.checkpoint_every(options.high_watermark_interval,
                                            {.high_watermarks = true, .cleaned = true}));
   state.scope.spawn(state.checkpoint_every(options.log_start_interval, {.log_starts = true}));
-  state.scope.spawn(state.retention_every(options.retention_interval));
-  state.scope.spawn(state.close_idle_files());
-  if (options.sync == LogSync::kOs) state.scope.spawn(state.flush_in_time());
+  constexpr base::Duration kIdleFilesPeriod = std::chrono::seconds(60);
+  constexpr base::Duration kCheckpointPeriod = std::chrono::milliseconds(500);
+  constexpr base::Duration kFlushPeriod = std::chrono::milliseconds(500);
+  state.scope.spawn(state.in_stores_every(options.retention_interval, &LogStore::apply_retention));
+  state.scope.spawn(state.in_stores_every(kIdleFilesPeriod, &LogStore::close_idle_files));
+  state.scope.spawn(state.in_stores_every(kCheckpointPeriod, &LogStore::end_checkpoint_period));
+  if (options.sync == LogSync::kOs) {
+    state.scope.spawn(state.in_stores_every(kFlushPeriod, &LogStore::flush_due));
+  }
   state.started = true;
   state.start_cleaners();
 }

@@ -172,6 +172,7 @@ struct LogState : TailOwner {
   std::vector<base::Offset> producer_snapshots;      // files there are, ascending
   base::Offset unsynced_snapshot = base::kNoOffset;  // the newest one, while it may not be durable
   std::uint64_t bytes_since_checkpoint = 0;
+  std::uint64_t checkpoint_period = 0;  // the store's, at the last one
 
   // The commit side.
   CommitPhase phase = CommitPhase::kIdle;

@@ -15,13 +15,26 @@ namespace moldau::storage::internal {
 
 namespace {
 
+// A checkpoint makes a file and removes one. A log's second one within a period is put off until
+// the period ends, or until it has so many times the bytes.
+constexpr std::uint64_t kPutOffTimesMax = 8;
+
 bool rolled_is_written(const LogState& log) {
   return !log.rolled.empty() &&
          log.rolled.front().segment->written == log.rolled.front().segment->size;
 }
 
 bool checkpoint_is_due(const LogState& log) {
-  return log.bytes_since_checkpoint >= log.store->options.checkpoint_bytes;
+  const bool had_one = log.checkpoint_period == log.store->checkpoint_period;
+  const std::uint64_t times = had_one ? kPutOffTimesMax : 1;
+  return log.bytes_since_checkpoint >= times * log.store->options.checkpoint_bytes;
+}
+
+void note_checkpoint(LogState& log) {
+  StoreState& store = *log.store;
+  log.bytes_since_checkpoint = 0;
+  log.checkpoint_period = store.checkpoint_period;
+  store.checkpointed.insert(store.key_of(log.committer->directory(), log.partition));
 }
 
 rt::Task<Result<void>> finish_one(LogState& log) {
@@ -42,7 +55,7 @@ rt::Task<Result<void>> finish_one(LogState& log) {
 }
 
 rt::Task<Result<void>> write_checkpoint(LogState& log) {
-  log.bytes_since_checkpoint = 0;
+  note_checkpoint(log);
   const base::Offset offset = log.end;
   const base::SharedBytes snapshot = logstate::encode_producer_snapshot(log.producer_state());
   const std::uint64_t truncations = log.truncations;

@@ -127,24 +127,6 @@ rt::Task<Result<void>> StorageState::clean_checkpoints(std::size_t index) {
   co_return co_await write_checkpoints(index, kAllCheckpoints);
 }
 
-rt::Task<> StorageState::flush_in_time() {
-  constexpr base::Duration kPeriod = std::chrono::milliseconds(500);
-  while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) {
-    for (const auto& store : stores) {
-      co_await rt::call(loop(), store->loop(), store->flush_due());
-    }
-  }
-}
-
-rt::Task<> StorageState::close_idle_files() {
-  constexpr base::Duration kPeriod = std::chrono::seconds(60);
-  while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) {
-    for (const auto& store : stores) {
-      co_await rt::call(loop(), store->loop(), store->close_idle_files());
-    }
-  }
-}
-
 rt::Task<> StorageState::checkpoint_every(base::Duration interval, CheckpointFiles files) {
   while (co_await rt::sleep_for(loop(), interval, scope.token())) {
     for (std::size_t i = 0; i < directories.size(); ++i) {
@@ -156,10 +138,10 @@ rt::Task<> StorageState::checkpoint_every(base::Duration interval, CheckpointFil
   }
 }
 
-rt::Task<> StorageState::retention_every(base::Duration interval) {
+rt::Task<> StorageState::in_stores_every(base::Duration interval, StoreWork work) {
   while (co_await rt::sleep_for(loop(), interval, scope.token())) {
     for (const auto& store : stores) {
-      co_await rt::call(loop(), store->loop(), store->apply_retention());
+      co_await rt::call(loop(), store->loop(), (*store.*work)());
     }
   }
 }

@@ -127,9 +127,8 @@ struct StorageState final : CheckpointWriter {
   [[nodiscard]] rt::Task<Result<void>> write_file(std::size_t index, std::string_view name,
                                                   std::string content);
   [[nodiscard]] rt::Task<> checkpoint_every(base::Duration interval, CheckpointFiles files);
-  [[nodiscard]] rt::Task<> flush_in_time();
-  [[nodiscard]] rt::Task<> close_idle_files();
-  [[nodiscard]] rt::Task<> retention_every(base::Duration interval);
+  using StoreWork = rt::Task<> (LogStore::*)();
+  [[nodiscard]] rt::Task<> in_stores_every(base::Duration interval, StoreWork work);
   // As the options say now: those that run go on at the new rate.
   void start_cleaners();
   [[nodiscard]] rt::Task<> run_cleaner();

@@ -136,6 +136,9 @@ struct StoreState {
   // An opening of them has failed.
   std::set<LogKey> opened_in_vain;
   std::vector<UnsyncedLog> unsynced;
+  // Counted by LogStore::end_checkpoint_period(), and the logs that had a checkpoint in this one.
+  std::uint64_t checkpoint_period = 1;
+  std::set<LogKey> checkpointed;
   // After the logs: a killed process destroys its rounds in flight while their logs still are.
   std::vector<std::unique_ptr<Committer>> committers;
   rt::Scope scope;
