@@ -82,7 +82,8 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   const std::size_t staged_first = std::min(frame_size, kFrameStagingBytes);
   if (staged().size() < staged_first) CO_TRY(co_await stage(staged_first));
   Frame frame{.bytes = {}, .share = FrameBudget::Share(*budget_, known_)};
-  const std::size_t first = std::min(frame_size, kFrameClaimBytes);
+  const bool trusted = sends_large_ && budget_->is_ample();
+  const std::size_t first = std::min(frame_size, trusted ? kFrameFirstBytes : kFrameClaimBytes);
   if (!co_await frame.share.take(first, token)) co_return std::unexpected(FrameError::kStopped);
   base::ByteBuffer block(first);
   const std::size_t here = std::min(frame_size, staged_to_ - staged_from_);
@@ -91,6 +92,7 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   CO_TRY(co_await receive_rest(block, frame_size, frame.share, token));
   in_frame_ = false;
   known_ = true;
+  sends_large_ = sends_large_ || frame_size > kFrameClaimBytes;
   frame.share.complete();
   frame.bytes = block.freeze();
   co_return frame;

@@ -4,7 +4,8 @@
 // bytes arrive: the block grows in steps (staging block, kFrameClaimBytes, kFrameFirstBytes, then
 // kFrameGrowth times what is there), and the budget is charged with twice what is there at most,
 // or, while that is ample, with kFrameFirstBytes. So a claimed size alone costs nothing, and yet
-// few bytes are copied when a block grows. Sizes are checked as Kafka does (negative, or over
+// few bytes are copied when a block grows: a connection that has sent a frame above
+// kFrameClaimBytes leaves out that step. Sizes are checked as Kafka does (negative, or over
 // socket.request.max.bytes: the connection is closed). One loop.
 #pragma once
 
@@ -79,6 +80,7 @@ class FrameReader {
   std::uint64_t received_bytes_ = 0;
   bool in_frame_ = false;
   bool known_ = false;                             // a whole frame has come
+  bool sends_large_ = false;                       // one above kFrameClaimBytes
   const FrameBudget::Share* receiving_ = nullptr;  // while the peer has to go on with its frame
 };
 

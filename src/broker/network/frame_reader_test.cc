@@ -179,8 +179,10 @@ rt::Task<> receive_claimed(rt::Loop& loop, rt::Listener& listener, Claimed& clai
   FrameReader reader(**connection, budget, std::size_t{100} << 20);
   rt::Scope scope(loop);
   const auto read = [](FrameReader& from, Claimed& into) -> rt::Task<> {
-    const auto frame = co_await from.next({});
-    if (!frame) into.end = frame.error();
+    while (!into.end) {
+      const auto frame = co_await from.next({});
+      if (!frame) into.end = frame.error();
+    }
   };
   scope.spawn(read(reader, claimed));
   co_await rt::sleep_for(loop, 500ms);
@@ -188,28 +190,44 @@ rt::Task<> receive_claimed(rt::Loop& loop, rt::Listener& listener, Claimed& clai
   co_await scope.join();
 }
 
+// Behind whole frames one that claims 100 MiB, with so much of it.
+Claimed claim(std::vector<base::SharedBytes> frames, std::size_t sent) {
+  sim::Simulation world({.seed = 5});
+  sim::Node& server = world.add_node({});
+  sim::Node& client = world.add_node({});
+  auto listener =
+      sim::run_task(world, server.loop(0), listen_on(server.loop(0), {.host = "", .port = 9092}));
+  base::ByteBuffer bytes;
+  base::store_be(bytes.extend(4).data(), std::int32_t{100 << 20});
+  static_cast<void>(bytes.extend(sent));
+  frames.push_back(bytes.freeze());
+  rt::Scope scope(client.loop(0));
+  scope.spawn(
+      send_all(client.loop(0), {.host = server.address(), .port = 9092}, std::move(frames)));
+  Claimed claimed;
+  sim::run_task(world, server.loop(0), receive_claimed(server.loop(0), *listener, claimed));
+  EXPECT_EQ(claimed.end, FrameError::kCut);
+  EXPECT_TRUE(world.run_until([&] { return scope.size() == 0; }, 1min));
+  return claimed;
+}
+
 // A claim of 100 MiB costs what has come of it, and what is about to come.
 TEST(FrameReader, AClaimedSizeTakesNothingFromTheBudget) {
   for (const std::size_t sent : {std::size_t{100}, kFrameFirstBytes + 10, std::size_t{5} << 20}) {
-    sim::Simulation world({.seed = 5});
-    sim::Node& server = world.add_node({});
-    sim::Node& client = world.add_node({});
-    auto listener =
-        sim::run_task(world, server.loop(0), listen_on(server.loop(0), {.host = "", .port = 9092}));
-    base::ByteBuffer bytes;
-    base::store_be(bytes.extend(4).data(), std::int32_t{100 << 20});
-    static_cast<void>(bytes.extend(sent));
-    rt::Scope scope(client.loop(0));
-    scope.spawn(
-        send_all(client.loop(0), {.host = server.address(), .port = 9092}, {bytes.freeze()}));
-    Claimed claimed;
-    sim::run_task(world, server.loop(0), receive_claimed(server.loop(0), *listener, claimed));
-    EXPECT_EQ(claimed.end, FrameError::kCut);
-    EXPECT_LE(claimed.used, std::max(kFrameFirstBytes, 2 * sent)) << sent;
+    const std::size_t used = claim({}, sent).used;
+    EXPECT_LE(used, std::max(kFrameFirstBytes, 2 * sent)) << sent;
     // What fits the staging block is not charged before it is whole.
-    EXPECT_GE(claimed.used, sent > kFrameStagingBytes ? sent : 0);
-    EXPECT_TRUE(world.run_until([&] { return scope.size() == 0; }, 1min));
+    EXPECT_GE(used, sent > kFrameStagingBytes ? sent : 0);
   }
+}
+
+// Of each request of a producer 64 KiB were copied from one block to the next.
+TEST(FrameReader, OnlyWhoHasSentALargeFrameGetsTheLargeBlockAtOnce) {
+  const base::SharedBytes small = framed(std::string(kFrameClaimBytes, 'x'));
+  const base::SharedBytes large = framed(std::string(kFrameClaimBytes + 1, 'x'));
+  EXPECT_EQ(claim({small}, 2 * kFrameStagingBytes).used, kFrameClaimBytes);
+  EXPECT_EQ(claim({large, small}, 2 * kFrameStagingBytes).used, kFrameFirstBytes);
+  EXPECT_EQ(claim({large}, 100).used, 0U);
 }
 
 rt::Task<> take_and_hold(rt::Loop& loop, FrameBudget& budget, std::size_t bytes, bool complete,
