@@ -146,6 +146,8 @@ class Kafka(Broker):
         words = done.stdout.split()
         if done.returncode != 0 or len(words) != 2:
             raise self.error(f"start.sh: {done.stdout}{done.stderr}")
+        if b"brief.jvm" in pathlib.Path(f"/proc/{self.pid}/cmdline").read_bytes():
+            raise self.error("its Java is set up to start quickly, not to be measured: unset BRIEF")
         return time.monotonic() - int(words[1]) / 1000
 
 

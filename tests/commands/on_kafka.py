@@ -35,7 +35,7 @@ def main():
     port, _ = ports.free_ports(2)
     try:
         subprocess.run([HERE.parent / "kafka" / "start.sh", home, folder, str(port), *PROPERTIES],
-                       check=True, env={**os.environ, "HEAP": "512m"})
+                       check=True, env={**os.environ, "HEAP": "512m", "BRIEF": "1"})
         client = KafkaClient(folder / "files", f"127.0.0.1:{port}")
         client.data = folder / "data"
         return run_checks(CHECKS, client, sys.argv[3:])

@@ -5,6 +5,9 @@
 #   4.3.1   broker and all command-line tools (the default)
 #   4.4.0   the broker to compare with; Maven Central has no command-line tools of it
 #   others  the broker (45 MB)
+#
+# Its scripts run Java so that it starts quickly (config/brief.jvm), not so that it is fast in the
+# long run: whoever measures sets KAFKA_JVM_PERFORMANCE_OPTS, as start.sh does.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 source ../../tools/setup.sh
@@ -74,12 +77,24 @@ write_logging() {
 XML
 }
 
+# For `java @FILE`.
+write_brief_options() {
+  cat <<'OPTIONS'
+# Java that lives for seconds: the better compiler and collector would cost more than they gain, and
+# so does checking Apache Kafka's classes each time.
+-XX:+UseSerialGC -XX:TieredStopAtLevel=1
+-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
+OPTIONS
+}
+
 write_runner() {
   cat <<'SH'
 #!/usr/bin/env bash
-# kafka-run-class.sh CLASS ARGUMENT...   KAFKA_HEAP_OPTS, KAFKA_OPTS and KAFKA_LOG_LEVEL are heard.
+# kafka-run-class.sh CLASS ARGUMENT...
+# KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS, KAFKA_OPTS and KAFKA_LOG_LEVEL are heard.
 home=$(cd "$(dirname "$(readlink -f "$0")")/.." && pwd)
-exec java ${KAFKA_HEAP_OPTS:--Xmx512m} -Dlog4j2.configurationFile="$home/config/log4j2.xml" \
+exec java ${KAFKA_HEAP_OPTS:--Xmx512m} ${KAFKA_JVM_PERFORMANCE_OPTS:-"@$home/config/brief.jvm"} \
+  -Dlog4j2.configurationFile="$home/config/log4j2.xml" \
   -Dlog.level="${KAFKA_LOG_LEVEL:-WARN}" ${KAFKA_OPTS:-} -cp "$home/libs/*" "$@"
 SH
 }
@@ -89,16 +104,23 @@ write_tool() {
   printf 'exec "$here/kafka-run-class.sh" %s "$@"\n' "$1"
 }
 
-# Also into a home that was made when the list was shorter.
-write_tools() {
-  local pair script
+# put FILE MODE: from the standard input, whole or not at all, since others may be running it.
+put() {
+  cat >"$home/$1.$$"
+  chmod "$2" "$home/$1.$$"
+  mv "$home/$1.$$" "$home/$1"
+}
+
+# All but the jars; also into a home that another version of this script has made.
+write_scripts() {
+  local pair
+  write_logging | put config/log4j2.xml 644
+  write_brief_options | put config/brief.jvm 644
+  write_runner | put bin/kafka-run-class.sh 755
   for pair in "${tool_classes[@]}"; do
-    script=$home/bin/kafka-${pair%%=*}.sh
-    [ ! -x "$script" ] || continue
-    write_tool "${pair#*=}" >"$script.$$"
-    chmod +x "$script.$$"
-    mv "$script.$$" "$script"
+    write_tool "${pair#*=}" | put "bin/kafka-${pair%%=*}.sh" 755
   done
+  put made-by 644 <home.sh
 }
 
 make_home() {
@@ -109,15 +131,12 @@ make_home() {
   mvn -q -B -Dstyle.color=never -f "$part/pom.xml" \
     org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
     -DincludeScope=runtime -DoutputDirectory="$part/libs" >&2
-  write_logging >"$part/config/log4j2.xml"
-  write_runner >"$part/bin/kafka-run-class.sh"
-  chmod +x "$part/bin/kafka-run-class.sh"
   rm -rf "$home"
   mv "$part" "$home"
 }
 
 # Whoever asks for a home runs its tools, and they are Java.
 need java >&2
-[ -x "$home/bin/kafka-run-class.sh" ] || make_home
-write_tools
+[ -d "$home/libs" ] || make_home
+cmp --silent home.sh "$home/made-by" || write_scripts
 echo "$home"

@@ -54,7 +54,7 @@ class Kafka:
         self.properties = [*PROPERTIES, *properties]
         command = [HERE / "start.sh", home, folder, str(port), *self.properties]
         levels = [f"--feature {name}.version=0" for name in LATER_FEATURES]
-        environment = {**os.environ, "HEAP": "512m",
+        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1",
                        "FORMAT": " ".join([f"--release-version {RELEASE}", *levels])}
         self.starting = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
 

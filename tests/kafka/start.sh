@@ -5,7 +5,9 @@
 #
 # HOME comes from home.sh. FOLDER gets server.properties, data/ (formatted if it is not), server.log
 # and pid; the controller listens on PORT+1. HEAP=1g sets the heap,
-# FORMAT='--release-version 4.3' what a new directory is formatted with. Prints `ready_ms N`.
+# FORMAT='--release-version 4.3' what a new directory is formatted with. Java runs as Apache Kafka's
+# own script has it; with BRIEF=1 as is best for a minute, and not for measuring.
+# Prints `ready_ms N`.
 set -euo pipefail
 home=$1 folder=$2 port=$3
 shift 3
@@ -34,8 +36,10 @@ if ! [ -f "$folder/data/meta.properties" ]; then
     >"$folder/format.log" 2>&1
 fi
 export KAFKA_HEAP_OPTS="-Xms${HEAP:-1g} -Xmx${HEAP:-1g}" KAFKA_LOG_LEVEL=INFO
-export KAFKA_OPTS="${KAFKA_OPTS:-} -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20"
-KAFKA_OPTS+=" -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent"
+if [ -z "${BRIEF:-}" ]; then
+  export KAFKA_JVM_PERFORMANCE_OPTS="-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20
+    -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent"
+fi
 started=$(date +%s%N)
 setsid "$home/bin/kafka-server-start.sh" "$config" >"$folder/server.log" 2>&1 </dev/null &
 echo $! >"$folder/pid"

@@ -22,7 +22,8 @@ javac -cp "$home/libs/*" -d "$work/classes" "$here"/java/*.java
 "$build/codec_peer" draw "$work/ours" "$seed" "$count"
 status=0
 kafka_side() {
-  java -Xmx1g -cp "$work/classes:$home/libs/*" CodecPeer "$home/libs" "$1" "$2" "$seed" "$3"
+  java -Xmx1g "@$home/config/brief.jvm" -cp "$work/classes:$home/libs/*" \
+    CodecPeer "$home/libs" "$1" "$2" "$seed" "$3"
 }
 kafka_side "$work/ours" "$work/theirs" "$count" | tee "$work/kafka.out" || status=1
 [ -s "$work/theirs" ] || {

@@ -6,8 +6,6 @@ import threading
 
 from place import HERE, Failure
 
-# It lives for a few minutes: the better compiler would cost more than it gains.
-JVM = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 SECONDS_MAX = 120  # of a command
 
 
@@ -19,8 +17,9 @@ class Client:
                         f"{home}/libs/*", *HERE.glob("*.java")], check=True)
         with open(folder / "client.log", "wb") as log:
             self.process = subprocess.Popen(
-                ["java", *JVM, f"-Dlog4j2.configurationFile={home}/config/log4j2.xml",
-                 "-Dlog.level=ERROR", "-cp", f"{classes}:{home}/libs/*", "Client"],
+                ["java", "-Xmx256m", f"@{home}/config/brief.jvm",
+                 f"-Dlog4j2.configurationFile={home}/config/log4j2.xml", "-Dlog.level=ERROR",
+                 "-cp", f"{classes}:{home}/libs/*", "Client"],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
 
     def ask(self, place, what, **more):

@@ -17,8 +17,6 @@ from journal import NAME as JOURNAL, Journal  # noqa: E402
 
 START_SECONDS_MAX = 60
 REFUSAL_SECONDS_MAX = 20
-# It lives for seconds: the better compiler would cost more than it gains.
-KAFKA_JVM = "-Xmx400m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 TOPIC = "exchange"
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 RESERVE = "moldau.reserve"
@@ -115,7 +113,7 @@ class Place:
                          "--override", f"moldau.http.listener=127.0.0.1:{self.http}"]
         else:
             arguments = [f"{self.kafka_home}/bin/kafka-server-start.sh", str(self.properties)]
-        environment = dict(os.environ, KAFKA_HEAP_OPTS=KAFKA_JVM, KAFKA_LOG_LEVEL="INFO")
+        environment = dict(os.environ, KAFKA_HEAP_OPTS="-Xmx400m", KAFKA_LOG_LEVEL="INFO")
         with open(log, "wb") as out:
             self.process = subprocess.Popen(arguments, stdout=out, stderr=out,
                                             stdin=subprocess.DEVNULL, env=environment,

@@ -8,8 +8,6 @@ import time
 import segments
 from output import Output
 
-# Most tools live for a moment: the better compiler would cost more than it gains.
-JVM = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 SECONDS_MAX = 120  # of a tool
 
 
@@ -35,7 +33,8 @@ class Side:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def java(self, path, *words):
-        return ["java", *JVM, f"-Dlog4j2.configurationFile={self.home}/config/log4j2.xml",
+        return ["java", "-Xmx256m", f"@{self.home}/config/brief.jvm",
+                f"-Dlog4j2.configurationFile={self.home}/config/log4j2.xml",
                 "-Dlog.level=ERROR", "-cp", path, *words]
 
     def close(self):
