@@ -9,6 +9,10 @@ root=$1
 shift
 export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros
+# The compiler's heap in large pages, grown in large steps, with more freed blocks at hand: an
+# eighth of its time (decision 7).
+GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
+export GLIBC_TUNABLES+=:glibc.malloc.tcache_count=4000
 
 if [[ " $* " == *" -emit-pch "* ]]; then
   "$@"

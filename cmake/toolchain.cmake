@@ -52,9 +52,10 @@ if(MOLDAU_SANITIZE)
   set(sanitize -fsanitize=${MOLDAU_SANITIZE} -fno-sanitize-recover=all)
   if(MOLDAU_SANITIZE MATCHES address)
     # A third of the time to compile (decision 7): checks of memory are calls, not code in place; a
-    # null pointer is found by AddressSanitizer as well.
+    # null pointer is found by AddressSanitizer as well; only the smallest functions are inlined.
     list(APPEND sanitize -fno-sanitize=null,object-size,vptr)
-    add_compile_options("SHELL:-mllvm -asan-instrumentation-with-call-threshold=0")
+    add_compile_options("SHELL:-mllvm -asan-instrumentation-with-call-threshold=0"
+                        "SHELL:-mllvm -inline-threshold=25")
   endif()
   add_compile_options(${sanitize})
   add_link_options(${sanitize})
