@@ -7,6 +7,7 @@ import shutil
 import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
+QUIET_PERCENT = 5  # of a core, that others and the host may take
 KERNEL_THREADS = 2  # the process whose children are the kernel's own threads
 
 
@@ -76,10 +77,20 @@ class Activity:
                 "own": own.user + own.system}
 
     def ended(self, measured_seconds):
-        """Seconds of wall time; of a core, in percent: all others, kernel threads, steal."""
+        """Seconds of wall time; of a core, in percent: kernel threads, all others and steal."""
         now = self.sample()
         gone = {name: now[name] - self.started[name] for name in now}
         others = gone["busy"] - gone["kernel"] - gone["own"] - measured_seconds
         percent = 100 / gone["wall"]
-        return {"wall": gone["wall"], "others": max(0.0, others) * percent,
-                "kernel": gone["kernel"] * percent, "steal": gone["steal"] * percent}
+        return {"wall": gone["wall"], "kernel": gone["kernel"] * percent,
+                "disturbed": (max(0.0, others) + gone["steal"]) * percent}
+
+
+def quietest(measure, tries):
+    """Measures until the machine was quiet for it, at most so often: the least disturbed result,
+    whatever it says, and how many there were. While the host keeps the cores from running, a p99
+    tells about the host."""
+    results = [measure()]
+    while results[-1].disturbed > QUIET_PERCENT and len(results) < tries:
+        results.append(measure())
+    return min(results, key=lambda result: result.disturbed), len(results)

@@ -9,12 +9,13 @@ import json
 import pathlib
 import statistics
 
+from machine import QUIET_PERCENT
+
 SYSTEMS = ("Kafka", "Moldau")
 CPU = "broker CPU, us a record"
 CLIENT_CORE = "client, % of a core"
 OTHERS = "others and steal, % of a core"
 CLIENT_BOUND_PERCENT = 85
-QUIET_PERCENT = 5
 # What Moldau promises whatever Kafka does: row, figure, and the most that its median may be.
 LIMITS = [
     ("start", "first answer, ms", 50),

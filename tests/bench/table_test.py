@@ -6,12 +6,14 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import types
 import unittest
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
+import machine  # noqa: E402
 import table  # noqa: E402
 
 ROW, METRIC = "produce 1 KiB on 1", "records/s"
@@ -203,6 +205,21 @@ class File(unittest.TestCase):
         before = json.loads(self.path.read_text("utf-8"))
         self.assertEqual(self.compare()[0], 0)
         self.assertEqual(json.loads(self.path.read_text("utf-8")), before)
+
+
+class Quietest(unittest.TestCase):
+    @staticmethod
+    def chosen(loads, tries):
+        """Of loads that are (disturbed, p99): the p99 that counts, and how many were made."""
+        results = (types.SimpleNamespace(disturbed=one, p99=p99) for one, p99 in loads)
+        result, count = machine.quietest(lambda: next(results), tries)
+        return result.p99, count
+
+    def test_the_first_quiet_load_counts_although_another_looks_better(self):
+        self.assertEqual(self.chosen([(40, 3), (machine.QUIET_PERCENT, 9), (0, 2)], 4), (9, 2))
+
+    def test_without_a_quiet_one_the_least_disturbed_counts(self):
+        self.assertEqual(self.chosen([(40, 3), (8, 9), (20, 4), (0, 2)], 3), (9, 3))
 
 
 if __name__ == "__main__":
