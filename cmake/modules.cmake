@@ -51,6 +51,15 @@ function(add_pch name header)
   target_compile_options(${name} PRIVATE ${ARGN} "SHELL:-Xclang -fno-pch-timestamp")
 endfunction()
 
+# The target tier_<tier> builds the binary, and tests.list names it.
+function(add_to_tier tier binary arguments)
+  if(NOT TARGET tier_${tier})
+    add_custom_target(tier_${tier})
+  endif()
+  add_dependencies(tier_${tier} ${binary})
+  set_property(GLOBAL APPEND PROPERTY MOLDAU_TESTS "${tier} ${binary} ${arguments}")
+endfunction()
+
 # add_test_binary(<name> TIER <tier> SOURCES files... [DEPS modules...] [LIBS libs...]
 #                 [ARGS arguments...])
 function(add_test_binary name)
@@ -70,7 +79,7 @@ function(add_test_binary name)
   endif()
   add_test(NAME ${name} COMMAND ${name} ${arg_ARGS})
   set_tests_properties(${name} PROPERTIES LABELS ${arg_TIER})
-  set_property(GLOBAL APPEND PROPERTY MOLDAU_TESTS "${arg_TIER} ${name} ${arg_ARGS}")
+  add_to_tier(${arg_TIER} ${name} "${arg_ARGS}")
 endfunction()
 
 # Files of this folder and of some subfolders that end in `suffix`.
@@ -138,7 +147,7 @@ function(add_fuzzer target)
   if(MOLDAU_FUZZ)
     add_executable(${target} ${arg_SOURCES})
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-    set_property(GLOBAL APPEND PROPERTY MOLDAU_TESTS "fuzz ${target} ")
+    add_to_tier(fuzz ${target} "")
   else()
     add_executable(${target} ${arg_SOURCES} ${PROJECT_SOURCE_DIR}/cmake/fuzz_replay.cc)
   endif()

@@ -3,6 +3,7 @@
 # In a script:  source tools/build.sh; build PRESET [TARGET...]
 #
 # On a terminal ninja shows its own progress line; elsewhere each tenth of the way is one line.
+# One build at a time uses a preset's folder; another one waits for it.
 [ "${BASH_SOURCE[0]}" != "$0" ] || set -euo pipefail
 
 MOLDAU_ROOT=${MOLDAU_ROOT:-$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)}
@@ -30,7 +31,24 @@ remove_outdated_pch() {
   done
 }
 
+# The lock is held by descriptor 9, and so until the last compiler has ended.
 build() {
+  local preset=$1 seconds=1 step
+  mkdir -p "$MOLDAU_ROOT/build"
+  {
+    until flock --wait "$seconds" 9; do
+      # 1 is for the time being over; a file system without locks has to do without.
+      [ $? -eq 1 ] || break
+      step=$(sed -nE 's|^\[([0-9]+)/([0-9]+)\].*|: \1 of \2|p' \
+        "$MOLDAU_ROOT/build/$preset/build.log" 2>/dev/null | tail -n 1) || true
+      echo "  waiting for a build of $preset that is under way$step"
+      seconds=30
+    done
+    build_alone "$@"
+  } 9>"$MOLDAU_ROOT/build/$preset.lock"
+}
+
+build_alone() {
   local preset=$1 folder=$MOLDAU_ROOT/build/$1
   shift
   local log=$folder/build.log home

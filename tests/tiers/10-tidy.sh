@@ -4,6 +4,7 @@ source "$(dirname "$0")/lib.sh"
 need build check
 start presets tests/tiers/presets.sh "$LOGS/presets"
 group harness tests/tiers/lib_test.sh
+group ahead tests/tiers/ahead_test.sh
 group tidy_test tools/tidy_test.py
 group tidy tools/tidy
 group config_keys tools/config_keys.py

@@ -152,28 +152,15 @@ forbidden() {
 # binaries_of PRESET TIER: "name arguments" of each test binary that CMake registered for a tier.
 binaries_of() { sed -n "s/^$2 //p" "build/$1/tests.list"; }
 
-# run_binaries PRESET TIER: builds and runs them.
+# run_binaries PRESET TIER: runs them; the target tier_TIER builds them.
 run_binaries() {
   local preset=$1 line
-  build_all_of "$1" "$2"
   while read -r line; do
     # Arguments are split on purpose: CMake wrote them as words.
     # shellcheck disable=SC2086
     start "${line%% *}" "build/$preset/"$line
   done < <(binaries_of "$preset" "$2")
   collect
-}
-
-# Brings build/PRESET/tests.list up to date.
-configure() {
-  timed_build "$1" build.ninja
-}
-
-build_all_of() {
-  local -a names=()
-  configure "$1"
-  mapfile -t names < <(binaries_of "$1" "$2" | cut -d' ' -f1)
-  [ ${#names[@]} -eq 0 ] || timed_build "$1" "${names[@]}"
 }
 
 # timed_build PRESET TARGET...: one line; a build that fails ends the tier.

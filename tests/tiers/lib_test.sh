@@ -14,7 +14,7 @@ expect() {
   mkdir -p "$work/tests/tiers"
   cp "$root/test" "$work/"
   cp -r "$root/tools" "$work/"
-  cp "$root/tests/tiers/lib.sh" "$work/tests/tiers/"
+  cp "$root"/tests/tiers/{lib,ahead}.sh "$work/tests/tiers/"
   printf '#!/usr/bin/env bash\nsource "$(dirname "$0")/lib.sh"\n%s\n' "$body" \
     >"$work/tests/tiers/20-made.sh"
   output=$(cd "$work" && ./test "$@" 2>&1) || got=$?

@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 passed=0 failed=0
 
 names() { cmake --list-presets="$1" | sed -nE 's/^  "([^"]+)".*/\1/p'; }
-is_built() { grep -qE "(timed_build|run_binaries|build_all_of) $1( |$)" tests/tiers/[0-9]*.sh; }
+is_built() { grep -qE "timed_build $1 " tests/tiers/[0-9]*.sh; }
 configures() {
   cmake --preset "$1" -B "$folder/$1" >"$folder/$1.log" 2>&1 &&
     ! grep -i 'warning' "$folder/$1.log" >&2 && [ -f "$folder/$1/build.ninja" ]

@@ -2,10 +2,13 @@
 # real clients against live nodes: one table of all libraries; 1 GB of real input with kills
 # CLIENTS_MEGABYTES=N for another size of the input: 5000 is 1 GB a codec.
 source "$(dirname "$0")/lib.sh"
-need build java go kcat node python
+need build java go kcat node python rust
 group verdicts tests/clients/matrix_test.py
+# First, so that a build of ours that goes ahead has the time in which these wait for registries.
+built=0
+tests/clients/build.sh >"$LOGS/build.log" 2>&1 || built=$?
 timed_build release moldau
-if tests/clients/build.sh >"$LOGS/build.log" 2>&1; then
+if [ "$built" -eq 0 ]; then
   # Its clients mostly wait; the longest of the others goes beside it.
   start matrix tests/clients/matrix.py "$LOGS"
   for suite in stream frameworks partitions java abuse groups kcat; do

@@ -2,9 +2,8 @@
 # every decoder and parser under libFuzzer, a few seconds each (FUZZ_SECONDS=N for longer)
 source "$(dirname "$0")/lib.sh"
 need build check
-build_all_of fuzz fuzz
+timed_build fuzz tier_fuzz codec_peer
 # The codec's target starts from an instance of every message and version.
-timed_build fuzz codec_peer
 mkdir -p build/fuzz-seeds/wire_wire_fuzz
 build/fuzz/codec_peer seeds build/fuzz-seeds/wire_wire_fuzz
 seconds=${FUZZ_SECONDS:-6}
