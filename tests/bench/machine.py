@@ -46,8 +46,8 @@ def process_fields(text):
 
 
 def kernel_seconds():
-    """CPU of the kernel's threads: writeback of what either system wrote, mostly."""
-    total = 0
+    """CPU of each of the kernel's threads: writeback of what either system wrote, mostly."""
+    threads = {}
     for entry in os.listdir("/proc"):
         if not entry.isdigit():
             continue
@@ -57,8 +57,8 @@ def kernel_seconds():
             continue
         fields = process_fields(text)
         if int(fields[1]) == KERNEL_THREADS:
-            total += int(fields[11]) + int(fields[12])
-    return total / TICKS
+            threads[entry] = (int(fields[11]) + int(fields[12])) / TICKS
+    return threads
 
 
 class Activity:
@@ -79,7 +79,10 @@ class Activity:
     def ended(self, measured_seconds):
         """Seconds of wall time; of a core, in percent: kernel threads, all others and steal."""
         now = self.sample()
-        gone = {name: now[name] - self.started[name] for name in now}
+        gone = {name: now[name] - self.started[name] for name in now if name != "kernel"}
+        # One by one: a thread that has ended takes along what it had used before the start.
+        gone["kernel"] = sum(seconds - self.started["kernel"].get(thread, 0)
+                             for thread, seconds in now["kernel"].items())
         others = gone["busy"] - gone["kernel"] - gone["own"] - measured_seconds
         percent = 100 / gone["wall"]
         return {"wall": gone["wall"], "kernel": gone["kernel"] * percent,

@@ -8,6 +8,7 @@ import sys
 import tempfile
 import types
 import unittest
+from unittest import mock
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
@@ -205,6 +206,16 @@ class File(unittest.TestCase):
         before = json.loads(self.path.read_text("utf-8"))
         self.assertEqual(self.compare()[0], 0)
         self.assertEqual(json.loads(self.path.read_text("utf-8")), before)
+
+
+class Activity(unittest.TestCase):
+    def test_a_kernel_thread_that_has_ended_is_no_negative_time(self):
+        samples = [{"wall": wall, "busy": busy, "steal": 0, "own": 0, "kernel": kernel}
+                   for wall, busy, kernel in ((0, 0, {"7": 30, "8": 1}),
+                                              (100, 3, {"8": 2, "9": 2}))]
+        with mock.patch.object(machine.Activity, "sample", side_effect=samples):
+            self.assertEqual(machine.Activity().ended(0),
+                             {"wall": 100, "kernel": 3, "disturbed": 0})
 
 
 class Quietest(unittest.TestCase):
