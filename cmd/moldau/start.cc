@@ -21,6 +21,9 @@ namespace {
 const std::map<std::string, io::DiskBackend> kDisks{{"auto", io::DiskBackend::kAuto},
                                                     {"uring", io::DiskBackend::kUring},
                                                     {"workers", io::DiskBackend::kWorkers}};
+const std::map<std::string, io::IdlePoll> kIdlePolls{{"auto", io::IdlePoll::kAuto},
+                                                     {"always", io::IdlePoll::kAlways},
+                                                     {"never", io::IdlePoll::kNever}};
 const std::map<std::string, base::LogLevel> kLevels{{"trace", base::LogLevel::kTrace},
                                                     {"debug", base::LogLevel::kDebug},
                                                     {"info", base::LogLevel::kInfo},
@@ -104,15 +107,21 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
 
 // The console is there first: it tells what a long start is at, and a port that is taken is told
 // before there are clients. It is gone before the node's parts are.
-rt::Task<bool> serve_with_console(broker::Broker& node, rt::Loop& loop, rt::Event& end,
+rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
                                   rt::Scope& scope) {
+  rt::Loop& loop = runtime.loop(0);
+  const auto process = [&runtime] {
+    rt::ProcessStats stats = io::process_stats();
+    stats.idle_poll = runtime.idle_poll_time();
+    return stats;
+  };
   broker::NodeAdmin admin(node);
   std::optional<console::Console> console;
   if (const auto& http = node.config().network.http) {
     console.emplace(admin, loop,
                     console::ConsoleOptions{.endpoint = {.host = http->host, .port = http->port},
                                             .metric_names = node.config().metric_names,
-                                            .process = &io::process_stats});
+                                            .process = process});
     const auto listening = co_await console->start();
     if (!listening) {
       LOG_ERROR(loop.log(), "server", "{}", listening.error());
@@ -134,7 +143,7 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded)
   rt::Event end(loop);
   rt::Scope scope(loop);
   scope.spawn(wait_for_signal(runtime, node, scope.token(), end));
-  const bool well = co_await serve_with_console(node, loop, end, scope);
+  const bool well = co_await serve_with_console(node, runtime, end, scope);
   co_await scope.stop_and_join();
   co_await node.stop();
   LOG_INFO(loop.log(), "server", "stopped");
@@ -148,6 +157,7 @@ int start(const StartOptions& options) {
   runtime_options.cores =
       options.cores != 0 ? options.cores : static_cast<std::size_t>(loaded->config.cores);
   runtime_options.disk = kDisks.at(options.disk);
+  runtime_options.idle_poll = kIdlePolls.at(loaded->config.idle_poll);
   runtime_options.log_format =
       loaded->config.json_log ? io::LogFormat::kJson : io::LogFormat::kText;
   runtime_options.log_level = kLevels.at(options.log_level);

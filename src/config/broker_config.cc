@@ -106,6 +106,7 @@ void read_node(ValuesReader& values, BrokerConfig& config) {
   }
   config.rack = values.maybe_text("broker.rack");
   config.cores = values.int32("moldau.cores");
+  config.idle_poll = values.text("moldau.idle.poll");
   config.json_log = values.text("moldau.log.format") == "json";
   config.metric_names = values.text("moldau.metrics.names");
   config.slow_request_time = values.milliseconds("moldau.slow.request.ms");

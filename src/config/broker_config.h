@@ -241,6 +241,7 @@ struct BrokerConfig {
   bool is_controller = false;
   std::optional<std::string> rack;
   std::int32_t cores = 0;  // moldau.cores; 0: what the cgroup and affinity allow
+  std::string idle_poll;   // moldau.idle.poll
 
   bool json_log = false;                // moldau.log.format
   std::string metric_names;             // moldau.metrics.names

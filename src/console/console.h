@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -30,7 +31,7 @@ struct ConsoleOptions {
   rt::Endpoint endpoint;
   std::string metric_names = "moldau";  // when a request does not say which: metrics.h
   // Asked off the loop; null: the process tells nothing of itself.
-  rt::ProcessStats (*process)() = nullptr;
+  std::function<rt::ProcessStats()> process = nullptr;
 };
 
 class Console {

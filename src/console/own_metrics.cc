@@ -185,6 +185,9 @@ void memory_part(MetricsText& text, const NodeMetrics& metrics) {
              static_cast<double>(metrics.process->heap_used_bytes));
   text.value("moldau_heap_bytes", {{"state", "free"}},
              static_cast<double>(metrics.process->heap_free_bytes));
+  text.single("moldau_idle_poll_seconds_total", "counter",
+              "Of the CPU time, what idle cores have spent polling (moldau.idle.poll).",
+              seconds(metrics.process->idle_poll));
 }
 
 // Buckets end at 2^power microseconds: 64 us to 33 s.

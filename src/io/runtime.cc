@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "io/internal/event_loop.h"
+#include "io/internal/idle_polling.h"
 #include "io/internal/memory_trimmer.h"
 #include "io/internal/ring.h"
 #include "io/internal/shared.h"
@@ -35,6 +36,7 @@ class LoopRuntime final : public Runtime {
     }
     signals_.emplace(*loops_.front());
     trimmer_.emplace(shared_, faces_);
+    idle_polling_.emplace(options.idle_poll, this_machine(), faces_, shared_.blocking);
   }
 
   // Threads of the pools may still be on their way out of a loop that they posted to.
@@ -53,15 +55,18 @@ class LoopRuntime final : public Runtime {
     co_return co_await signals_->wait(token);
   }
   [[nodiscard]] DiskBackend disk_backend() const override { return shared_.disk_backend; }
+  [[nodiscard]] base::Duration idle_poll_time() const override { return idle_polling_->cpu_time(); }
 
  private:
   [[nodiscard]] bool start_threads();
+  [[nodiscard]] rt::Task<int> with_timers(rt::Task<int> main);
 
   Shared shared_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
   std::vector<rt::Loop*> faces_;
   std::optional<Signals> signals_;
   std::optional<MemoryTrimmer> trimmer_;
+  std::optional<IdlePolling> idle_polling_;
   std::vector<pthread_t> threads_;  // of all loops but the first
   bool ran_ = false;
 };
@@ -82,11 +87,18 @@ struct MainRun {
   std::coroutine_handle<promise_type> handle;
 };
 
-MainRun run_main(rt::Task<int> main, EventLoop& loop, MemoryTrimmer& trimmer, int& code) {
-  trimmer.start();
+MainRun run_main(rt::Task<int> main, EventLoop& loop, int& code) {
   code = co_await std::move(main);
-  trimmer.stop();
   loop.stop();
+}
+
+rt::Task<int> LoopRuntime::with_timers(rt::Task<int> main) {
+  trimmer_->start();
+  idle_polling_->start();
+  const int code = co_await std::move(main);
+  idle_polling_->stop();
+  trimmer_->stop();
+  co_return code;
 }
 
 void* enter_loop(void* loop) {
@@ -113,7 +125,7 @@ int LoopRuntime::run(rt::Task<int> main) {
   ASSERT(!std::exchange(ran_, true));
   constexpr int kNotStarted = 1;
   int code = kNotStarted;
-  const MainRun whole = run_main(std::move(main), *loops_.front(), *trimmer_, code);
+  const MainRun whole = run_main(with_timers(std::move(main)), *loops_.front(), code);
   rt::ResumeJob start;
   start.waiter = whole.handle;
   if (start_threads()) {

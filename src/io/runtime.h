@@ -31,6 +31,14 @@ enum class DiskBackend : std::uint8_t {
 };
 [[nodiscard]] std::string_view to_string(DiskBackend backend);
 
+// Whether idle cores poll instead of halting while readers are woken often
+// (rt::Loop::count_reader_woken): docs/decisions/0019-idle-polling.md.
+enum class IdlePoll : std::uint8_t {
+  kAuto,  // while the host is slow to wake them, if they are all ours and there is no quota
+  kAlways,
+  kNever,
+};
+
 enum class LogFormat : std::uint8_t { kText, kJson };
 // A line as the log has it now, with its end: for what is said before there is a Runtime.
 [[nodiscard]] std::string log_line(LogFormat format, base::LogLevel level, std::string_view module,
@@ -41,6 +49,7 @@ struct RuntimeOptions {
   DiskBackend disk = DiskBackend::kAuto;
   std::size_t disk_threads_max =
       16;  // threads that sync, and as many for the rare calls; all but one started on need
+  IdlePoll idle_poll = IdlePoll::kNever;
   base::LogLevel log_level = base::LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
   int log_descriptor = 2;
@@ -73,6 +82,8 @@ class Runtime {
 
   // What kAuto became.
   [[nodiscard]] virtual DiskBackend disk_backend() const = 0;
+  // CPU time that idle cores have polled away. Any thread.
+  [[nodiscard]] virtual base::Duration idle_poll_time() const = 0;
 };
 
 }  // namespace moldau::io

@@ -79,7 +79,11 @@ class Loop {
   // fails.
   virtual void mark(std::string_view name) = 0;
 
-  // Any thread. The simulator keeps only `busy`, in its own way.
+  // A reader that was waiting has got its records. Where that happens often, the real runtime may
+  // spend idle CPU on waking sooner.
+  virtual void count_reader_woken() {}
+
+  // Any thread. The simulator keeps only `readers_woken` and, in its own way, `busy`.
   [[nodiscard]] virtual LoopStats stats() const { return {}; }
 };
 

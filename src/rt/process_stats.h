@@ -10,6 +10,7 @@ namespace moldau::rt {
 struct ProcessStats {
   base::Timestamp started{0};
   base::Duration cpu{0};
+  base::Duration idle_poll{0};  // of that, what idle cores have polled away
   std::uint64_t resident_bytes = 0;
   std::uint64_t heap_used_bytes = 0;  // handed out by the allocator
   std::uint64_t heap_free_bytes = 0;  // that it keeps for the next ones

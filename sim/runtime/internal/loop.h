@@ -46,10 +46,11 @@ class SimLoop final : public rt::Loop {
   [[nodiscard]] rt::Work& work() override { return work_; }
   [[nodiscard]] base::Logger& log() override { return logger_; }
   void mark(std::string_view name) override { simulation_->mark(*this, name); }
+  void count_reader_woken() override { ++readers_woken_; }
   // A job takes no time here. So that it can be told from none, each look at the clock counts as a
   // microsecond of work.
   [[nodiscard]] rt::LoopStats stats() const override {
-    return {.busy = std::chrono::microseconds(looks_at_clock_)};
+    return {.busy = std::chrono::microseconds(looks_at_clock_), .readers_woken = readers_woken_};
   }
 
   // For the simulated runtime.
@@ -100,6 +101,7 @@ class SimLoop final : public rt::Loop {
   base::Instant stalled_until_{};
   std::size_t queued_ = 0;
   std::int64_t looks_at_clock_ = 0;
+  std::uint64_t readers_woken_ = 0;
   std::vector<Lane> lanes_;  // one a loop of the node, the world's, and the timers'
   std::vector<ArmedTimer> timers_;
   std::vector<std::size_t> free_timers_;

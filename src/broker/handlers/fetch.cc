@@ -190,6 +190,7 @@ class FetchOperation {
       waited_ = std::max(waited_, place.waited);
       complete = complete || place.complete;
     }
+    if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
     if (complete || wait_refused_.count() == 0) return;
     pause_ = std::min(wait_refused_, kPauseMax);
     shard_.tell_parks_too_many();

@@ -71,6 +71,24 @@ TEST_F(FetchTest, ALongPollEndsWithTheFirstRecordsOnEitherLoop) {
   }
 }
 
+// Idle cores poll by this count: neither for readers who are behind, nor for those of a silent log.
+TEST_F(FetchTest, OnlyAReaderWhoWaitedAndGotRecordsCountsAsWoken) {
+  node.create("t", 2);
+  const auto woken = [this] {
+    return loop().stats().readers_woken + node.node->loop(1).stats().readers_woken;
+  };
+  begin(TestNode::fetch_request("t", {{0, 0}, {1, 0}}));
+  ASSERT_TRUE(answered(1s));
+  EXPECT_EQ(woken(), 0U);
+  begin(TestNode::fetch_request("t", {{0, 0}, {1, 0}}));
+  node.produce("t", 1, batch_of({}));
+  ASSERT_TRUE(answered(1s));
+  EXPECT_EQ(woken(), 1U);
+  begin(TestNode::fetch_request("t", {{1, 0}}));
+  ASSERT_TRUE(answered(1s));
+  EXPECT_EQ(woken(), 1U);
+}
+
 TEST_F(FetchTest, TheTimeIsUp) {
   node.create("t", 2);
   const base::Instant began = loop().now();

@@ -1,4 +1,4 @@
-// The machine's clocks; both reads stay in user space (vdso).
+// The machine's clocks; reading the time stays in user space (vdso).
 #pragma once
 
 #include <ctime>
@@ -7,11 +7,12 @@
 
 namespace moldau::io::internal {
 
-[[nodiscard]] inline base::Instant monotonic_now() {
+[[nodiscard]] inline base::Duration read_clock(clockid_t clock) {
   timespec time{};
-  ::clock_gettime(CLOCK_MONOTONIC, &time);
-  return {std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec)};
+  ::clock_gettime(clock, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
+[[nodiscard]] inline base::Instant monotonic_now() { return {read_clock(CLOCK_MONOTONIC)}; }
 [[nodiscard]] inline base::Timestamp wall_clock_now() {
   timespec time{};
   ::clock_gettime(CLOCK_REALTIME, &time);

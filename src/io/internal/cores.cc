@@ -1,11 +1,14 @@
 #include "io/internal/cores.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <fstream>
 #include <iterator>
 #include <sched.h>
+#include <sstream>
+#include <unistd.h>
 
 #include "io/runtime.h"
 
@@ -36,12 +39,12 @@ void add_with_parents(std::vector<std::string>& folders, const std::string& moun
   folders.push_back(mount);
 }
 
+}  // namespace
+
 std::string file_text(const std::string& path) {
   std::ifstream file(path);
   return std::string(std::istreambuf_iterator<char>(file), {});
 }
-
-}  // namespace
 
 std::optional<std::size_t> cores_of_cpu_max(std::string_view text) {
   const std::size_t space = text.find(' ');
@@ -53,34 +56,60 @@ std::optional<std::size_t> cores_of_cfs(std::string_view quota, std::string_view
   return quota_cores(number_in(quota), number_in(period));
 }
 
-std::size_t affinity_cores(AffinityCall call) {
+std::vector<std::size_t> affinity_cpus(AffinityCall call) {
   constexpr std::size_t kCpusMax = 1 << 20;
   // The kernel refuses a set that is smaller than the one it keeps, whatever is in it.
   for (std::size_t cpus = CPU_SETSIZE; cpus <= kCpusMax; cpus *= 2) {
     const std::size_t size = CPU_ALLOC_SIZE(cpus);
     std::vector<cpu_set_t> sets(size / sizeof(cpu_set_t));
     if (call(0, size, sets.data()) == 0) {
-      return static_cast<std::size_t>(std::max(1, CPU_COUNT_S(size, sets.data())));
+      std::vector<std::size_t> numbers;
+      for (std::size_t cpu = 0; cpu < cpus; ++cpu) {
+        if (CPU_ISSET_S(cpu, size, sets.data())) numbers.push_back(cpu);
+      }
+      return numbers;
     }
     if (errno != EINVAL) break;
   }
-  return 1;
+  return {};
 }
 
-std::size_t cores_of(const std::string& root, std::string_view proc_self_cgroup,
-                     std::size_t affinity) {
-  std::size_t cores = affinity;
+std::optional<std::size_t> quota_of(const std::string& root, std::string_view proc_self_cgroup) {
+  std::optional<std::size_t> smallest;
+  const auto count = [&smallest](std::optional<std::size_t> quota) {
+    if (quota) smallest = std::min(*quota, smallest.value_or(*quota));
+  };
   const CgroupFolders folders = cgroup_folders(proc_self_cgroup);
   for (const std::string& folder : folders.v2) {
-    const std::string quota = file_text(root + folder + "/cpu.max");
-    cores = std::min(cores, cores_of_cpu_max(quota).value_or(cores));
+    count(cores_of_cpu_max(file_text(root + folder + "/cpu.max")));
   }
   for (const std::string& folder : folders.v1) {
-    const auto quota = cores_of_cfs(file_text(root + folder + "/cpu.cfs_quota_us"),
-                                    file_text(root + folder + "/cpu.cfs_period_us"));
-    cores = std::min(cores, quota.value_or(cores));
+    count(cores_of_cfs(file_text(root + folder + "/cpu.cfs_quota_us"),
+                       file_text(root + folder + "/cpu.cfs_period_us")));
   }
-  return std::max<std::size_t>(1, cores);
+  return smallest;
+}
+
+std::optional<std::size_t> own_quota() { return quota_of("", file_text("/proc/self/cgroup")); }
+
+std::vector<CpuTimes> cpu_times_of(std::span<const std::size_t> cpus,
+                                   const std::string& proc_stat) {
+  const base::Duration tick = base::Duration(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
+  std::vector<CpuTimes> times(cpus.size());
+  std::istringstream lines(proc_stat);
+  for (std::string line; std::getline(lines, line) && line.starts_with("cpu");) {
+    const auto cpu = number_in(std::string_view(line).substr(3));
+    const auto at = cpu ? std::ranges::find(cpus, static_cast<std::size_t>(*cpu)) : cpus.end();
+    if (at == cpus.end()) continue;
+    enum Column : std::uint8_t { kIdle = 3, kIoWait = 4, kSteal = 7 };
+    std::array<std::int64_t, kSteal + 1> ticks{};
+    std::istringstream columns(line);
+    columns >> line;  // the name
+    for (std::int64_t& column : ticks) columns >> column;
+    times[static_cast<std::size_t>(at - cpus.begin())] = {
+        .idle = tick * (ticks[kIdle] + ticks[kIoWait]), .stolen = tick * ticks[kSteal]};
+  }
+  return times;
 }
 
 CgroupFolders cgroup_folders(std::string_view proc_self_cgroup) {
@@ -109,8 +138,8 @@ CgroupFolders cgroup_folders(std::string_view proc_self_cgroup) {
 namespace moldau::io {
 
 std::size_t available_cores() {
-  return internal::cores_of("", internal::file_text("/proc/self/cgroup"),
-                            internal::affinity_cores());
+  const std::size_t cpus = std::max<std::size_t>(1, internal::affinity_cpus().size());
+  return std::min(cpus, internal::own_quota().value_or(cpus));
 }
 
 }  // namespace moldau::io

@@ -1,14 +1,21 @@
-// How many cores a process may use, from the texts that Linux keeps about it and its affinity mask.
+// Which cores a process may use and how much of them, from its affinity mask and the texts that
+// Linux keeps.
 #pragma once
 
 #include <cstddef>
 #include <optional>
 #include <sched.h>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/time.h"
+
 namespace moldau::io::internal {
+
+// Empty when it cannot be read.
+[[nodiscard]] std::string file_text(const std::string& path);
 
 // Whole cores of a quota, rounded up; nothing when there is none.
 // cgroup v2, cpu.max: "150000 100000" is 2, "max 100000" is none.
@@ -25,13 +32,23 @@ struct CgroupFolders {
 };
 [[nodiscard]] CgroupFolders cgroup_folders(std::string_view proc_self_cgroup);
 
-// CPUs of the calling thread's affinity mask, at least one.
+// The numbers of the CPUs in the calling thread's affinity mask; none when Linux does not tell.
 using AffinityCall = int (*)(pid_t, std::size_t, cpu_set_t*);
-[[nodiscard]] std::size_t affinity_cores(AffinityCall call = &::sched_getaffinity);
+[[nodiscard]] std::vector<std::size_t> affinity_cpus(AffinityCall call = &::sched_getaffinity);
 
-// What the quotas of the cgroups below `root` (a folder in place of /) leave of the affinity's
-// cores, at least one.
-[[nodiscard]] std::size_t cores_of(const std::string& root, std::string_view proc_self_cgroup,
-                                   std::size_t affinity);
+// The smallest quota of the cgroups below `root` (a folder in place of /), in whole cores.
+[[nodiscard]] std::optional<std::size_t> quota_of(const std::string& root,
+                                                  std::string_view proc_self_cgroup);
+[[nodiscard]] std::optional<std::size_t> own_quota();
+
+// Since the machine started.
+struct CpuTimes {
+  base::Duration idle{0};
+  base::Duration stolen{0};  // the host has kept it from running
+  bool operator==(const CpuTimes&) const = default;
+};
+// Of each of these CPUs, from the text of /proc/stat; zero of those that it does not have.
+[[nodiscard]] std::vector<CpuTimes> cpu_times_of(std::span<const std::size_t> cpus,
+                                                 const std::string& proc_stat);
 
 }  // namespace moldau::io::internal

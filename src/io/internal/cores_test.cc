@@ -52,25 +52,24 @@ void write(const TemporaryFolder& root, const std::string& name, const std::stri
   std::ofstream(path) << text;
 }
 
-TEST(Cores, TheSmallestQuotaOfV2AndTheAffinityCount) {
+TEST(Cores, TheSmallestQuotaOfV2Counts) {
   constexpr std::string_view kProc = "0::/pod/box\n";
   const TemporaryFolder root;
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
+  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
   write(root, "sys/fs/cgroup/pod/box/cpu.max", "max 100000\n");
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
+  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
   write(root, "sys/fs/cgroup/pod/box/cpu.max", "350000 100000\n");
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 4U);
+  EXPECT_EQ(quota_of(root.path(), kProc), 4U);
   write(root, "sys/fs/cgroup/pod/cpu.max", "200000 100000\n");
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 2U);
-  EXPECT_EQ(cores_of(root.path(), kProc, 1), 1U);
-  EXPECT_EQ(cores_of(root.path(), "", 3), 3U);
+  EXPECT_EQ(quota_of(root.path(), kProc), 2U);
+  EXPECT_EQ(quota_of(root.path(), ""), std::nullopt);
 }
 
 // A container that sees its own cgroup as the root.
 TEST(Cores, AQuotaAtTheMountPointCounts) {
   const TemporaryFolder root;
   write(root, "sys/fs/cgroup/cpu.max", "150000 100000\n");
-  EXPECT_EQ(cores_of(root.path(), "0::/\n", 8), 2U);
+  EXPECT_EQ(quota_of(root.path(), "0::/\n"), 2U);
 }
 
 TEST(Cores, TheQuotaOfV1Counts) {
@@ -78,9 +77,9 @@ TEST(Cores, TheQuotaOfV1Counts) {
   const TemporaryFolder root;
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_period_us", "100000\n");
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_quota_us", "-1\n");
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
+  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_quota_us", "300000\n");
-  EXPECT_EQ(cores_of(root.path(), kProc, 8), 3U);
+  EXPECT_EQ(quota_of(root.path(), kProc), 3U);
 }
 
 TEST(Cores, TheAffinityOfTheThreadBindsIt) {
@@ -114,8 +113,23 @@ int no_affinity(pid_t, std::size_t, cpu_set_t*) {
 }
 
 TEST(Cores, AMachineOfMoreThan1024CpusIsNotTakenForOneOfOne) {
-  EXPECT_EQ(affinity_cores(&large_machine), 3U);
-  EXPECT_EQ(affinity_cores(&no_affinity), 1U);
+  EXPECT_EQ(affinity_cpus(&large_machine), (std::vector<std::size_t>{0, 1024, 8191}));
+  EXPECT_TRUE(affinity_cpus(&no_affinity).empty());
+}
+
+TEST(Cores, TimesAreThoseOfTheGivenCpus) {
+  using std::chrono::seconds;
+  const std::string stat =
+      "cpu  1 2 3 9600 9900 6 7 9600 9 10\n"
+      "cpu0 1 2 3 200 400 6 7 100 9 10\n"
+      "cpu1 1 2 3 9000 9000 6 7 9000 9 10\n"
+      "cpu12 1 2 3 400 500 6 7 500 9 10\n"
+      "intr 0 1 2 3 4 5 6 7 8\n";
+  const std::vector<std::size_t> cpus{0, 5, 12};
+  EXPECT_EQ(cpu_times_of(cpus, stat),
+            (std::vector<CpuTimes>{{seconds(6), seconds(1)}, {}, {seconds(9), seconds(5)}}));
+  EXPECT_EQ(cpu_times_of(cpus, "cpu0 1 2 3 400\n").front(), (CpuTimes{.idle = seconds(4)}));
+  EXPECT_EQ(cpu_times_of(cpus, ""), std::vector<CpuTimes>(3));
 }
 
 }  // namespace

@@ -204,6 +204,7 @@ rt::LoopStats EventLoop::stats() const {
           .busy = uptime - std::min(uptime, slept),
           .uptime = uptime,
           .connections = connections.load(std::memory_order_relaxed),
+          .readers_woken = readers_woken_.value(),
           .bytes_received = bytes_received.value(),
           .bytes_sent = bytes_sent.value(),
           .disk_operations = disk_operations.value(),

@@ -55,6 +55,7 @@ class EventLoop final : public rt::Loop {
   [[nodiscard]] rt::Work& work() override;
   [[nodiscard]] base::Logger& log() override { return log_; }
   void mark(std::string_view) override {}
+  void count_reader_woken() override { readers_woken_.add(); }
   [[nodiscard]] rt::LoopStats stats() const override;
 
   // From the kernel; any thread.
@@ -117,6 +118,7 @@ class EventLoop final : public rt::Loop {
   Counter jobs_;
   Counter sleeps_;
   Counter posts_received_;
+  Counter readers_woken_;
   Counter queue_depth_;
   Counter queue_depth_max_;
   Counter slept_ns_;
