@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -80,6 +81,10 @@ class Broker:
         if not fields:
             raise self.error("it died")
         return (int(fields[11]) + int(fields[12])) / machine.TICKS
+
+    def polled_seconds(self):
+        """Of cpu_seconds(), what was not work."""
+        return 0
 
     def memory_mb(self, line="VmRSS"):
         """VmRSS is what it has now, VmHWM the most it ever had."""
@@ -172,15 +177,25 @@ class Moldau(Broker):
         self.pid = self.process.pid
         return started
 
+    def get(self, path):
+        """Status and text of a page of its HTTP port."""
+        asking = http.client.HTTPConnection("127.0.0.1", self.port + 2, READY_SECONDS_MAX)
+        with contextlib.closing(asking):
+            asking.request("GET", path)
+            answer = asking.getresponse()
+            return answer.status, answer.read().decode()
+
+    def polled_seconds(self):
+        _, text = self.get("/metrics")
+        return float(re.search(r"^moldau_idle_poll_seconds_total (.*)$", text, re.M)[1])
+
     def wait_until_ready(self):
         """Until /readyz says so: every partition is served."""
         until = time.monotonic() + READY_SECONDS_MAX
         while time.monotonic() < until:
             self.check_alive()
-            asking = http.client.HTTPConnection("127.0.0.1", self.port + 2, READY_SECONDS_MAX)
-            with contextlib.closing(asking), contextlib.suppress(ConnectionError):
-                asking.request("GET", "/readyz")
-                if asking.getresponse().status == http.HTTPStatus.OK:
+            with contextlib.suppress(ConnectionError):
+                if self.get("/readyz")[0] == http.HTTPStatus.OK:
                     return
             time.sleep(0.01)
         raise self.error(f"not ready within {READY_SECONDS_MAX} s")
