@@ -5,6 +5,7 @@
 #   tests/walk/bare.sh FOLDER [MIRROR]      as root; the root is FOLDER/root, 6 GB while it runs
 #
 # Nothing may listen on the ports of README.md. `WALK_BARE=1 ./test walk` runs it, too.
+# With EVERY_TIER=1 a plain ./test is all that is typed there; its logs stay in FOLDER/test-logs.
 set -euo pipefail
 folder=$(realpath -m "${1:?FOLDER}")
 mirror=${2:-http://deb.debian.org/debian}
@@ -40,11 +41,19 @@ find /usr/local/share/ca-certificates -name '*.crt' \
   -exec cp -t "$root/usr/local/share/ca-certificates" {} +
 git clone -q . "$root/srv/moldau"
 
+# Tests make mounts of their own, which needs a root that is one.
+mount --bind "$root" "$root"
 mount -t proc proc "$root/proc"
+mount --rbind /sys "$root/sys"
 mount --rbind /dev "$root/dev"
 inside() {
   env -i HOME=/root TERM=dumb PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     chroot "$root" bash -c "cd /srv/moldau && $1"
 }
-inside './run --build'
-inside './test walk'
+if [ -n "${EVERY_TIER:-}" ]; then
+  trap 'cp -r "$root/srv/moldau/build/test-logs" "$folder/"' EXIT
+  inside ./test
+else
+  inside './run --build'
+  inside './test walk'
+fi
