@@ -26,5 +26,5 @@ fn main() {
         .cargo_metadata(false)
         .compile("matrix_librdkafka");
     let out = env::var("OUT_DIR").expect("cargo sets it");
-    println!("cargo:rustc-link-arg-bin=matrix-librdkafka={out}/libmatrix_librdkafka.a");
+    println!("cargo:rustc-link-search=native={out}");
 }
