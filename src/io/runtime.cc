@@ -36,7 +36,9 @@ class LoopRuntime final : public Runtime {
     }
     signals_.emplace(*loops_.front());
     trimmer_.emplace(shared_, faces_);
-    idle_polling_.emplace(options.idle_poll, this_machine(), faces_, shared_.blocking);
+    const bool may_poll = options.idle_poll != IdlePoll::kNever;
+    idle_polling_.emplace(options.idle_poll, may_poll ? this_machine() : Machine{}, faces_,
+                          shared_.blocking);
   }
 
   // Threads of the pools may still be on their way out of a loop that they posted to.

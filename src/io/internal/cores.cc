@@ -92,6 +92,12 @@ std::optional<std::size_t> quota_of(const std::string& root, std::string_view pr
 
 std::optional<std::size_t> own_quota() { return quota_of("", file_text("/proc/self/cgroup")); }
 
+std::size_t cores_of(const std::string& root, std::string_view proc_self_cgroup,
+                     std::size_t affinity) {
+  const std::size_t quota = quota_of(root, proc_self_cgroup).value_or(affinity);
+  return std::max<std::size_t>(1, std::min(affinity, quota));
+}
+
 std::vector<CpuTimes> cpu_times_of(std::span<const std::size_t> cpus,
                                    const std::string& proc_stat) {
   const base::Duration tick = base::Duration(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
@@ -138,8 +144,8 @@ CgroupFolders cgroup_folders(std::string_view proc_self_cgroup) {
 namespace moldau::io {
 
 std::size_t available_cores() {
-  const std::size_t cpus = std::max<std::size_t>(1, internal::affinity_cpus().size());
-  return std::min(cpus, internal::own_quota().value_or(cpus));
+  return internal::cores_of("", internal::file_text("/proc/self/cgroup"),
+                            internal::affinity_cpus().size());
 }
 
 }  // namespace moldau::io

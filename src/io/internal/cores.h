@@ -40,6 +40,9 @@ using AffinityCall = int (*)(pid_t, std::size_t, cpu_set_t*);
 [[nodiscard]] std::optional<std::size_t> quota_of(const std::string& root,
                                                   std::string_view proc_self_cgroup);
 [[nodiscard]] std::optional<std::size_t> own_quota();
+// What those quotas leave of the affinity's cores, at least one.
+[[nodiscard]] std::size_t cores_of(const std::string& root, std::string_view proc_self_cgroup,
+                                   std::size_t affinity);
 
 // Since the machine started.
 struct CpuTimes {

@@ -52,24 +52,25 @@ void write(const TemporaryFolder& root, const std::string& name, const std::stri
   std::ofstream(path) << text;
 }
 
-TEST(Cores, TheSmallestQuotaOfV2Counts) {
+TEST(Cores, TheSmallestQuotaOfV2AndTheAffinityCount) {
   constexpr std::string_view kProc = "0::/pod/box\n";
   const TemporaryFolder root;
-  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
   write(root, "sys/fs/cgroup/pod/box/cpu.max", "max 100000\n");
-  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
   write(root, "sys/fs/cgroup/pod/box/cpu.max", "350000 100000\n");
-  EXPECT_EQ(quota_of(root.path(), kProc), 4U);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 4U);
   write(root, "sys/fs/cgroup/pod/cpu.max", "200000 100000\n");
-  EXPECT_EQ(quota_of(root.path(), kProc), 2U);
-  EXPECT_EQ(quota_of(root.path(), ""), std::nullopt);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 2U);
+  EXPECT_EQ(cores_of(root.path(), kProc, 1), 1U);
+  EXPECT_EQ(cores_of(root.path(), "", 3), 3U);
 }
 
 // A container that sees its own cgroup as the root.
 TEST(Cores, AQuotaAtTheMountPointCounts) {
   const TemporaryFolder root;
   write(root, "sys/fs/cgroup/cpu.max", "150000 100000\n");
-  EXPECT_EQ(quota_of(root.path(), "0::/\n"), 2U);
+  EXPECT_EQ(cores_of(root.path(), "0::/\n", 8), 2U);
 }
 
 TEST(Cores, TheQuotaOfV1Counts) {
@@ -77,9 +78,15 @@ TEST(Cores, TheQuotaOfV1Counts) {
   const TemporaryFolder root;
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_period_us", "100000\n");
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_quota_us", "-1\n");
-  EXPECT_EQ(quota_of(root.path(), kProc), std::nullopt);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 8U);
   write(root, "sys/fs/cgroup/cpu,cpuacct/box/cpu.cfs_quota_us", "300000\n");
-  EXPECT_EQ(quota_of(root.path(), kProc), 3U);
+  EXPECT_EQ(cores_of(root.path(), kProc, 8), 3U);
+}
+
+TEST(Cores, NoLimitIsNoQuota) {
+  const TemporaryFolder root;
+  write(root, "sys/fs/cgroup/cpu.max", "max 100000\n");
+  EXPECT_EQ(quota_of(root.path(), "0::/\n"), std::nullopt);
 }
 
 TEST(Cores, TheAffinityOfTheThreadBindsIt) {
@@ -115,6 +122,7 @@ int no_affinity(pid_t, std::size_t, cpu_set_t*) {
 TEST(Cores, AMachineOfMoreThan1024CpusIsNotTakenForOneOfOne) {
   EXPECT_EQ(affinity_cpus(&large_machine), (std::vector<std::size_t>{0, 1024, 8191}));
   EXPECT_TRUE(affinity_cpus(&no_affinity).empty());
+  EXPECT_EQ(cores_of(TemporaryFolder().path(), "", affinity_cpus(&no_affinity).size()), 1U);
 }
 
 TEST(Cores, TimesAreThoseOfTheGivenCpus) {

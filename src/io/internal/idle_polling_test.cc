@@ -7,6 +7,8 @@
 
 #include <gtest/gtest.h>
 
+#include "io/internal/testing.h"
+
 namespace moldau::io::internal {
 namespace {
 
@@ -20,10 +22,6 @@ struct Setting {
   std::uint64_t woken_a_look = 25;  // on each loop
   base::Duration stolen_a_look = 1h;
   base::Duration idle_a_look = 100ms;
-};
-
-class Silent final : public base::LogSink {
-  void write(base::LogLevel, std::string_view, const base::LogLine&) override {}
 };
 
 // The pool has one thread: what was submitted before has run.
@@ -52,7 +50,7 @@ bool wants_to_poll(const Setting& setting) {
                         .has_quota = setting.has_quota,
                         .times = [&] { return std::vector(2, times); },
                         .starter = &refuse};
-  Silent log;
+  NoLog log;
   ThreadPool pool("test", 1, log);
   EXPECT_TRUE(pool.start());
   IdlePolling polling(setting.mode, machine, (*runtime)->loops(), pool);

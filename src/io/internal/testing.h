@@ -1,4 +1,5 @@
-// What the tests of io share: a temporary folder and a runtime that runs one task. Tests only.
+// What the tests of io share: a log that only counts, a temporary folder and a runtime that runs
+// one task. Tests only.
 #pragma once
 
 #include <cstdlib>
@@ -14,6 +15,12 @@
 #include "io/runtime.h"
 
 namespace moldau::io::internal {
+
+class NoLog final : public base::LogSink {
+ public:
+  void write(base::LogLevel, std::string_view, const base::LogLine&) override { ++lines; }
+  int lines = 0;
+};
 
 class TemporaryFolder {
  public:

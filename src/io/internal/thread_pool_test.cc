@@ -8,14 +8,10 @@
 
 #include <gtest/gtest.h>
 
+#include "io/internal/testing.h"
+
 namespace moldau::io::internal {
 namespace {
-
-class NoLog final : public base::LogSink {
- public:
-  void write(base::LogLevel, std::string_view, const base::LogLine&) override { ++lines; }
-  int lines = 0;
-};
 
 struct CountTask : PoolTask {
   explicit CountTask(std::atomic<int>& counter)
