@@ -6,8 +6,10 @@
 namespace moldau::sim {
 namespace {
 
+// Not byte by byte: a journal's zeros pass here, and a sanitizer would check each of them.
 bool all_zero(base::Bytes bytes) {
-  return std::ranges::all_of(bytes, [](std::byte b) { return b == std::byte{0}; });
+  return bytes.empty() || (bytes.front() == std::byte{0} &&
+                           std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
 }  // namespace

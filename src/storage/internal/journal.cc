@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstring>
 #include <limits>
 #include <tuple>
 #include <utility>
@@ -229,7 +230,7 @@ rt::Task<Result<void>> Journal::prepare_slot() {
   space.settle(header_.region_bytes);
   if (!reserved) co_return io_error("reserve space for", path(), reserved.error());
   base::ByteBuffer zeros(std::min<std::size_t>(kChunkBytes, header_.region_bytes));
-  std::ranges::fill(zeros.extend(zeros.capacity()), std::byte{0});
+  std::memset(zeros.extend(zeros.capacity()).data(), 0, zeros.capacity());
   for (std::size_t done = 0; done < header_.region_bytes;) {
     const std::size_t size = std::min<std::size_t>(zeros.size(), header_.region_bytes - done);
     const auto written =
