@@ -23,7 +23,7 @@ function(link_modules target scope)
   endforeach()
 endfunction()
 
-# use_pch(<target> [std_pch|test_pch]): headers that are compiled once for all.
+# use_pch(<target> [name from add_pch]): headers that are compiled once for all.
 function(use_pch target)
   if(MOLDAU_PCH)
     set(choices std_pch ${ARGN})
@@ -43,12 +43,32 @@ function(use_fuzz_pch target)
   endif()
 endfunction()
 
-# add_pch(<name> <header> [options...])
-function(add_pch name header)
+# add_pch(<name> [HEADERS beside the standard ones...] [OPTIONS that its users have, too...])
+function(add_pch name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;OPTIONS")
   add_library(${name} STATIC ${PROJECT_SOURCE_DIR}/cmake/pch.cc)
-  target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/cmake/${header})
+  target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/cmake/std_pch.h ${arg_HEADERS})
+  # What nearly all files include. Not where they are compiled one by one, to find what each lacks.
+  if(MOLDAU_UNITY)
+    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src)
+    target_precompile_headers(${name} PRIVATE
+                              <base/bytes.h> <base/ids.h> <base/time.h> <base/trace.h>)
+  endif()
   # ccache cannot reuse a precompiled header that carries a time stamp.
-  target_compile_options(${name} PRIVATE ${ARGN} "SHELL:-Xclang -fno-pch-timestamp")
+  target_compile_options(${name} PRIVATE ${arg_OPTIONS} "SHELL:-Xclang -fno-pch-timestamp")
+endfunction()
+
+# leave_unoptimised(<program> modules...): its own code, not that of the modules which it links.
+# Of a template that both instantiate the linker keeps the first copy, so the modules come first.
+function(leave_unoptimised program)
+  target_compile_options(${program} PRIVATE -O0)
+  use_pch(${program} test_pch) # A precompiled header fits one level of optimisation only.
+  set(archives "")
+  foreach(module IN LISTS ARGN)
+    list(APPEND archives $<TARGET_FILE:${module}>)
+  endforeach()
+  target_link_options(${program} PRIVATE
+                      LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
 endfunction()
 
 # The target tier_<tier> builds the binary, and tests.list names it.
@@ -61,25 +81,45 @@ function(add_to_tier tier binary arguments)
 endfunction()
 
 # add_test_binary(<name> TIER <tier> SOURCES files... [DEPS modules...] [LIBS libs...]
-#                 [ARGS arguments...])
+#                 [ARGS arguments...] [OPTIMISED])
+#
+# A test's own code mostly runs once, and is not optimised: that halves the time to compile it. What
+# it tests is compiled as the preset says. OPTIMISED is for tests whose own code runs for long, or
+# whose SOURCES replace objects of a module.
 function(add_test_binary name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIER" "SOURCES;DEPS;LIBS;ARGS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "OPTIMISED" "TIER" "SOURCES;DEPS;LIBS;ARGS")
   add_executable(${name} ${arg_SOURCES})
   link_modules(${name} PRIVATE ${arg_DEPS})
   target_link_libraries(${name} PRIVATE ${arg_LIBS} dep::gtest_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR})
-  # A test's own code runs once: optimising it costs more than it gains, unless a sanitizer slows it
-  # down. What it tests is compiled as the preset says. The simulator's tests run for long, with
-  # code of both. (A precompiled header fits one level of optimisation only.)
-  if(arg_TIER STREQUAL sim)
+  if(arg_OPTIMISED)
     use_pch(${name})
   else()
-    target_compile_options(${name} PRIVATE ${MOLDAU_TEST_LEVEL})
-    use_pch(${name} test_pch)
+    leave_unoptimised(${name} ${arg_DEPS})
   endif()
   add_test(NAME ${name} COMMAND ${name} ${arg_ARGS})
   set_tests_properties(${name} PROPERTIES LABELS ${arg_TIER})
   add_to_tier(${arg_TIER} ${name} "${arg_ARGS}")
+endfunction()
+
+# compile_apart(<target> <name> files...): in a unity build these files of the target are one
+# object, with no others in it; a program that compiles all of them again replaces it.
+function(compile_apart target name)
+  if(NOT MOLDAU_UNITY)
+    return()
+  endif()
+  get_target_property(sources ${target} SOURCES)
+  set(text "")
+  foreach(file IN LISTS ARGN)
+    cmake_path(ABSOLUTE_PATH file)
+    list(REMOVE_ITEM sources ${file})
+    cmake_path(RELATIVE_PATH file BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    string(APPEND text "#include \"${file}\"\n")
+  endforeach()
+  set(unit ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  file(CONFIGURE OUTPUT ${unit} CONTENT "${text}")
+  set_property(TARGET ${target} PROPERTY SOURCES ${sources} ${unit})
+  set_source_files_properties(${unit} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 # Files of this folder and of some subfolders that end in `suffix`.
@@ -173,15 +213,11 @@ function(write_test_list)
   file(WRITE ${PROJECT_BINARY_DIR}/tests.list "${text}\n")
 endfunction()
 
-set(MOLDAU_TEST_LEVEL -O0)
-if(MOLDAU_SANITIZE)
-  set(MOLDAU_TEST_LEVEL "")
-endif()
 if(MOLDAU_PCH)
-  add_pch(std_pch std_pch.h)
-  add_pch(test_pch test_pch.h ${MOLDAU_TEST_LEVEL})
+  add_pch(std_pch)
+  add_pch(test_pch HEADERS <gtest/gtest.h> OPTIONS -O0)
   if(MOLDAU_FUZZ)
-    add_pch(fuzz_pch std_pch.h -fsanitize=fuzzer-no-link)
+    add_pch(fuzz_pch OPTIONS -fsanitize=fuzzer-no-link)
   endif()
   target_link_libraries(test_pch PRIVATE dep::gtest_main)
 endif()

@@ -1,1 +1,1 @@
-// Gives a precompiled header (std_pch.h, test_pch.h) a target that others can reuse.
+// Gives a precompiled header (add_pch in modules.cmake) a target that others can reuse.

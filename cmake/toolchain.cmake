@@ -20,7 +20,13 @@ set(CMAKE_VERIFY_INTERFACE_HEADER_SETS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
 set(CMAKE_UNITY_BUILD ${MOLDAU_UNITY})
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+# Each unit instantiates and optimises the same templates again. What users build stays in smaller
+# ones: they take less memory, and more cores.
+if(MOLDAU_SANITIZE)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
+else()
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+endif()
 
 # Inline small debug info: objects stay small, and a stack trace still has file and line.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g -gz=zlib")
@@ -43,6 +49,8 @@ add_compile_options(
   # A forgotten co_await, or a coroutine that outlives its arguments, is an error.
   -Werror=unused-result -Werror=dangling -Werror=return-stack-address
   -fno-omit-frame-pointer
+  # Errors are values. Only the commands switch exceptions on again, for their parser (decision 20).
+  -fno-exceptions
   # The same object code from every clone: no absolute path enters an object.
   -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 add_compile_definitions(_GLIBCXX_ASSERTIONS)

@@ -82,6 +82,7 @@ CASES = {
     "sleep": ("ban", "src/shell/a_test.cc", "std::this_thread::sleep_for(1s);\n"),
     "sleep on the loop": (None, "src/shell/a_test.cc", "co_await rt::sleep_for(loop, 1s);\n"),
     "throw": ("ban", "src/shell/a.cc", "void f() { throw 1; }\n"),
+    "throw in io": ("ban", "src/io/a.cc", "void f() { throw 1; }\n"),
     "throw in cmd": (None, "cmd/tool/a.cc", "void f() { throw 1; }\n"),
     "catch": ("ban", "src/shell/a.cc", "void f() {\n  try {\n  } catch (...) {\n  }\n}\n"),
     "new": ("ban", "src/core/a.cc", "auto* a = new int(3);\n"),

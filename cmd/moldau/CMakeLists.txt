@@ -1,3 +1,8 @@
+# The command line parser throws: its users alone are compiled with exceptions.
+if(MOLDAU_PCH)
+  add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 add_executable(moldau ${sources})
@@ -7,14 +12,16 @@ target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
   broker console io sim)
-use_pch(moldau)
+target_compile_options(moldau PRIVATE -fexceptions)
+use_pch(moldau cli_pch)
 
 add_executable(moldau_start EXCLUDE_FROM_ALL testing/start_only.cc start.cc node_options.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
   broker console io)
-use_pch(moldau_start)
+target_compile_options(moldau_start PRIVATE -fexceptions)
+use_pch(moldau_start cli_pch)
 
 # Only what needs no parser, so that the sanitizers' build can do without it.
 add_test_binary(moldau_test TIER unit

@@ -4,7 +4,7 @@
 set(storage ${PROJECT_SOURCE_DIR}/src/storage/internal)
 set(coord ${PROJECT_SOURCE_DIR}/src/coord/internal)
 set(broker ${PROJECT_SOURCE_DIR}/src/broker)
-add_test_binary(sim_planted_test TIER sim
+add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc ${storage}/committer.cc ${storage}/compaction.cc ${storage}/log_change.cc
           ${storage}/log_cleaner.cc ${storage}/log_files.cc ${storage}/log_loader.cc
           ${storage}/log_mending.cc ${storage}/space_budget.cc ${storage}/storage_recovery.cc
@@ -13,6 +13,6 @@ add_test_binary(sim_planted_test TIER sim
           ${broker}/groups/group_driver.cc ${broker}/quorum/loop_raft_driver.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
-# Files by themselves: together, planted() is inlined wherever it is called, and nothing is left of
-# it for the check that it is in this binary alone.
-set_target_properties(sim_planted_test PROPERTIES UNITY_BUILD OFF)
+# By itself: else planted() is inlined wherever it is called, and nothing is left of it for the
+# check that it is in this binary alone.
+set_source_files_properties(planted_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

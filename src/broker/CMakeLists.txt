@@ -12,6 +12,5 @@ add_module(broker
 add_fuzzer(broker_frames_fuzz
   SOURCES network/frames_fuzz.cc network/frame_reader.cc network/frame_budget.cc
   DEPS sim_runtime rt base)
-# Objects of their own, which sim_planted_test replaces by others (sim/planted).
-set_source_files_properties(groups/group_driver.cc quorum/loop_raft_driver.cc
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# An object of their own, which sim_planted_test replaces (sim/planted).
+compile_apart(broker planted groups/group_driver.cc quorum/loop_raft_driver.cc)

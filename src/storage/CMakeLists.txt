@@ -6,13 +6,12 @@ add_fuzzer(storage_files_fuzz
 # Objects of their own, which sim_planted_test (sim/planted) and storage_planted_test replace by
 # others.
 set(planted_in internal/compaction.cc internal/log_cleaner.cc)
-set_source_files_properties(
+compile_apart(storage planted_compaction ${planted_in})
+compile_apart(storage planted_logs
   internal/committer.cc internal/journal_replay.cc internal/log_change.cc internal/log_files.cc
   internal/log_loader.cc internal/log_mending.cc internal/space_budget.cc
-  internal/storage_recovery.cc ${planted_in}
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-add_test_binary(storage_planted_test TIER unit
+  internal/storage_recovery.cc)
+add_test_binary(storage_planted_test TIER unit OPTIMISED
   SOURCES planted/compaction_planted_test.cc ${planted_in}
   DEPS storage sim_runtime)
 target_compile_definitions(storage_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
-set_target_properties(storage_planted_test PROPERTIES UNITY_BUILD OFF)

@@ -31,9 +31,8 @@ CALLS = [
         "a value belongs to one loop: send a message (rt::call)", ("io", "rt", "base")),
     Ban(r"\bthis_thread::sleep|(?<!rt)::u?sleep\(|\busleep\(|\bnanosleep\b",
         "wait on the loop's clock (rt)", ("io",)),
-    Ban(r"\bthrow\b", "return std::expected", ("io", "cmd")),
-    Ban(r"\btry\s*\{|\bcatch\s*\(", "return std::expected; only Asio and CLI11 throw",
-        ("io", "cmd")),
+    Ban(r"\bthrow\b", "return std::expected", ("cmd",)),
+    Ban(r"\btry\s*\{|\bcatch\s*\(", "return std::expected; only CLI11 throws", ("cmd",)),
     Ban(r"(?<!operator )\bnew\s+[\w:(<]|\bnew\s*\(", "use a value or std::make_unique",
         ("base/bytes.cc",), unless=r"\bunique_ptr<[^;()]*\(\s*new\b"),  # a private constructor
     Ban(r"(?<!=)(?<!operator)\s\bdelete\b(?:\s*\[\])?\s+[\w(*]",

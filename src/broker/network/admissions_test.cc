@@ -19,7 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kClient = "10.0.0.1";
-const Arrival kArrival{.listener = "CLIENTS", .address = kClient};
+const Arrival kNewcomer{.listener = "CLIENTS", .address = kClient};
 constexpr std::int32_t kNoLimit = std::numeric_limits<std::int32_t>::max();
 
 config::ConnectionLimits limits(std::int32_t count, std::int32_t a_second) {
@@ -31,7 +31,7 @@ config::ConnectionLimits limits(std::int32_t count, std::int32_t a_second) {
 
 class AdmissionsTest : public ::testing::Test {
  protected:
-  rt::Task<> come(Admissions& admissions, rt::StopToken token, Arrival arrival = kArrival) {
+  rt::Task<> come(Admissions& admissions, rt::StopToken token, Arrival arrival = kNewcomer) {
     const Admission admission = co_await admissions.admit(arrival, token);
     if (admission.refused) co_return;
     ++served_;
@@ -52,10 +52,10 @@ TEST_F(AdmissionsTest, WhoWaitsForAPlaceTakesOneTurn) {
     for (int i = 0; i < 40; ++i) scope.spawn(come(admissions, scope.token()));
     co_await rt::sleep_for(loop_, 5s);
     EXPECT_EQ(served_, 20);
-    for (int i = 0; i < 15; ++i) admissions.leave(kArrival);
+    for (int i = 0; i < 15; ++i) admissions.leave(kNewcomer);
     co_await rt::sleep_for(loop_, 1s);
     EXPECT_EQ(served_, 35);
-    for (int i = 0; i < 5; ++i) admissions.leave(kArrival);
+    for (int i = 0; i < 5; ++i) admissions.leave(kNewcomer);
     co_await rt::sleep_for(loop_, 50ms);
     EXPECT_EQ(served_, 40);
     co_await scope.stop_and_join();
@@ -75,7 +75,7 @@ TEST_F(AdmissionsTest, AFullListenerHoldsUpNobodyElse) {
     co_await rt::sleep_for(loop_, 1s);
     EXPECT_EQ(served_at_["GUESTS"], 2);
     EXPECT_EQ(served_at_["CLIENTS"], 5);
-    admissions.leave(kArrival);
+    admissions.leave(kNewcomer);
     admissions.leave(guest);
     co_await rt::sleep_for(loop_, 1s);
     EXPECT_EQ(served_at_["GUESTS"], 3);
@@ -123,7 +123,7 @@ TEST_F(AdmissionsTest, AnAddressKeepsToItsQuota) {
   const auto run = [&]() -> rt::Task<> {
     for (int i = 0; i < 1'200; ++i) {
       co_await come(admissions, {});
-      admissions.leave(kArrival);
+      admissions.leave(kNewcomer);
       co_await rt::sleep_for(loop_, 50ms);
     }
   };
