@@ -11,8 +11,7 @@ if is_named; then
   GROUP_SECONDS_MAX=5400
 fi
 # All that they need, here: beside each other they would wait for apt's lock in vain.
-need build go java node python
-need_packages g++ make rapidjson-dev
+need build go java node python suites
 group judge tests/suites/judge_test.py
 timed_build release moldau
 # Most of them wait most of the time: one a core, each on a node of its own.

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # the Debian package, installed into a root of its own, and the container image, unpacked
 source "$(dirname "$0")/lib.sh"
-need build
-need_commands systemd-analyze=systemd strace=strace pkill=procps
+need build service
 timed_build release moldau
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo -n)

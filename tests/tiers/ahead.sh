@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # What the tiers will ask for, done before they do: ahead.sh install|build
 #
-#   install   their lines that begin with need, need_packages or need_commands. Before any build:
-#             a package that came later might change headers under the compiler.
+#   install   their lines that begin with need, as one. Before any build: a package that came later
+#             might change headers under the compiler.
 #   build     their lines that begin with timed_build: one build a preset, in the order in which
 #             they are first needed. A tier that needs the same preset waits for it.
 #
@@ -13,7 +13,7 @@ source tools/setup.sh
 source tools/build.sh
 tiers=(tests/tiers/[0-9][0-9]-*.sh)
 
-installs() { grep -hE '^need(_packages|_commands)? ' "${tiers[@]}"; }
+installs() { sed -n 's/^need //p' "${tiers[@]}" | tr ' ' '\n' | sort -u | xargs -r echo need; }
 
 builds() {
   awk '/^timed_build / {

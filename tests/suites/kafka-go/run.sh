@@ -14,7 +14,8 @@ sed -i "s/localhost:9092/$broker/g
 sed -i "s/kafka\.TCP(\"localhost\")/kafka.TCP(\"$broker\")/" topics/*_test.go
 sed -i "s/newClient(TCP(\"localhost\"))/newClient(TCP(\"$broker\"))/" client_test.go
 export KAFKA_SKIP_NETTEST=1 KAFKA_VERSION=3.7.0
-go test -mod=mod -vet=off -c -o kafka-go.test .
+# They mostly wait: not worth optimising.
+go test -mod=mod -vet=off -gcflags='github.com/...=-N -l -dwarf=false' -c -o kafka-go.test .
 # The first group makes the topic of offsets, and most tests ask only once: some groups before them.
 for _ in {1..20}; do
   ./kafka-go.test -test.count=5 -test.run '^TestClientJoinGroup$' >/dev/null && break

@@ -2,8 +2,7 @@
 # librdkafka's test runner, one process a test number. The tests come with the source in an npm
 # package; the library itself is the one in Confluent's Python package, which saves its build.
 source "$(dirname "$0")/../lib.sh"
-need node python
-need_packages g++ make ccache rapidjson-dev
+need node python suites
 make_tree() {
   rm -rf part
   librdkafka_library part
