@@ -138,21 +138,23 @@ class Broker:
 class Kafka(Broker):
     name = "Kafka"
 
-    def __init__(self, folder, home):
+    def __init__(self, folder, home, brief_java):
         super().__init__(folder)
-        self.home = home
+        self.home, self.brief_java = home, brief_java
 
     def launch(self):
         """start.sh formats before it looks at its clock; what it prints is our start time."""
         done = subprocess.run([ROOT / "tests/kafka/start.sh", self.home, self.folder,
-                               str(self.port)], capture_output=True, text=True, check=False)
+                               str(self.port)], capture_output=True, text=True, check=False,
+                              env={**os.environ, "BRIEF": "1" if self.brief_java else ""})
         pid = self.folder / "pid"
         self.pid = int(pid.read_text()) if pid.exists() else 0
         words = done.stdout.split()
         if done.returncode != 0 or len(words) != 2:
             raise self.error(f"start.sh: {done.stdout}{done.stderr}")
-        if b"brief.jvm" in pathlib.Path(f"/proc/{self.pid}/cmdline").read_bytes():
-            raise self.error("its Java is set up to start quickly, not to be measured: unset BRIEF")
+        command = pathlib.Path(f"/proc/{self.pid}/cmdline").read_bytes()
+        if (b"brief.jvm" in command) != self.brief_java:
+            raise self.error("start.sh has not set up its Java as was asked")
         return time.monotonic() - int(words[1]) / 1000
 
 

@@ -41,7 +41,7 @@ def start(moldau, logs, system):
     """Both systems at once: this is no comparison, and it should not take long."""
     command = [HERE / "compare", "--only", system, "--rounds", "1", "--seconds", "2", "--warmup",
                "0", "--pause", "0", "--rate", "2000", "--file-mb", "100", "--many", "300",
-               "--tries", "1", "--together", "--moldau", moldau,
+               "--tries", "1", "--together", "--brief-java", "--moldau", moldau,
                "--folder", logs / f"data-{system}", "--json", figures_file(logs, system)]
     figures_file(logs, system).unlink(missing_ok=True)
     return subprocess.Popen(command, stdin=subprocess.DEVNULL)

@@ -9,9 +9,7 @@ need build java go kcat node python rust
 home=$(../kafka/home.sh)
 out=$(cd ../.. && pwd)/build/clients
 mkdir -p "$out/java"
-javac -Xlint:all,-path -Werror -d "$out/java" -cp "$home/libs/*" java/*.java
-# Git may not trust the owner of this folder, and nobody reads the version from these programs.
-export GOFLAGS=-buildvcs=false
+"$home/bin/javac.sh" -d "$out/java" java/*.java
 (cd go && go vet ./... && go build -mod=readonly -o "$out/go-client" . &&
   go build -mod=readonly -o "$out/go-matrix" ./matrix)
 # Most of it is librdkafka and other people's crates: kept for every clone of this repository.

@@ -99,6 +99,16 @@ exec java ${KAFKA_HEAP_OPTS:--Xmx512m} ${KAFKA_JVM_PERFORMANCE_OPTS:-"@$home/con
 SH
 }
 
+write_compiler() {
+  cat <<'SH'
+#!/usr/bin/env bash
+# javac.sh ARGUMENT...: compiles against the jars of this home; a warning is an error.
+home=$(cd "$(dirname "$(readlink -f "$0")")/.." && pwd)
+exec javac -J-XX:+UseSerialGC -J-XX:TieredStopAtLevel=1 -Xlint:all,-path -Werror \
+  -cp "$home/libs/*" "$@"
+SH
+}
+
 write_tool() {
   printf '#!/usr/bin/env bash\nhere=$(dirname "$(readlink -f "$0")")\n'
   printf 'exec "$here/kafka-run-class.sh" %s "$@"\n' "$1"
@@ -117,6 +127,7 @@ write_scripts() {
   write_logging | put config/log4j2.xml 644
   write_brief_options | put config/brief.jvm 644
   write_runner | put bin/kafka-run-class.sh 755
+  write_compiler | put bin/javac.sh 755
   for pair in "${tool_classes[@]}"; do
     write_tool "${pair#*=}" | put "bin/kafka-${pair%%=*}.sh" 755
   done
@@ -128,7 +139,8 @@ make_home() {
   rm -rf "$part"
   mkdir -p "$part"/{bin,config,libs}
   write_pom >"$part/pom.xml"
-  mvn -q -B -Dstyle.color=never -f "$part/pom.xml" \
+  MAVEN_OPTS="-XX:+UseSerialGC -XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" \
+    mvn -q -B -Dstyle.color=never -f "$part/pom.xml" \
     org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
     -DincludeScope=runtime -DoutputDirectory="$part/libs" >&2
   rm -rf "$home"

@@ -21,17 +21,19 @@ if is_named; then group earlier-build tests/kafka/directory/earlier.sh --build; 
 earlier=$(tests/kafka/directory/earlier.sh)
 [ -n "$earlier" ] || forbidden 2 "the way back to an earlier Moldau; ./test kafka builds one"
 group allowed tests/kafka/differential/allowed_test.py build/fuzz/differential
-start differential tests/kafka/differential/run.py "$MOLDAU" build/fuzz/differential \
-  "$newest" "$LOGS"
+# They wait half of their time, for timeouts and for brokers to stop. The longest come first.
+AT_ONCE=$((AT_ONCE + 1))
 MOLDAU_EARLIER=$earlier start directory \
   tests/kafka/directory/to_and_fro.py "$MOLDAU" "$LOGS" "$(IFS=: && echo "${homes[*]}")"
-start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
-start fresh tests/kafka/directory/fresh.py "$MOLDAU" "$home" "$LOGS"
 start crashes tests/kafka/directory/crashes.py "$MOLDAU" "$home" "$LOGS"
-start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
-start commands tests/commands/on_kafka.py "$LOGS" "$newest"
+start differential tests/kafka/differential/run.py "$MOLDAU" build/fuzz/differential \
+  "$newest" "$LOGS"
 # Whether each row gives figures, not which: two seconds a row, beside the others.
 start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS"
+start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
+start commands tests/commands/on_kafka.py "$LOGS" "$newest"
+start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
+start fresh tests/kafka/directory/fresh.py "$MOLDAU" "$home" "$LOGS"
 collect
 # The tools one by one, and each difference from Apache Kafka that may be.
 show tools differential

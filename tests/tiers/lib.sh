@@ -11,11 +11,15 @@ LOGS=$MOLDAU_ROOT/build/test-logs/$TIER
 MOLDAU=$MOLDAU_ROOT/build/release/moldau
 mkdir -p "$LOGS"
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1
+# Memory that is given back has to be faulted in again at once.
+ASAN_OPTIONS+=:allocator_release_to_os_interval_ms=-1
 export UBSAN_OPTIONS=print_stacktrace=1
 PASSED=0 FAILED=0 SKIPPED=0
 STARTED=()
 # A program that hangs becomes one failure after this long.
 GROUP_SECONDS_MAX=${GROUP_SECONDS_MAX:-900}
+# How many programs `start` runs at once. A tier whose programs wait much raises it.
+AT_ONCE=$(nproc)
 
 # is_named: whether somebody asked for this tier by its name, not for all.
 is_named() { [[ " ${TIERS_NAMED:-} " = *" $TIER "* ]]; }
@@ -30,10 +34,10 @@ group() {
   report "$1"
 }
 
-# start NAME COMMAND...: the same beside what follows, as many at once as there are cores; collect
-# waits for them and prints their lines in the order of their starts.
+# start NAME COMMAND...: the same beside what follows, AT_ONCE at a time; collect waits for them
+# and prints their lines in the order of their starts.
 start() {
-  while [ "$(jobs -rp | wc -l)" -ge "$(nproc)" ]; do wait -n || true; done
+  while [ "$(jobs -rp | wc -l)" -ge "$AT_ONCE" ]; do wait -n || true; done
   run_logged "$@" &
   STARTED+=("$1")
 }

@@ -125,21 +125,27 @@ public final class Stream {
   }
 
   private void compare(ConsumerRecord<byte[], byte[]> record, long offset) {
+    String fault = faultOf(record, offset);
+    if (fault == null) return;
+    mismatch(record.topic() + "-" + record.partition() + "@" + offset + ": " + fault);
+  }
+
+  /** Null for a record that is as it was sent. */
+  private String faultOf(ConsumerRecord<byte[], byte[]> record, long offset) {
     long seq = record.partition() + offset * partitions;
-    String where = record.topic() + "-" + record.partition() + "@" + offset;
-    if (record.offset() != offset) {
-      mismatch(where + ": came as offset " + record.offset());
-    } else if (seq >= count) {
-      mismatch(where + ": a record past the last");
-    } else if (!Arrays.equals(record.key(), keyOf(seq))) {
-      mismatch(where + ": key " + new String(record.key()) + ", expected " + seq);
-    } else if (!Arrays.equals(record.value(), lines[(int) (seq % lines.length)])) {
-      mismatch(where + ": value " + new String(record.value()) + ", expected "
-          + new String(lines[(int) (seq % lines.length)]));
-    } else if (compareTime && record.timestamp() != FIRST_TIMESTAMP + seq) {
-      mismatch(where + ": timestamp " + record.timestamp() + ", expected "
-          + (FIRST_TIMESTAMP + seq));
+    if (record.offset() != offset) return "came as offset " + record.offset();
+    if (seq >= count) return "a record past the last";
+    if (!Arrays.equals(record.key(), keyOf(seq))) {
+      return "key " + new String(record.key()) + ", expected " + seq;
     }
+    byte[] line = lines[(int) (seq % lines.length)];
+    if (!Arrays.equals(record.value(), line)) {
+      return "value " + new String(record.value()) + ", expected " + new String(line);
+    }
+    if (compareTime && record.timestamp() != FIRST_TIMESTAMP + seq) {
+      return "timestamp " + record.timestamp() + ", expected " + (FIRST_TIMESTAMP + seq);
+    }
+    return null;
   }
 
   private KafkaConsumer<byte[], byte[]> newConsumer() {

@@ -18,7 +18,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 echo "seed $seed, $count instances of each, Kafka $kafka"
-javac -cp "$home/libs/*" -d "$work/classes" "$here"/java/*.java
+"$home/bin/javac.sh" -d "$work/classes" "$here"/java/*.java
 "$build/codec_peer" draw "$work/ours" "$seed" "$count"
 status=0
 kafka_side() {

@@ -13,8 +13,7 @@ class Client:
     def __init__(self, home, folder):
         """The home is that of Apache Kafka's client library."""
         classes = folder / "classes"
-        subprocess.run(["javac", "-Xlint:all,-path", "-Werror", "-d", classes, "-cp",
-                        f"{home}/libs/*", *HERE.glob("*.java")], check=True)
+        subprocess.run([f"{home}/bin/javac.sh", "-d", classes, *HERE.glob("*.java")], check=True)
         with open(folder / "client.log", "wb") as log:
             self.process = subprocess.Popen(
                 ["java", "-Xmx256m", f"@{home}/config/brief.jvm",

@@ -47,8 +47,8 @@ def run_table(kafka, moldau, rows):
 def compare(options, folder):
     rows = read_table(HERE / "table.txt")
     classes = folder / "classes"
-    subprocess.run(["javac", "-Xlint:all,-path", "-Werror", "-d", classes, "-cp",
-                    f"{options.tools_home}/libs/*", HERE / "Tools.java"], check=True)
+    subprocess.run([f"{options.tools_home}/bin/javac.sh", "-d", classes, HERE / "Tools.java"],
+                   check=True)
     with pair.running(options.moldau, options.kafka_home, folder, PROPERTIES) as brokers:
         sides = [Side(broker, options.tools_home, classes) for broker in brokers]
         try:
