@@ -80,7 +80,6 @@ install_lines() {
   apt_install "${packages[@]}"
 }
 
-need_packages() { install_lines "$(missing_packages "$@")"; }
 need_commands() { install_lines "$(missing_commands "$@")"; }
 
 # is_at_least OLDEST VERSION
