@@ -58,10 +58,14 @@ function(add_pch name)
   target_compile_options(${name} PRIVATE ${arg_OPTIONS} "SHELL:-Xclang -fno-pch-timestamp")
 endfunction()
 
+# For a test's own code. What it does with pointers is not under test, and checking each use of one
+# is an eighth of the time to compile it; AddressSanitizer still sees every access.
+set(TEST_CODE_OPTIONS -O0 -fno-sanitize=alignment,pointer-overflow)
+
 # leave_unoptimised(<program> modules...): its own code, not that of the modules which it links.
 # Of a template that both instantiate the linker keeps the first copy, so the modules come first.
 function(leave_unoptimised program)
-  target_compile_options(${program} PRIVATE -O0)
+  target_compile_options(${program} PRIVATE ${TEST_CODE_OPTIONS})
   use_pch(${program} test_pch) # A precompiled header fits one level of optimisation only.
   set(archives "")
   foreach(module IN LISTS ARGN)
@@ -120,6 +124,14 @@ function(compile_apart target name)
   file(CONFIGURE OUTPUT ${unit} CONTENT "${text}")
   set_property(TARGET ${target} PROPERTY SOURCES ${sources} ${unit})
   set_source_files_properties(${unit} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endfunction()
+
+# plant_for_sim(<module> files...): these files ask base::planted(), and sim_planted_test compiles
+# them again. The sanitizers' trees have no such test: its worlds would take minutes there.
+function(plant_for_sim module)
+  if(NOT MOLDAU_SANITIZE)
+    compile_apart(${module} planted ${ARGN})
+  endif()
 endfunction()
 
 # Files of this folder and of some subfolders that end in `suffix`.
@@ -215,7 +227,7 @@ endfunction()
 
 if(MOLDAU_PCH)
   add_pch(std_pch)
-  add_pch(test_pch HEADERS <gtest/gtest.h> OPTIONS -O0)
+  add_pch(test_pch HEADERS <gtest/gtest.h> OPTIONS ${TEST_CODE_OPTIONS})
   if(MOLDAU_FUZZ)
     add_pch(fuzz_pch OPTIONS -fsanitize=fuzzer-no-link)
   endif()

@@ -20,13 +20,8 @@ set(CMAKE_VERIFY_INTERFACE_HEADER_SETS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
 set(CMAKE_UNITY_BUILD ${MOLDAU_UNITY})
-# Each unit instantiates and optimises the same templates again. What users build stays in smaller
-# ones: they take less memory, and more cores.
-if(MOLDAU_SANITIZE)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
-else()
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
-endif()
+# One unit a module: each further one instantiates and optimises the same templates again.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
 
 # Inline small debug info: objects stay small, and a stack trace still has file and line.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g -gz=zlib")
@@ -62,10 +57,15 @@ if(MOLDAU_SANITIZE)
     # A third of the time to compile (decision 7): checks of memory are calls, not code in place; a
     # null pointer is found by AddressSanitizer as well; only the smallest functions are inlined.
     list(APPEND sanitize -fno-sanitize=null,object-size,vptr)
+    # The two checks at every use of a pointer stop the program without a text of their own.
+    list(APPEND sanitize -fsanitize-trap=alignment,pointer-overflow)
     add_compile_options("SHELL:-mllvm -asan-instrumentation-with-call-threshold=0"
                         "SHELL:-mllvm -inline-threshold=25")
   endif()
   add_compile_options(${sanitize})
+  if(MOLDAU_SANITIZE STREQUAL "thread")
+    add_compile_options(-w) # The other trees have looked for warnings in the same files.
+  endif()
   add_link_options(${sanitize})
 else()
   # Everything but glibc is linked statically: the binary runs where our packages are not installed.

@@ -1,5 +1,7 @@
 add_subdirectory(runtime)
-add_subdirectory(planted)
+if(NOT MOLDAU_SANITIZE)
+  add_subdirectory(planted)
+endif()
 
 add_module(sim
   PARTS scenario

@@ -6,8 +6,8 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 add_executable(moldau ${sources})
-# Many at once: the command line parser, a header, costs more than all that is in these files.
-set_target_properties(moldau PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 20)
+# At once in every tree: the command line parser, a header, costs more than all of these files.
+set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client

@@ -13,6 +13,10 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${broker}/groups/group_driver.cc ${broker}/quorum/loop_raft_driver.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
+# Optimised in full, these files take longer to compile than all of the test's worlds to run.
+if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+  target_compile_options(sim_planted_test PRIVATE -O1 -g0 "SHELL:-mllvm -inline-threshold=25")
+endif()
 # By itself: else planted() is inlined wherever it is called, and nothing is left of it for the
 # check that it is in this binary alone.
 set_source_files_properties(planted_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -8,9 +8,12 @@ add_module(broker
   SOURCES ${broker_parts}
   TEST_SOURCES ${broker_part_tests}
   TEST_DEPS sim_runtime)
+# What users build has the largest module in two units: less memory, and more cores.
+if(NOT MOLDAU_SANITIZE)
+  set_target_properties(broker PROPERTIES UNITY_BUILD_BATCH_SIZE 36)
+endif()
 
 add_fuzzer(broker_frames_fuzz
   SOURCES network/frames_fuzz.cc network/frame_reader.cc network/frame_budget.cc
   DEPS sim_runtime rt base)
-# An object of their own, which sim_planted_test replaces (sim/planted).
-compile_apart(broker planted groups/group_driver.cc quorum/loop_raft_driver.cc)
+plant_for_sim(broker groups/group_driver.cc quorum/loop_raft_driver.cc)

@@ -3,11 +3,10 @@ add_fuzzer(storage_journal_fuzz SOURCES journal_fuzz.cc internal/journal_format.
 add_fuzzer(storage_files_fuzz
   SOURCES files_fuzz.cc meta_properties.cc internal/checkpoint_file.cc internal/sparse_index.cc
   DEPS base)
-# Objects of their own, which sim_planted_test (sim/planted) and storage_planted_test replace by
-# others.
+# An object of their own, which sim_planted_test and storage_planted_test replace.
 set(planted_in internal/compaction.cc internal/log_cleaner.cc)
 compile_apart(storage planted_compaction ${planted_in})
-compile_apart(storage planted_logs
+plant_for_sim(storage
   internal/committer.cc internal/journal_replay.cc internal/log_change.cc internal/log_files.cc
   internal/log_loader.cc internal/log_mending.cc internal/space_budget.cc
   internal/storage_recovery.cc)
