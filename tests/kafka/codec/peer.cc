@@ -1,8 +1,7 @@
 // Moldau's half of the comparison with Kafka's classes (java/CodecPeer.java is the other).
-//   codec_peer draw OURS SEED COUNT [PLANT]
-//                                     writes COUNT instances of every message and version. A plant
-//                                     makes one of them wrong, which both sides have to notice:
-//                                     skip it, flip a byte of it, leave its fields at default
+//   codec_peer draw OURS SEED COUNT [planted]
+//                                     writes COUNT instances of every message and version; planted,
+//                                     three versions of one are wrong, and that has to be noticed
 //   codec_peer seeds FOLDER           writes inputs of wire_wire_fuzz
 //   codec_peer check THEIRS           decodes what Kafka's classes wrote, compares each field and
 //                                     encodes it again; prints failures and `N passed, N failed`
@@ -60,22 +59,30 @@ base::SharedBytes get_block(Reader& in) {
   return in.bytes(static_cast<std::size_t>(std::max(in.i32(), 0)));
 }
 
-constexpr std::string_view kPlantedMessage = "FetchRequest";
-constexpr std::int16_t kPlantedVersion = 12;
+enum class Plant : std::uint8_t { kNone, kFlippedByte, kLeftOut, kAllAtDefault };
+
+// run.sh expects these.
+Plant plant_in(std::string_view message, std::int16_t version) {
+  if (message != "FetchRequest") return Plant::kNone;
+  if (version == 12) return Plant::kFlippedByte;
+  if (version == 13) return Plant::kLeftOut;
+  return version == 14 ? Plant::kAllAtDefault : Plant::kNone;
+}
 
 // COUNT instances of one message and version.
 std::expected<std::int32_t, WireError> draw_pair(const SampleCodec& codec, std::int16_t version,
-                                                 std::uint64_t seed, int count,
-                                                 std::string_view plant, Writer& out) {
-  if (plant == "skip") return 0;
+                                                 std::uint64_t seed, int count, Plant plant,
+                                                 Writer& out) {
+  if (plant == Plant::kLeftOut) return 0;
   for (int i = 0; i < count; ++i) {
     base::Rng rng(seed + static_cast<std::uint64_t>(i));
     auto how = static_cast<Draw>(std::min(i, static_cast<int>(Draw::kRandom)));
-    if (plant == "default") how = Draw::kDefault;
+    if (plant == Plant::kAllAtDefault) how = Draw::kDefault;
     const auto sample = codec.draw(version, rng, how);
     if (!sample) return std::unexpected(sample.error());
     std::string bytes(sample->bytes.text());
-    if (plant == "flip" && how == Draw::kMax) bytes.back() = static_cast<char>(~bytes.back());
+    if (plant == Plant::kFlippedByte && how == Draw::kMax)
+      bytes.back() = static_cast<char>(~bytes.back());
     put_block(out, codec.name);
     out.i16(version);
     put_block(out, bytes);
@@ -84,15 +91,15 @@ std::expected<std::int32_t, WireError> draw_pair(const SampleCodec& codec, std::
   return count;
 }
 
-int draw(const std::string& path, std::uint64_t seed, int count, std::string_view plant) {
+int draw(const std::string& path, std::uint64_t seed, int count, bool planted) {
   Writer out;
   const std::size_t total_at = out.mark();
   out.i32(0);
   std::int32_t total = 0;
   for (const SampleCodec& codec : sample_codecs()) {
     for (std::int16_t version = codec.min_version; version <= codec.max_version; ++version) {
-      const bool here = codec.name == kPlantedMessage && version == kPlantedVersion;
-      const auto drawn = draw_pair(codec, version, seed, count, here ? plant : "", out);
+      const Plant plant = planted ? plant_in(codec.name, version) : Plant::kNone;
+      const auto drawn = draw_pair(codec, version, seed, count, plant, out);
       if (!drawn) {
         say(stderr, std::string(codec.name) + " v" + std::to_string(version) + ": " +
                         std::string(to_string(drawn.error())));
@@ -248,10 +255,11 @@ int check(const std::string& path) {
 
 int main(int count, char** values) {
   const std::vector<std::string> arguments(values + 1, values + count);
-  if ((arguments.size() == 4 || arguments.size() == 5) && arguments[0] == "draw") {
-    return moldau::wire::testing::draw(
-        arguments[1], std::strtoull(arguments[2].c_str(), nullptr, 10),
-        std::atoi(arguments[3].c_str()), arguments.size() == 5 ? arguments[4] : "");
+  const bool planted = arguments.size() == 5 && arguments[4] == "planted";
+  if ((arguments.size() == 4 || planted) && arguments[0] == "draw") {
+    return moldau::wire::testing::draw(arguments[1],
+                                       std::strtoull(arguments[2].c_str(), nullptr, 10),
+                                       std::atoi(arguments[3].c_str()), planted);
   }
   if (arguments.size() == 2 && arguments[0] == "seeds") {
     return moldau::wire::testing::write_seeds(arguments[1]);
@@ -259,7 +267,6 @@ int main(int count, char** values) {
   if (arguments.size() == 2 && arguments[0] == "check") {
     return moldau::wire::testing::check(arguments[1]);
   }
-  std::fputs("codec_peer draw OURS SEED COUNT [skip|flip|default] | check THEIRS | seeds FOLDER\n",
-             stderr);
+  std::fputs("codec_peer draw OURS SEED COUNT [planted] | check THEIRS | seeds FOLDER\n", stderr);
   return 2;
 }

@@ -15,47 +15,52 @@ kafka=4.4.0
 
 home=$(bash "$here/../home.sh" "$kafka")
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap 'wait; rm -rf "$work"' EXIT
 
 echo "seed $seed, $count instances of each, Kafka $kafka"
 "$home/bin/javac.sh" -d "$work/classes" "$here"/java/*.java
-"$build/codec_peer" draw "$work/ours" "$seed" "$count"
-status=0
 kafka_side() {
   java -Xmx1g "@$home/config/brief.jvm" -cp "$work/classes:$home/libs/*" \
-    CodecPeer "$home/libs" "$1" "$2" "$seed" "$3"
+    CodecPeer "$home/libs" "$1" "$2" "$seed" "$count"
 }
-kafka_side "$work/ours" "$work/theirs" "$count" | tee "$work/kafka.out" || status=1
+
+# finds SIDE VERSION:WORDS...: of the instances with plants, a side says these words of these
+# versions of FetchRequest, and finds no other fault.
+finds() {
+  local said=$work/$1.said plant
+  shift
+  for plant; do
+    if grep -qE "^FAIL FetchRequest v${plant%%:*}: .*(${plant#*:})" "$said" &&
+      [[ $(tail -n 1 "$said") == *", $# failed" ]]; then
+      echo "1 passed, 0 failed"
+    else
+      echo "FAIL the plant '$plant' is not found, or not alone:" | cat - "$said" >&2
+      echo "0 passed, 1 failed"
+    fi
+  done
+}
+
+plants() {
+  local flipped='12:cannot read|other' left_out="13:0 of $count instances"
+  "$build/codec_peer" draw "$work/planted" "$seed" "$count" planted
+  kafka_side "$work/planted" "$work/unused" >"$work/kafka.said" || true
+  "$build/codec_peer" check "$work/planted" >"$work/moldau.said" || true
+  finds kafka "$flipped" "$left_out" '14:default'
+  finds moldau "$flipped" "$left_out"
+}
+plants >"$work/planted.out" &
+planting=$!
+
+status=0
+"$build/codec_peer" draw "$work/ours" "$seed" "$count"
+kafka_side "$work/ours" "$work/theirs" | tee "$work/kafka.out" || status=1
 [ -s "$work/theirs" ] || {
   echo "Kafka's side wrote no instances"
   echo "0 passed, 1 failed"
   exit 1
 }
 "$build/codec_peer" check "$work/theirs" | tee "$work/moldau.out" || status=1
-
-# planted PLANT SIDE...: one instance of ours is wrong; each side finds exactly one pair at fault.
-planted() {
-  local plant=$1 side last
-  shift
-  "$build/codec_peer" draw "$work/planted" "$seed" "$count" "$plant"
-  for side in "$@"; do
-    case $side in
-      kafka) last=$(kafka_side "$work/planted" "$work/unused" "$count" | tail -n 1) ;;
-      moldau) last=$("$build/codec_peer" check "$work/planted" | tail -n 1) ;;
-    esac || true
-    if [[ $last == *", 1 failed" ]]; then
-      echo "1 passed, 0 failed"
-    else
-      echo "FAIL planted '$plant' on the side of $side: $last" >&2
-      echo "0 passed, 1 failed"
-    fi
-  done
-}
-{
-  planted skip kafka moldau
-  planted flip kafka moldau
-  planted default kafka
-} >"$work/planted.out" || status=1
+wait "$planting" || status=1
 
 awk '/^[0-9]+ passed, [0-9]+ failed$/ { passed += $1; failed += $3 }
      END { printf "%d passed, %d failed\n", passed, failed }' "$work"/*.out | tee "$work/total"
