@@ -92,8 +92,8 @@ go_is_new_enough() {
 
 use_go() {
   # Nobody debugs these programs or reads their version, and git may not trust this folder's owner.
-  # The compiler is quicker for collecting its garbage less often.
-  export GOFLAGS="-gcflags=all=-dwarf=false -ldflags=-w -buildvcs=false" GOGC=400
+  # The compiler is quicker for not inlining (by 30 %) and for collecting its garbage less often.
+  export GOFLAGS="'-gcflags=all=-l -dwarf=false' -ldflags=-w -buildvcs=false" GOGC=400
   if go_is_new_enough go; then return; fi
   local home=$MOLDAU_CACHE/${GO_PACKAGE/==/-}
   if ! go_is_new_enough "$home/bin/go"; then

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # other people's client tests against live nodes: quick ones, and all when the tier is named
 source "$(dirname "$0")/lib.sh"
-suites=(librdkafka kafka-python franz-go kafka-go kfake)
+suites=(librdkafka kafka-go kafka-python franz-go kfake)
 choice=(--quick)
 if is_named; then
   suites=(librdkafka rust-rdkafka "${suites[@]:1}")
@@ -9,6 +9,8 @@ if is_named; then
   need_commands cargo=cargo-web pkg-config=pkg-config
   # All of librdkafka's tests take half an hour.
   GROUP_SECONDS_MAX=5400
+else
+  export LIBRDKAFKA_AT_ONCE=3
 fi
 # All that they need, here: beside each other they would wait for apt's lock in vain.
 need build go java node python suites

@@ -8,7 +8,9 @@ timed_build fuzz sim_test
 # worlds SCENARIO COUNT: they keep their promises, and together they reach each required mark.
 worlds() {
   local log=$LOGS/worlds-$1.txt
-  limited "$MOLDAU" sim --scenario "$1" --seeds "1..$2" >"$log" 2>&1 || true
+  # A fifth of a world is malloc and free: more freed blocks are kept at hand.
+  GLIBC_TUNABLES=glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864 \
+    limited "$MOLDAU" sim --scenario "$1" --seeds "1..$2" >"$log" 2>&1 || true
   grep -E 'FAILED|NEVER REACHED|^  |assertion|simulation:' "$log" || true
   sed -n 's/^[0-9]* worlds, /     &/p' "$log"
   tail -n 1 "$log" | grep -E '^[0-9]+ passed, ' || echo "0 passed, 1 failed"
@@ -33,6 +35,8 @@ only_planted_there() {
   ! nm -C "$MOLDAU" | grep 'base::planted'
 }
 
+# Beside all that follows: it is one process, and the longest.
+start sim_test build/fuzz/sim_test
 group produce-consume worlds produce-consume 300
 group groups worlds groups 150
 group topics worlds topics 200
@@ -40,7 +44,6 @@ group compaction worlds compaction 200
 group full-disk worlds full-disk 150
 group damage worlds damage 150
 show produce-consume groups topics compaction full-disk damage
-start sim_test build/fuzz/sim_test
 start sim_planted_test build/release/sim_planted_test
 collect
 group pinned-world pinned_world

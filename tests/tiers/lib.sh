@@ -13,6 +13,10 @@ mkdir -p "$LOGS"
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1
 # Memory that is given back has to be faulted in again at once.
 ASAN_OPTIONS+=:allocator_release_to_os_interval_ms=-1
+# A sixth of the tests' time is for remembering who allocated; run by hand, they tell 30 callers.
+ASAN_OPTIONS+=:malloc_context_size=8
+# Where UndefinedBehaviorSanitizer only stops the program (cmake/toolchain.cmake), this says where.
+ASAN_OPTIONS+=:handle_sigill=1
 export UBSAN_OPTIONS=print_stacktrace=1
 PASSED=0 FAILED=0 SKIPPED=0
 STARTED=()
@@ -156,14 +160,17 @@ forbidden() {
 # binaries_of PRESET TIER: "name arguments" of each test binary that CMake registered for a tier.
 binaries_of() { sed -n "s/^$2 //p" "build/$1/tests.list"; }
 
-# run_binaries PRESET TIER: runs them; the target tier_TIER builds them.
+# run_binaries PRESET TIER: runs them; the target tier_TIER builds them. The largest come first:
+# they run longest, and one of those as the last would leave the other cores idle.
 run_binaries() {
   local preset=$1 line
-  while read -r line; do
+  while read -r _ line; do
     # Arguments are split on purpose: CMake wrote them as words.
     # shellcheck disable=SC2086
     start "${line%% *}" "build/$preset/"$line
-  done < <(binaries_of "$preset" "$2")
+  done < <(binaries_of "$preset" "$2" | while read -r line; do
+    echo "$(stat -c %s "build/$preset/${line%% *}") $line"
+  done | sort -rn)
   collect
 }
 

@@ -16,6 +16,8 @@ sed -i "s/newClient(TCP(\"localhost\"))/newClient(TCP(\"$broker\"))/" client_tes
 export KAFKA_SKIP_NETTEST=1 KAFKA_VERSION=3.7.0
 # They mostly wait: not worth optimising.
 go test -mod=mod -vet=off -gcflags='github.com/...=-N -l -dwarf=false' -c -o kafka-go.test .
+# `go tool` would compile the standard library once more for it, with other options.
+go build -o test2json cmd/test2json
 # The first group makes the topic of offsets, and most tests ask only once: some groups before them.
 for _ in {1..20}; do
   ./kafka-go.test -test.count=5 -test.run '^TestClientJoinGroup$' >/dev/null && break
@@ -24,6 +26,6 @@ done
 broken='^TestReaderConsumerGroup$/(commits_on_close|verify_offset_committed)'
 # A reader's test that fails can panic and take the process along: each has one of its own.
 for name in "${tests[@]}"; do
-  go tool test2json -t ./kafka-go.test -test.v=test2json -test.count=1 -test.timeout 120s \
+  ./test2json -t ./kafka-go.test -test.v=test2json -test.count=1 -test.timeout 120s \
     -test.run "^$name\$" -test.skip "$broken" || true
 done

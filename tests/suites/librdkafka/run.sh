@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # librdkafka's test runner, one process a test number. The tests come with the source in an npm
 # package; the library itself is the one in Confluent's Python package, which saves its build.
+# LIBRDKAFKA_AT_ONCE=N runs several beside each other, which is known to suit the quick ones.
 source "$(dirname "$0")/../lib.sh"
 need node python suites
 make_tree() {
@@ -26,8 +27,14 @@ CONF
 cd src/tests
 # Below 4.2.0 the tests of share groups are skipped.
 export KAFKA_PATH RDKAFKA_TEST_CONF=$conf BROKERS=$broker TEST_KAFKA_VERSION=4.2.0
+# What a test says is printed in one piece when it has ended.
+run_test() {
+  local said
+  said=$(TESTS=$1 timeout -k 5 600 ./test-runner -p1 -L 2>&1) || true
+  { flock 9 && printf 'number %s\n%s\n' "$1" "$said"; } 9<"$conf"
+}
 for number in "${tests[@]}"; do
-  # What the runner says may lack its last newline.
-  printf '\nnumber %s\n' "$number"
-  TESTS=$number timeout -k 5 600 ./test-runner -p1 -L || true
+  while [ "$(jobs -rp | wc -l)" -ge "${LIBRDKAFKA_AT_ONCE:-1}" ]; do wait -n || true; done
+  run_test "$number" &
 done
+wait
