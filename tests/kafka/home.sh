@@ -77,13 +77,20 @@ write_logging() {
 XML
 }
 
-# For `java @FILE`.
+# For `java @FILE`; errors are logged.
 write_brief_options() {
   cat <<'OPTIONS'
 # Java that lives for seconds: the better compiler and collector would cost more than they gain, and
 # so does checking Apache Kafka's classes each time.
 -XX:+UseSerialGC -XX:TieredStopAtLevel=1
 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
+# New objects go round in memory that is touched already.
+-Xmn32m
+# All of Log4j takes a third of a second to set up; this is the plain logger of its interface.
+-Dlog4j.provider=org.apache.logging.log4j.simple.internal.SimpleProvider
+-Dorg.apache.logging.log4j.simplelog.logFile=system.out
+-Dorg.apache.logging.log4j.simplelog.showdatetime=true
+-Dorg.apache.logging.log4j.simplelog.dateTimeFormat="[yyyy-MM-dd HH:mm:ss,SSS]"
 OPTIONS
 }
 
@@ -93,9 +100,10 @@ write_runner() {
 # kafka-run-class.sh CLASS ARGUMENT...
 # KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS, KAFKA_OPTS and KAFKA_LOG_LEVEL are heard.
 home=$(cd "$(dirname "$(readlink -f "$0")")/.." && pwd)
+level=${KAFKA_LOG_LEVEL:-WARN}
 exec java ${KAFKA_HEAP_OPTS:--Xmx512m} ${KAFKA_JVM_PERFORMANCE_OPTS:-"@$home/config/brief.jvm"} \
-  -Dlog4j2.configurationFile="$home/config/log4j2.xml" \
-  -Dlog.level="${KAFKA_LOG_LEVEL:-WARN}" ${KAFKA_OPTS:-} -cp "$home/libs/*" "$@"
+  -Dlog4j2.configurationFile="$home/config/log4j2.xml" -Dlog.level="$level" \
+  -Dorg.apache.logging.log4j.simplelog.level="$level" ${KAFKA_OPTS:-} -cp "$home/libs/*" "$@"
 SH
 }
 

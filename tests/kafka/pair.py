@@ -17,6 +17,8 @@ CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"  # start.sh's
 RELEASE = "4.3"  # the metadata.version that Moldau formats
 # What Moldau does not serve yet is switched off in Apache Kafka too.
 LATER_FEATURES = ["eligible.leader.replicas", "group", "share", "streams", "transaction"]
+# Without it a broker has no loggers whose levels a tool could change.
+WHOLE_LOG4J = "-Dlog4j.provider=org.apache.logging.log4j.core.impl.Log4jProvider"
 READY_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 20
 
@@ -54,7 +56,7 @@ class Kafka:
         self.properties = [*PROPERTIES, *properties]
         command = [HERE / "start.sh", home, folder, str(port), *self.properties]
         levels = [f"--feature {name}.version=0" for name in LATER_FEATURES]
-        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1",
+        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1", "KAFKA_OPTS": WHOLE_LOG4J,
                        "FORMAT": " ".join([f"--release-version {RELEASE}", *levels])}
         self.starting = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
 

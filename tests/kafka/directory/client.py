@@ -17,7 +17,6 @@ class Client:
         with open(folder / "client.log", "wb") as log:
             self.process = subprocess.Popen(
                 ["java", "-Xmx256m", f"@{home}/config/brief.jvm",
-                 f"-Dlog4j2.configurationFile={home}/config/log4j2.xml", "-Dlog.level=ERROR",
                  "-cp", f"{classes}:{home}/libs/*", "Client"],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
 

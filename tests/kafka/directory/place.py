@@ -72,6 +72,8 @@ class Place:
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
             f"{quorum}\nlog.dirs={self.data}\noffsets.topic.replication.factor=1\n"
             "log.segment.bytes=1048576\n"
+            # Apache Kafka takes and clears it at each start: 128 MB unless told.
+            "log.cleaner.dedupe.buffer.size=8388608\n"
             # A broker that was killed may come back only when its session is over.
             f"broker.heartbeat.interval.ms=500\nbroker.session.timeout.ms=3000\n{properties}")
         self.http = http

@@ -33,9 +33,7 @@ class Side:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def java(self, path, *words):
-        return ["java", "-Xmx256m", f"@{self.home}/config/brief.jvm",
-                f"-Dlog4j2.configurationFile={self.home}/config/log4j2.xml",
-                "-Dlog.level=ERROR", "-cp", path, *words]
+        return ["java", "-Xmx256m", f"@{self.home}/config/brief.jvm", "-cp", path, *words]
 
     def close(self):
         for process in filter(None, (self.tools, self.beside)):
