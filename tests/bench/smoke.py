@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""A short run of every row on both systems: each must give all of its figures, whatever they are.
+"""A short run of the rows on both systems: each must give all of its figures, whatever they are.
 
-usage: smoke.py MOLDAU LOG_FOLDER     closes with `N passed, N failed`
+usage: smoke.py MOLDAU LOG_FOLDER [--quick]     closes with `N passed, N failed`
+
+The rows' code is the same for both. With --quick Apache Kafka runs only a few of them.
 """
 
 import json
@@ -32,17 +34,22 @@ EXPECTED = {
     "many partitions": ["clean stop, ms", "start after clean stop, every end offset, ms",
                         "start after kill -9, every end offset, ms"],
 }
+# Name -> key for --rows.
+QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end": "e2e",
+                  "restart after kill -9": "restart"}
 # Figures of another process than the broker (a shell around it, say) are far below these.
 IDLE_MEMORY_MB_MIN = {"Kafka": 100, "Moldau": 3}
 BROKER_CORE_MIN = 0.05
 
 
-def start(moldau, logs, system):
+def start(moldau, logs, system, quick):
     """Both systems at once: this is no comparison, and it should not take long."""
     command = [HERE / "compare", "--only", system, "--rounds", "1", "--seconds", "2", "--warmup",
                "0", "--pause", "0", "--rate", "2000", "--file-mb", "100", "--many", "300",
                "--tries", "1", "--together", "--brief-java", "--moldau", moldau,
                "--folder", logs / f"data-{system}", "--json", figures_file(logs, system)]
+    if quick and system == "Kafka":
+        command += ["--rows", ",".join(QUICK_OF_KAFKA.values())]
     figures_file(logs, system).unlink(missing_ok=True)
     return subprocess.Popen(command, stdin=subprocess.DEVNULL)
 
@@ -51,12 +58,12 @@ def figures_file(logs, system):
     return logs / f"{system}.json"
 
 
-def implausible(found, system):
+def implausible(found, system, rows):
     """What no broker's own process would show."""
     idle = found.get(("start", "idle memory, MB", system), 0)
     if idle < IDLE_MEMORY_MB_MIN[system]:
         yield f"idle memory of {system}: {idle} MB"
-    for row in EXPECTED:
+    for row in rows:
         if not row.startswith("produce"):
             continue
         core = (found.get((row, "broker CPU, us a record", system), 0) / 1e6 *
@@ -67,7 +74,9 @@ def implausible(found, system):
 
 def main():
     moldau, logs = sys.argv[1], pathlib.Path(sys.argv[2])
-    running = {system: start(moldau, logs, system) for system in ("Kafka", "Moldau")}
+    quick = sys.argv[3:] == ["--quick"]
+    rows = {"Kafka": QUICK_OF_KAFKA if quick else EXPECTED, "Moldau": EXPECTED}
+    running = {system: start(moldau, logs, system, quick) for system in rows}
     found, passed, failed = {}, 0, 0
     for system, process in running.items():
         if process.wait() == 0:
@@ -79,9 +88,9 @@ def main():
             document = json.loads(figures_file(logs, system).read_text("utf-8"))
             for entry in (entry for each in document["rounds"] for entry in each):
                 found[entry["row"], entry["figure"], system] = entry[system]
-    for row, metrics in EXPECTED.items():
-        for system in ("Kafka", "Moldau"):
-            without = [metric for metric in metrics
+    for system in rows:
+        for row in rows[system]:
+            without = [metric for metric in EXPECTED[row]
                        if not found.get((row, metric, system), 0) > 0]
             if without:
                 print(f"FAIL {row} on {system}: no figure for {', '.join(without)}")
@@ -94,7 +103,7 @@ def main():
         failed += not measured
         passed += measured
     for system in running:
-        wrong = list(implausible(found, system))
+        wrong = list(implausible(found, system, rows[system]))
         for what in wrong:
             print(f"FAIL {what}")
         failed += bool(wrong)

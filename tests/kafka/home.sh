@@ -84,8 +84,6 @@ write_brief_options() {
 # so does checking Apache Kafka's classes each time.
 -XX:+UseSerialGC -XX:TieredStopAtLevel=1
 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
-# New objects go round in memory that is touched already.
--Xmn32m
 # All of Log4j takes a third of a second to set up; this is the plain logger of its interface.
 -Dlog4j.provider=org.apache.logging.log4j.simple.internal.SimpleProvider
 -Dorg.apache.logging.log4j.simplelog.logFile=system.out

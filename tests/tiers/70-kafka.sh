@@ -4,16 +4,25 @@ source "$(dirname "$0")/lib.sh"
 need build check kcat java shells
 group table tests/bench/table_test.py
 group judge tests/kafka/tools/judge_test.py
-# Directories come from every version; tools and clients are those of 4.3.1, the comparisons' broker
-# is the newest.
+# Directories come from these; tools and clients are those of 4.3.1, the comparisons' broker is the
+# newest.
+versions=(4.0.2 4.3.1 4.4.0)
+choice=(--quick)
+if is_named; then
+  versions=(4.0.2 4.1.2 4.2.2 4.3.1 4.4.0)
+  choice=()
+else
+  forbidden 2 "directories of Apache Kafka 4.1 and 4.2; ./test kafka takes them too"
+  forbidden 7 "most rows of the comparison on Apache Kafka's side; ./test kafka tries all"
+fi
 homes=()
-for version in 4.0.2 4.1.2 4.2.2 4.3.1 4.4.0; do
+for version in "${versions[@]}"; do
   homes+=("$(tests/kafka/home.sh "$version" 2>>"$LOGS/home.log" | tail -n 1)") || {
     cannot_run 553 "Apache Kafka's jars cannot be fetched"
     finish
   }
 done
-home=${homes[3]} newest=${homes[4]}
+home=${homes[-2]} newest=${homes[-1]}
 timed_build release moldau
 # Under the sanitizers, as all tests of ours: what Kafka answers is foreign input.
 timed_build fuzz differential
@@ -29,7 +38,7 @@ start crashes tests/kafka/directory/crashes.py "$MOLDAU" "$home" "$LOGS"
 start differential tests/kafka/differential/run.py "$MOLDAU" build/fuzz/differential \
   "$newest" "$LOGS"
 # Whether each row gives figures, not which: two seconds a row, beside the others.
-start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS"
+start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS" "${choice[@]}"
 start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
 start commands tests/commands/on_kafka.py "$LOGS" "$newest"
 start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6

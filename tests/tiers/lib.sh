@@ -150,8 +150,8 @@ cannot_run() {
   fi
 }
 
-# forbidden COUNT REASON: tests of what the machine does not allow, as containers often do not. Said
-# loudly and no failure, also where CI=true: nothing here can change it.
+# forbidden COUNT REASON: tests of what the machine does not allow, as containers often do not, or
+# that run only when the tier is named. Said loudly and no failure, also where CI=true.
 forbidden() {
   echo "  !!!! NOT RUN: $1 tests of $TIER: $2"
   SKIPPED=$((SKIPPED + $1))

@@ -7,6 +7,7 @@ import time
 
 import segments
 from output import Output
+from pair import WHOLE_LOG4J
 
 SECONDS_MAX = 120  # of a tool
 
@@ -33,7 +34,9 @@ class Side:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def java(self, path, *words):
-        return ["java", "-Xmx256m", f"@{self.home}/config/brief.jvm", "-cp", path, *words]
+        return ["java", "-Xmx256m", f"@{self.home}/config/brief.jvm", WHOLE_LOG4J,
+                f"-Dlog4j2.configurationFile={self.home}/config/log4j2.xml",
+                "-Dlog.level=ERROR", "-cp", path, *words]
 
     def close(self):
         for process in filter(None, (self.tools, self.beside)):
