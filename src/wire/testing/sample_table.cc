@@ -32,30 +32,21 @@ std::expected<Sample, WireError> draw(std::int16_t version, base::Rng& rng, Draw
   return sample_of(message, version);
 }
 
-// Not decoded(): an expected of each message is a third of the time to compile this file.
-template <class Message>
-std::expected<void, WireError> decode_all(Message& message, const base::SharedBytes& bytes,
-                                          std::int16_t version) {
-  Reader in(bytes);
-  if (auto read = decode(message, version, in); !read) return read;
-  return in.done();
-}
-
 template <class Message>
 std::expected<Sample, WireError> read(const base::SharedBytes& bytes, std::int16_t version) {
-  Message message;
-  if (auto all = decode_all(message, bytes, version); !all) return std::unexpected(all.error());
-  return sample_of(message, version);
+  auto message = decoded<Message>(bytes, version);
+  if (!message) return std::unexpected(message.error());
+  return sample_of(*message, version);
 }
 
 template <class Message>
 std::optional<Grown> grow(const base::SharedBytes& bytes, std::int16_t version, std::size_t which) {
-  Message message;
-  if (!decode_all(message, bytes, version)) return std::nullopt;
+  auto message = decoded<Message>(bytes, version);
+  if (!message) return std::nullopt;
   FieldGrower grower(which);
-  visit_fields(grower, message, version);
+  visit_fields(grower, *message, version);
   if (!grower.grown()) return std::nullopt;
-  auto chain = encoded(message, version);
+  auto chain = encoded(*message, version);
   if (!chain) return Grown{};
   return Grown{.bytes = chain->flatten(), .prefix_bytes = grower.prefix_bytes()};
 }

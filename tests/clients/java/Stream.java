@@ -48,11 +48,8 @@ public final class Stream {
     partitions = Integer.parseInt(args[3]);
     count = Long.parseLong(args[4]);
     List<byte[]> read = new ArrayList<>();
-    byte[] text = Files.readAllBytes(Path.of(args[5]));
-    for (int from = 0, at = 0; at < text.length; at++) {
-      if (text[at] != '\n') continue;
-      read.add(Arrays.copyOfRange(text, from, at));
-      from = at + 1;
+    for (String line : Files.readAllLines(Path.of(args[5]))) {
+      read.add(line.getBytes(StandardCharsets.UTF_8));
     }
     lines = read.toArray(new byte[0][]);
     compareTime = args.length < 7 || !args[6].equals("any-time");
