@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Real input: prints the path of a file of 200,000 lines, each one flight as a JSON object. They are
 # the elements of data/flights-200k.json in the npm package vega-datasets, as they stand there.
+#
+#   flights.sh N    the same flights, N a line, as a JSON array
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 source ../../tools/setup.sh
@@ -23,5 +25,15 @@ if ! [ -s "$lines" ]; then
   mkdir -p "$(dirname "$lines")"
   mv "$part/lines" "$lines"
   rm -rf "$part"
+fi
+
+if [ $# -gt 0 ]; then
+  pages=${lines%.lines}-by-$1.lines
+  if ! [ -s "$pages" ]; then
+    awk -v each="$1" '{ printf "%s%s%s", NR % each == 1 ? "[" : ",", $0, NR % each ? "" : "]\n" }' \
+      "$lines" >"$pages.$$"
+    mv "$pages.$$" "$pages"
+  fi
+  lines=$pages
 fi
 echo "$lines"

@@ -33,6 +33,7 @@ GO = [str(ROOT / "build" / "clients" / "go-client")]
 JAVA = [str(HERE / "java" / "run.sh"), "Stream"]
 KCAT = GO + ["kcat"]
 CLIENTS = {"go": GO, "java": JAVA, "kcat": KCAT}
+PAGE_FLIGHTS = 20  # about 1 kB; it divides their number
 CHANGED_RECORDS = 1000  # of the topic that is compared with a changed input
 MANY_TOPICS = 10
 MANY_PARTITIONS = 1000
@@ -56,9 +57,10 @@ class Input:
         return max(1, int(megabytes * 1e6 / self.bytes_each))
 
 
-def load_input():
-    path = subprocess.run([str(HERE / "flights.sh")], check=True, stdout=subprocess.PIPE,
-                          text=True).stdout.strip()
+def load_input(pages=False):
+    """A record is one flight, or a page of them."""
+    command = [str(HERE / "flights.sh")] + ([str(PAGE_FLIGHTS)] if pages else [])
+    path = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     with open(path, "rb") as file:
         lines = sum(1 for _ in file)
     return Input(path, lines, os.path.getsize(path) / lines - 1 + 6)
@@ -154,12 +156,14 @@ class Transfer:
 
 
 def transfers():
-    """(transfer, share of the input): five codecs, each way."""
+    """(transfer, its input, share of all bytes): five codecs, each way. The clients' time goes by
+    the number of records, so most bytes come in pages."""
+    flights, pages = load_input(), load_input(pages=True)
     again = ["kcat", "go", "java"]
     for i, codec in enumerate(CODECS):
-        yield Transfer("go", "java", again[i % 3], codec), 0.085
-        yield Transfer("java", "go", again[(i + 1) % 3], codec), 0.085
-        yield Transfer("kcat", ["java", "go"][i % 2], ["go", "java"][i % 2], codec), 0.03
+        yield Transfer("go", "java", again[i % 3], codec), pages, 0.09
+        yield Transfer("java", "go", again[(i + 1) % 3], codec), pages, 0.09
+        yield Transfer("kcat", ["java", "go"][i % 2], ["go", "java"][i % 2], codec), flights, 0.02
 
 
 def rate(line, count):
@@ -251,24 +255,24 @@ def check_comparers(node, checks, source):
 
 
 def run_stream(node, checks, megabytes):
-    source = load_input()
     node.start()
     try:
-        check_comparers(node, checks, source)
+        check_comparers(node, checks, load_input())
     except StreamError as error:
         node.check_alive()
         checks.check("a changed input", False, error)
-    total = 0
-    for number, (transfer, share) in enumerate(transfers()):
+    total = total_bytes = 0
+    for number, (transfer, source, share) in enumerate(transfers()):
         count = source.records(megabytes * share)
         total += count
+        total_bytes += count * source.bytes_each
         try:
             run_transfer(node, checks, transfer, source, count, read_first=number % 2 == 1)
             check_rolled(node, checks, transfer, source, count)
         except StreamError as error:
             node.check_alive()
             checks.check(transfer.topic, False, error)
-    print(f"     {total} records, {total * source.bytes_each / 1e6:.0f} MB of keys and values, "
+    print(f"     {total} records, {total_bytes / 1e6:.0f} MB of keys and values, "
           f"node {node.resident_mb():.0f} MB resident")
 
 

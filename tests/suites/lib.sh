@@ -18,6 +18,12 @@ go_module() {
   cp -r --no-preserve=mode "$from" "$2"
 }
 
+# as_our_clients MODULE: the module of this folder takes the version of another one that the tier
+# clients has compiled, and with it all that is built on it.
+as_our_clients() {
+  GOWORK=off go get "$(go -C "$here/../../clients/go" list -m -f '{{.Path}}@{{.Version}}' "$1")"
+}
+
 # joined NAME...: a regular expression that matches exactly these top-level tests.
 joined() { local IFS='|'; echo "^($*)\$"; }
 

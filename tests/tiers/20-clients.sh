@@ -7,6 +7,7 @@ group verdicts tests/clients/matrix_test.py
 # First, so that a build of ours that goes ahead has the time in which these wait for registries.
 built=0
 tests/clients/build.sh >"$LOGS/build.log" 2>&1 || built=$?
+if is_named; then group go-vet go -C tests/clients/go vet ./...; fi
 timed_build release moldau
 if [ "$built" -eq 0 ]; then
   # Its clients mostly wait; the longest of the others goes beside it.

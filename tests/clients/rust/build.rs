@@ -1,4 +1,4 @@
-//! Compiles the C client against the librdkafka that rdkafka-sys has built, and tells the programs
+//! Compiles the C client against the librdkafka that build.sh provides, and tells the programs
 //! the versions of their libraries.
 use std::{env, fs};
 
@@ -11,17 +11,19 @@ fn locked_version(lock: &str, name: &str) -> String {
 fn main() {
     println!("cargo:rerun-if-changed=librdkafka.c");
     println!("cargo:rerun-if-changed=Cargo.lock");
+    println!("cargo:rerun-if-env-changed=LIBRDKAFKA");
     let lock = fs::read_to_string("Cargo.lock").expect("Cargo.lock");
     for name in ["rdkafka", "rskafka"] {
         let version = locked_version(&lock, name);
         println!("cargo:rustc-env={}_VERSION={version}", name.to_uppercase());
     }
-    let built = env::var("DEP_RDKAFKA_ROOT").expect("rdkafka-sys says where it built");
+    let librdkafka = env::var("LIBRDKAFKA").expect("build.sh names the folder");
+    println!("cargo:rustc-link-arg=-Wl,-rpath,{librdkafka}");
     cc::Build::new()
         .file("librdkafka.c")
         .std("gnu17")
         .flag("-isystem")
-        .flag(format!("{built}/src"))
+        .flag(&librdkafka)
         .warnings_into_errors(true)
         .cargo_metadata(false)
         .compile("matrix_librdkafka");

@@ -1,4 +1,4 @@
-//! The program is librdkafka.c; cargo links it with the librdkafka that rdkafka-sys has built.
+//! The program is librdkafka.c; cargo links it with the librdkafka that rdkafka-sys has found.
 #![no_main]
 use rdkafka_sys as _;
 

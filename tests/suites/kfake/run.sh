@@ -11,6 +11,7 @@ make_tree() {
   GOWORK=off go mod edit -require=github.com/twmb/franz-go@v1.22.2 \
     -require=github.com/twmb/franz-go/pkg/kadm@v1.19.0 \
     -require=github.com/twmb/franz-go/pkg/kmsg@v1.15.0
+  as_our_clients github.com/klauspost/compress
   cd ..
   mv part src
 }
