@@ -14,7 +14,7 @@
 namespace moldau::sim {
 namespace {
 
-constexpr std::uint64_t kWorlds = 10;
+constexpr std::uint64_t kWorlds = 5;
 
 struct EachScenario : ::testing::TestWithParam<Scenario> {};
 

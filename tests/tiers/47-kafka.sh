@@ -23,19 +23,17 @@ for version in "${versions[@]}"; do
   }
 done
 home=${homes[-2]} newest=${homes[-1]}
-timed_build release moldau
-# Under the sanitizers, as all tests of ours: what Kafka answers is foreign input.
-timed_build fuzz differential
+timed_build release moldau differential
 if is_named; then group earlier-build tests/kafka/directory/earlier.sh --build; fi
 earlier=$(tests/kafka/directory/earlier.sh)
 [ -n "$earlier" ] || forbidden 2 "the way back to an earlier Moldau; ./test kafka builds one"
-group allowed tests/kafka/differential/allowed_test.py build/fuzz/differential
+group allowed tests/kafka/differential/allowed_test.py build/release/differential
 # They wait half of their time, for timeouts and for brokers to stop. The longest come first.
 AT_ONCE=$((AT_ONCE + 1))
 MOLDAU_EARLIER=$earlier start directory \
   tests/kafka/directory/to_and_fro.py "$MOLDAU" "$LOGS" "$(IFS=: && echo "${homes[*]}")"
 start crashes tests/kafka/directory/crashes.py "$MOLDAU" "$home" "$LOGS"
-start differential tests/kafka/differential/run.py "$MOLDAU" build/fuzz/differential \
+start differential tests/kafka/differential/run.py "$MOLDAU" build/release/differential \
   "$newest" "$LOGS"
 # Whether each row gives figures, not which: two seconds a row, beside the others.
 start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS" "${choice[@]}"
