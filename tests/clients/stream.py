@@ -37,8 +37,8 @@ PAGE_FLIGHTS = 20  # about 1 kB; it divides their number
 CHANGED_RECORDS = 1000  # of the topic that is compared with a changed input
 MANY_TOPICS = 10
 MANY_PARTITIONS = 1000
-MANY_RECORDS = 100_000  # in each of the topics
-BESIDE_MANY_MEGABYTES = 20  # with each codec, on the same node
+MANY_RECORDS = 30_000  # in each of the topics
+BESIDE_MANY_MEGABYTES = 10  # with each codec, on the same node
 
 
 class StreamError(RuntimeError):

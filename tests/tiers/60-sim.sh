@@ -35,17 +35,17 @@ only_planted_there() {
   ! nm -C "$MOLDAU" | grep 'base::planted'
 }
 
-# Beside all that follows: it is one process, and the longest.
+# The longest first: while its last world has one core, the others use the rest.
+start produce-consume worlds produce-consume 300
 start sim_test build/fuzz/sim_test
-group produce-consume worlds produce-consume 300
-group groups worlds groups 150
-group topics worlds topics 200
-group compaction worlds compaction 200
-group full-disk worlds full-disk 150
-group damage worlds damage 150
-show produce-consume groups topics compaction full-disk damage
 start sim_planted_test build/release/sim_planted_test
+start topics worlds topics 200
+start full-disk worlds full-disk 150
+start compaction worlds compaction 200
+start groups worlds groups 150
+start damage worlds damage 150
 collect
+show produce-consume groups topics compaction full-disk damage
 group pinned-world pinned_world
 group same-worlds same_worlds
 group nothing-planted only_planted_there
