@@ -35,7 +35,8 @@ EXPECTED = {
                         "start after kill -9, every end offset, ms"],
 }
 # Name -> key for --rows.
-QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16"}
+QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end": "e2e",
+                  "restart after kill -9": "restart"}
 # Figures of another process than the broker (a shell around it, say) are far below these.
 IDLE_MEMORY_MB_MIN = {"Kafka": 100, "Moldau": 3}
 BROKER_CORE_MIN = 0.05

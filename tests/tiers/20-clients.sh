@@ -3,12 +3,6 @@
 # CLIENTS_MEGABYTES=N for another size of the input: 5000 is 1 GB a codec.
 source "$(dirname "$0")/lib.sh"
 need build java go kcat node python rust
-suites=(partitions stream abuse kcat groups java)
-if is_named; then
-  suites=(frameworks "${suites[@]}")
-else
-  forbidden 5 "Kafka Streams and Kafka Connect; ./test clients runs them"
-fi
 group verdicts tests/clients/matrix_test.py
 # First, so that a build of ours that goes ahead has the time in which these wait for registries.
 built=0
@@ -18,7 +12,7 @@ timed_build release moldau
 if [ "$built" -eq 0 ]; then
   # Its clients mostly wait; the longest of the others goes beside it.
   start matrix tests/clients/matrix.py "$LOGS"
-  for suite in "${suites[@]}"; do
+  for suite in stream frameworks partitions java abuse groups kcat; do
     start "$suite" tests/clients/run.py "$suite" "$LOGS" \
       --megabytes "${CLIENTS_MEGABYTES:-1000}"
   done

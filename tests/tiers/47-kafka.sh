@@ -4,16 +4,16 @@ source "$(dirname "$0")/lib.sh"
 need build check kcat java shells
 group table tests/bench/table_test.py
 group judge tests/kafka/tools/judge_test.py
-# Tools and clients are those of 4.3.1, the comparisons' broker is the newest.
-versions=(4.3.1 4.4.0)
+# Directories come from these; tools and clients are those of 4.3.1, the comparisons' broker is the
+# newest.
+versions=(4.0.2 4.3.1 4.4.0)
 choice=(--quick)
 if is_named; then
   versions=(4.0.2 4.1.2 4.2.2 4.3.1 4.4.0)
   choice=()
 else
-  forbidden 4 "directories of Apache Kafka 4.0 to 4.3; ./test kafka takes them too"
-  forbidden 3 "kills amid a compaction, and both cleaners on one log; ./test kafka has them"
-  forbidden 9 "most rows of the comparison on Apache Kafka's side; ./test kafka tries all"
+  forbidden 2 "directories of Apache Kafka 4.1 and 4.2; ./test kafka takes them too"
+  forbidden 7 "most rows of the comparison on Apache Kafka's side; ./test kafka tries all"
 fi
 homes=()
 for version in "${versions[@]}"; do
@@ -23,7 +23,6 @@ for version in "${versions[@]}"; do
   }
 done
 home=${homes[-2]} newest=${homes[-1]}
-is_named || homes=("$newest")
 timed_build release moldau differential
 if is_named; then group earlier-build tests/kafka/directory/earlier.sh --build; fi
 earlier=$(tests/kafka/directory/earlier.sh)
@@ -31,18 +30,16 @@ earlier=$(tests/kafka/directory/earlier.sh)
 group allowed tests/kafka/differential/allowed_test.py build/release/differential
 # They wait half of their time, for timeouts and for brokers to stop. The longest come first.
 AT_ONCE=$((AT_ONCE + 1))
-start differential tests/kafka/differential/run.py "$MOLDAU" build/release/differential \
-  "$newest" "$LOGS"
-start crashes tests/kafka/directory/crashes.py "$MOLDAU" "$home" "$LOGS" "${choice[@]}"
-start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
 MOLDAU_EARLIER=$earlier start directory \
   tests/kafka/directory/to_and_fro.py "$MOLDAU" "$LOGS" "$(IFS=: && echo "${homes[*]}")"
-start commands tests/commands/on_kafka.py "$LOGS" "$newest"
+start crashes tests/kafka/directory/crashes.py "$MOLDAU" "$home" "$LOGS"
+start differential tests/kafka/differential/run.py "$MOLDAU" build/release/differential \
+  "$newest" "$LOGS"
 # Whether each row gives figures, not which: two seconds a row, beside the others.
 start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS" "${choice[@]}"
-if is_named; then
-  start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
-fi
+start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
+start commands tests/commands/on_kafka.py "$LOGS" "$newest"
+start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
 start fresh tests/kafka/directory/fresh.py "$MOLDAU" "$home" "$LOGS"
 collect
 # The tools one by one, and each difference from Apache Kafka that may be.

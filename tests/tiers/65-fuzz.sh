@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# every decoder and parser under libFuzzer, briefly (FUZZ_SECONDS=N for longer)
+# every decoder and parser under libFuzzer, a few seconds each (FUZZ_SECONDS=N for longer)
 source "$(dirname "$0")/lib.sh"
 need build check
 timed_build fuzz tier_fuzz codec_peer
 # The codec's target starts from an instance of every message and version.
 mkdir -p build/fuzz-seeds/wire_wire_fuzz
 build/fuzz/codec_peer seeds build/fuzz-seeds/wire_wire_fuzz
-seconds=${FUZZ_SECONDS:-1}
+seconds=${FUZZ_SECONDS:-2}
 GROUP_SECONDS_MAX=$((seconds + 300))
 while read -r target; do
   # Inputs that once failed, or that reach deep, are kept in tests/fuzz/<target>/.

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """What a crash leaves to whoever comes next, Moldau or Apache Kafka, and what each file holds.
 
-usage: crashes.py MOLDAU KAFKA_HOME LOG_FOLDER [--quick | WORDS...]
+usage: crashes.py MOLDAU KAFKA_HOME LOG_FOLDER [WORDS...]     closes with `N passed, N failed`
 
-Closes with `N passed, N failed`. With words, only the cases whose name has one of them; with
---quick, all but the kills amid a compaction.
+With words, only the cases whose name has one of them.
 
 Each case starts with an empty directory and a topic that Moldau fills. Records are written and read
 with kcat; after each change of hands every record that was ever acknowledged must be served again,
@@ -118,8 +117,6 @@ CASES = [
     ("killed with zeros behind the log", killed_with_zeros),
     ("Kafka's dump tool", dump.each_kind_of_file),
     ("compacted, handed over and back", compaction.hand_over),
-]
-LONG_CASES = [
     ("killed while a log is compacted", compaction.killed_on_the_way),
     ("killed when a new segment is complete", compaction.killed_when_decided),
 ]
@@ -132,10 +129,8 @@ def main():
         with Place(moldau, kafka_home, logs / f"crash-{number}", SNAPSHOTS) as place:
             case(place)
 
-    quick = sys.argv[4:] == ["--quick"]
-    chosen, words = (CASES, []) if quick else (CASES + LONG_CASES, sys.argv[4:])
     return cases.run([(name, functools.partial(run_case, number, case))
-                      for number, (name, case) in enumerate(chosen)], words)
+                      for number, (name, case) in enumerate(CASES)], sys.argv[4:])
 
 
 if __name__ == "__main__":
