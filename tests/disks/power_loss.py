@@ -12,6 +12,7 @@ import argparse
 import os
 import pathlib
 import random
+import re
 import sys
 import time
 
@@ -22,7 +23,7 @@ sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
 from client import Client, end_on_sigterm, expect, run_checks
 from forgetful import Disk
 from load import Group, LARGE, Producer, SMALL
-from node import Node
+from node import Node, NodeError
 
 LOSSES = 10
 LOAD_SECONDS = (0.2, 2)  # between a start and the next loss
@@ -34,6 +35,7 @@ OVERRIDES = ["log.segment.bytes=4194304", "moldau.journal.bytes=4194304",
              "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]
 FORGOTTEN_TRIES = 20
 HALF = 4096
+LOST_METADATA = re.compile(r"cannot start: .*__cluster_metadata.* was on (the )?disk")
 
 
 class Machine(Client):
@@ -118,7 +120,13 @@ def a_disk_that_lies_is_found_out(machine):
     producer.finish()
     expect(producer.difference(machine.node) is None, "it is wrong before the power goes")
     machine.lose_power()
-    machine.node.start()
+    try:
+        machine.node.start()
+    except NodeError:
+        # If high watermarks were written meanwhile and are left, the node itself notices.
+        if not LOST_METADATA.search(machine.node.tail()):
+            raise
+        return
     expect(producer.difference(machine.node) is not None, "nobody notices")
 
 
