@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Compiles the clients into build/clients/: Java against the jars of tests/kafka/home.sh, Go with
 # the modules that go/go.sum pins, Rust and C with the crates of rust/Cargo.lock; Python's and
-# JavaScript's packages go into folders of their own. All use the librdkafka of Python's package.
+# JavaScript's packages go into folders of their own. Rust, C and JavaScript take the librdkafka of
+# Python's package.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 source ../../tools/setup.sh
