@@ -8,6 +8,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <optional>
 #include <string>
@@ -200,6 +201,7 @@ class FieldFiller {
   }
   static constexpr std::size_t kSpliced = 1024;
 
+  // This code is not optimised, and most of its time is in these two: they make the most of a draw.
   std::string draw_text() {
     constexpr std::string_view kAscii = "abcdefghijklmnopqrstuvwxyz-._ABC0123456789\"\\\n";
     const std::size_t length = draw_length();
@@ -208,12 +210,13 @@ class FieldFiller {
     while (text.size() < length) {
       // Valid UTF-8 only: Java has no way to keep other bytes in a string.
       const std::size_t left = length - text.size();
-      if (left >= 4 && rng_.chance(1, 20)) {
+      const std::uint64_t drawn = rng_.next();
+      if (left >= 4 && drawn % 20 == 0) {
         text += "\xF0\x9F\x8C\x8A";
-      } else if (left >= 2 && rng_.chance(1, 20)) {
+      } else if (left >= 2 && drawn % 20 == 1) {
         text += "\xC5\x99";
       } else {
-        text += kAscii[rng_.below(kAscii.size())];
+        text += kAscii[drawn / 20 % kAscii.size()];
       }
     }
     return text;
@@ -221,7 +224,11 @@ class FieldFiller {
 
   base::SharedBytes draw_bytes() {
     base::ByteBuffer buffer;
-    for (std::byte& b : buffer.extend(draw_length())) b = static_cast<std::byte>(rng_.next());
+    const base::MutableBytes bytes = buffer.extend(draw_length());
+    for (std::size_t at = 0; at < bytes.size(); at += sizeof(std::uint64_t)) {
+      const std::uint64_t drawn = rng_.next();
+      std::memcpy(bytes.data() + at, &drawn, std::min(sizeof drawn, bytes.size() - at));
+    }
     return buffer.freeze();
   }
 
