@@ -160,8 +160,8 @@ forbidden() {
 # binaries_of PRESET TIER: "name arguments" of each test binary that CMake registered for a tier.
 binaries_of() { sed -n "s/^$2 //p" "build/$1/tests.list"; }
 
-# run_binaries PRESET TIER: runs them; the target tier_TIER builds them. The largest come first:
-# they run longest, and one of those as the last would leave the other cores idle.
+# run_binaries PRESET TIER: runs them; the target tier_TIER builds them. Those with most tests come
+# first: they run longest, and one of those as the last would leave the other cores idle.
 run_binaries() {
   local preset=$1 line
   while read -r _ line; do
@@ -169,7 +169,7 @@ run_binaries() {
     # shellcheck disable=SC2086
     start "${line%% *}" "build/$preset/"$line
   done < <(binaries_of "$preset" "$2" | while read -r line; do
-    echo "$(stat -c %s "build/$preset/${line%% *}") $line"
+    echo "$("build/$preset/${line%% *}" --gtest_list_tests </dev/null | wc -l) $line"
   done | sort -rn)
   collect
 }
