@@ -34,7 +34,7 @@ class Rest {
     while (done < into.size() && !slices_.empty()) {
       const base::Bytes left = slices_.front().subspan(offset_);
       const std::size_t count = std::min(left.size(), into.size() - done);
-      std::ranges::copy(left.first(count), into.data() + done);
+      if (count > 0) std::memcpy(into.data() + done, left.data(), count);
       done += count;
       offset_ += count;
       if (count < left.size()) break;

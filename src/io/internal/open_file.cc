@@ -65,6 +65,14 @@ void FileLocks::close(Descriptor descriptor) {
   if (held != held_.end()) held->put_off.push_back(std::move(descriptor));
 }
 
+std::optional<dev_t> OpenFile::device() {
+  if (const dev_t known = device_.load(std::memory_order_relaxed); known != 0) return known;
+  struct stat info{};
+  if (::fstat(descriptor(), &info) != 0) return std::nullopt;
+  device_.store(info.st_dev, std::memory_order_relaxed);
+  return info.st_dev;
+}
+
 DirectWriter* OpenFile::direct_writer() {
   if (direct_refused_.load(std::memory_order_relaxed)) return nullptr;
   const std::lock_guard guard(direct_mutex_);

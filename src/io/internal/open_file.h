@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <sys/types.h>
 #include <utility>
@@ -77,6 +78,8 @@ class OpenFile final : public rt::File {
   // Names in a directory are no data: fdatasync() may leave them out.
   [[nodiscard]] bool is_directory() const { return is_directory_; }
   [[nodiscard]] bool syncs_together() const { return syncs_together_; }
+  // Of its file system; nothing when it cannot be looked at. Blocks at first: off the loops.
+  [[nodiscard]] std::optional<dev_t> device();
   // Does the file system answer reads of cached pages without waiting? Known after the first try.
   [[nodiscard]] bool reads_cached() const { return reads_cached_.load(std::memory_order_relaxed); }
   void reads_cached(bool can) { reads_cached_.store(can, std::memory_order_relaxed); }
@@ -100,6 +103,7 @@ class OpenFile final : public rt::File {
   bool only_read_;
   bool syncs_together_;
   Descriptor descriptor_;
+  std::atomic<dev_t> device_{0};  // no file system has 0
   std::atomic<bool> reads_cached_{true};
   std::atomic<bool> direct_refused_{false};
   std::atomic<std::uint64_t> changes_{0};

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <map>
-#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 #include <vector>
@@ -53,12 +52,10 @@ bool syncs_as_a_whole(int descriptor) {
 void sync_together(rt::DiskOperation* first) {
   std::map<dev_t, std::vector<rt::DiskOperation*>> file_systems;
   for (rt::DiskOperation* at = first; at != nullptr; at = at->runtime_next) {
-    struct stat info{};
-    // One that cannot be looked at is alone with its error.
-    if (::fstat(descriptor_for(*at), &info) != 0) {
-      transfer(*at);
+    if (const auto device = static_cast<OpenFile&>(*at->file).device(); device.has_value()) {
+      file_systems[*device].push_back(at);
     } else {
-      file_systems[info.st_dev].push_back(at);
+      transfer(*at);  // It is alone with its error.
     }
   }
   for (const auto& [device, operations] : file_systems) sync_file_system(operations);
