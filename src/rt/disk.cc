@@ -6,7 +6,13 @@
 
 namespace moldau::rt {
 
-Task<> Disk::forget(FileRef, std::uint64_t, std::uint64_t) { co_return; }
+Task<> Disk::forget_all(std::vector<FileRange>) { co_return; }
+
+Task<> Disk::forget(FileRef file, std::uint64_t position, std::uint64_t length) {
+  std::vector<FileRange> one;
+  one.push_back({.file = std::move(file), .position = position, .length = length});
+  co_await forget_all(std::move(one));
+}
 
 Task<IoResult<void>> Disk::write_files(std::vector<FileWrite> writes) {
   for (const FileWrite& write : writes) {

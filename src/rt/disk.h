@@ -72,6 +72,11 @@ struct FileWrite {
   std::uint64_t position = 0;
   base::SharedBytes bytes;
 };
+struct FileRange {
+  FileRef file;
+  std::uint64_t position = 0;
+  std::uint64_t length = 0;
+};
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;  // for this process
@@ -192,9 +197,10 @@ class Disk {
   [[nodiscard]] virtual Task<IoResult<void>> preallocate(FileRef file, std::uint64_t position,
                                                          std::uint64_t length, bool keep_size) = 0;
   [[nodiscard]] virtual Task<IoResult<void>> truncate(FileRef file, std::uint64_t size) = 0;
-  // A hint that the range will hardly be read soon: pages of it that are on the disk leave the page
-  // cache, of the others the writing back begins. Changes nothing but speed and memory.
-  [[nodiscard]] virtual Task<> forget(FileRef file, std::uint64_t position, std::uint64_t length);
+  // A hint that the ranges will hardly be read soon: pages of them that are on the disk leave the
+  // page cache, of the others the writing back begins. Changes nothing but speed and memory.
+  [[nodiscard]] virtual Task<> forget_all(std::vector<FileRange> ranges);
+  [[nodiscard]] Task<> forget(FileRef file, std::uint64_t position, std::uint64_t length);
   // For what another process may have failed to sync: its bytes can be in the page cache alone and
   // no sync would write them. What the page cache has of the range is written to it anew, so that
   // the next sync takes it to the disk; what it does not have is read from there anyway. Call it

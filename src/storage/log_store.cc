@@ -53,10 +53,24 @@ std::shared_ptr<const LogOptions> StoreState::share(const LogOptions& wanted) {
 
 namespace {
 
+// Logs that were synced together have their ranges due together. They share a trip off the loop,
+// which keeps their files open and a core busy meanwhile.
+constexpr std::size_t kForgottenAtOnceMax = 16;
+
 rt::Task<> give_back_pages(StoreState& store) {
-  while (const auto range = store.page_window.next()) {
-    co_await store.loop->disk().forget(range->segment->file, range->position, range->length);
-    store.stats.forgotten_bytes += range->length;
+  while (store.page_window.has_next()) {
+    std::vector<rt::FileRange> ranges;
+    std::uint64_t bytes = 0;
+    while (ranges.size() < kForgottenAtOnceMax) {
+      const auto range = store.page_window.next();
+      if (!range.has_value()) break;
+      ranges.push_back(
+          {.file = range->segment->file, .position = range->position, .length = range->length});
+      bytes += range->length;
+    }
+    if (ranges.empty()) break;
+    co_await store.loop->disk().forget_all(std::move(ranges));
+    store.stats.forgotten_bytes += bytes;
   }
   store.forgetting = false;
 }

@@ -44,8 +44,7 @@ class LoopDisk final : public rt::Disk {
                                                          bool keep_size) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> truncate(rt::FileRef file,
                                                       std::uint64_t size) override;
-  [[nodiscard]] rt::Task<> forget(rt::FileRef file, std::uint64_t position,
-                                  std::uint64_t length) override;
+  [[nodiscard]] rt::Task<> forget_all(std::vector<rt::FileRange> ranges) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rewrite_cached(rt::FileRef file,
                                                             std::uint64_t position,
                                                             std::uint64_t length) override;

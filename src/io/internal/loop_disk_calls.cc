@@ -2,7 +2,9 @@
 #include <cerrno>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <tuple>
 #include <utility>
+#include <variant>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -56,12 +58,14 @@ rt::Task<rt::IoResult<void>> LoopDisk::truncate(rt::FileRef file, std::uint64_t 
   co_return co_await blocking([descriptor, size] { return truncate_file(descriptor, size); });
 }
 
-rt::Task<> LoopDisk::forget(rt::FileRef file, std::uint64_t position, std::uint64_t length) {
-  const int descriptor = descriptor_of(file);
-  // A hint: a kernel that does not take it is no error.
-  [[maybe_unused]] const int advised = co_await blocking([descriptor, position, length] {
-    return ::posix_fadvise(descriptor, static_cast<off_t>(position), static_cast<off_t>(length),
-                           POSIX_FADV_DONTNEED);
+rt::Task<> LoopDisk::forget_all(std::vector<rt::FileRange> ranges) {
+  co_await blocking([ranges = std::move(ranges)] {
+    for (const rt::FileRange& range : ranges) {
+      // A hint: a kernel that does not take it is no error.
+      std::ignore = ::posix_fadvise(descriptor_of(range.file), static_cast<off_t>(range.position),
+                                    static_cast<off_t>(range.length), POSIX_FADV_DONTNEED);
+    }
+    return std::monostate();
   });
 }
 

@@ -149,6 +149,22 @@ TEST(PageWindow, AStreamThatNobodyIsBehindIsGivenBackWhole) {
   EXPECT_EQ(given_back({}), 11 * kStep);
 }
 
+TEST(PageWindow, MoreRangesThanOneTripTakesAreAllGivenBack) {
+  using namespace storage::testing;
+  constexpr std::size_t kLogs = 20;
+  StorageOptions options;
+  options.store.page_cache_bytes_max = 0;
+  options.store.direct_bytes = std::numeric_limits<std::size_t>::max();
+  World world(1, options, 1);
+  world.start();
+  std::vector<Log*> logs;
+  for (std::size_t i = 0; i < kLogs; ++i) logs.push_back(world.open("t" + std::to_string(i)));
+  for (Log* log : logs) ASSERT_TRUE(world.append(*log, {.value_bytes = kStep}).has_value());
+  for (Log* log : logs) ASSERT_TRUE(world.durable(*log).has_value());
+  world.simulation.run_for(1s);
+  EXPECT_EQ(world.storage->store(0).stats().forgotten_bytes, kLogs * kStep);
+}
+
 TEST(PageWindow, WhatNeverCameIntoThePageCacheIsNotGivenBack) {
   EXPECT_EQ(given_back({.direct_bytes = 1}), kStep) << "the first step, while the log was small";
 }
