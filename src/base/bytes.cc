@@ -69,8 +69,37 @@ SharedBytes ByteBuffer::freeze() {
   return {block, block->data(), std::exchange(size_, 0)};
 }
 
+SharedBytes ByteArena::copy_of(Bytes bytes) {
+  ASSERT(!bytes.empty());
+  ASSERT(bytes.size() <= block_bytes_);
+  if (used_.size() + bytes.size() > used_.pinned()) {
+    auto* block = internal::Block::allocate(block_bytes_);
+    used_ = SharedBytes(block, block->data(), 0);
+  }
+  // No slice reaches there yet.
+  const std::size_t at = used_.size_;
+  std::memcpy(used_.block_->data() + at, bytes.data(), bytes.size());
+  used_.size_ += bytes.size();
+  return used_.slice(at);
+}
+
+void ByteChain::append(SharedBytes bytes) {
+  if (bytes.empty()) return;
+  const bool first = empty();
+  size_ += bytes.size();
+  if (first) {
+    only_ = std::move(bytes);
+    return;
+  }
+  if (!only_.empty()) {
+    parts_.reserve(2);
+    parts_.push_back(std::move(only_));
+  }
+  parts_.push_back(std::move(bytes));
+}
+
 SharedBytes ByteChain::flatten() const {
-  if (parts_.size() == 1) return parts_.front();
+  if (parts_.empty()) return only_;
   ByteBuffer buffer(size_);
   for (const auto& part : parts_) buffer.append(part.span());
   return buffer.freeze();

@@ -99,6 +99,7 @@ class SharedBytes {
   }
 
  private:
+  friend class ByteArena;
   friend class ByteBuffer;
   SharedBytes(internal::Block* block, const std::byte* data, std::size_t size)
       : block_(block), data_(data), size_(size) {}
@@ -154,7 +155,24 @@ class ByteBuffer {
   std::size_t size_ = 0;
 };
 
-// An ordered sequence of slices with its total size. Empty slices are not kept.
+// ByteArena copies small pieces into one block after the other: one allocation for many. Each slice
+// keeps its whole block alive, so it is for pieces that go in about the order they came. One owner.
+class ByteArena {
+ public:
+  explicit ByteArena(std::size_t block_bytes) : block_bytes_(block_bytes) {}
+  ByteArena(const ByteArena&) = delete;
+  ByteArena& operator=(const ByteArena&) = delete;
+
+  // Of 1 to block_bytes bytes.
+  [[nodiscard]] SharedBytes copy_of(Bytes bytes);
+
+ private:
+  std::size_t block_bytes_;
+  SharedBytes used_;  // of the newest block
+};
+
+// An ordered sequence of slices with its total size. Empty slices are not kept. A chain of one
+// slice allocates nothing.
 class ByteChain {
  public:
   ByteChain() = default;
@@ -163,28 +181,27 @@ class ByteChain {
   ByteChain& operator=(const ByteChain&) = default;
   // What was moved from is empty.
   ByteChain(ByteChain&& other) noexcept
-      : parts_(std::exchange(other.parts_, {})), size_(std::exchange(other.size_, 0)) {}
+      : only_(std::move(other.only_)),
+        parts_(std::exchange(other.parts_, {})),
+        size_(std::exchange(other.size_, 0)) {}
   ByteChain& operator=(ByteChain&& other) noexcept {
+    only_ = std::move(other.only_);
     parts_ = std::exchange(other.parts_, {});
     size_ = std::exchange(other.size_, 0);
     return *this;
   }
   ~ByteChain() = default;
 
-  void append(SharedBytes bytes) {
-    if (bytes.empty()) return;
-    size_ += bytes.size();
-    parts_.push_back(std::move(bytes));
-  }
+  void append(SharedBytes bytes);
   void append(const ByteChain& other) {
     ASSERT(&other != this);
-    for (const auto& part : other.parts_) append(part);
+    for (const auto& part : other.parts()) append(part);
   }
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
-  [[nodiscard]] const std::vector<SharedBytes>& parts() const [[clang::lifetimebound]] {
-    return parts_;
+  [[nodiscard]] std::span<const SharedBytes> parts() const [[clang::lifetimebound]] {
+    return only_.empty() ? std::span(parts_) : std::span(&only_, 1);
   }
   // One slice with all bytes: shares the block when there is one part, else copies.
   [[nodiscard]] SharedBytes flatten() const;
@@ -194,7 +211,8 @@ class ByteChain {
   }
 
  private:
-  std::vector<SharedBytes> parts_;
+  SharedBytes only_;                // while there is one
+  std::vector<SharedBytes> parts_;  // all, when there are more
   std::size_t size_ = 0;
 };
 

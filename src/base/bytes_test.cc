@@ -94,6 +94,37 @@ TEST(ByteBuffer, AMoveTakesTheBlock) {
   EXPECT_EQ(as_text(first.span()), "one");
 }
 
+TEST(ByteArena, PiecesShareABlockUntilItIsFullAndOutliveTheArena) {
+  std::vector<SharedBytes> pieces;
+  {
+    ByteArena arena(6);
+    for (const std::string_view text : {"ab", "cde", "f", "g", "hijklm", "n"}) {
+      pieces.push_back(arena.copy_of(as_bytes(text)));
+    }
+  }
+  std::string seen(pieces.front().text());
+  for (std::size_t i = 1; i < pieces.size(); ++i) {
+    seen += pieces[i].block() == pieces[i - 1].block() ? " " : "|";
+    seen += pieces[i].text();
+  }
+  EXPECT_EQ(seen, "ab cde f|g|hijklm|n");
+}
+
+TEST(ByteChain, HasTheSamePartsWhetherOneOrMore) {
+  ByteChain chain;
+  std::string expected;
+  for (const std::string_view text : {"a", "bc", "def"}) {
+    chain.append(of(text));
+    expected += std::string(text) + "|";
+    ByteChain copy = chain;
+    const ByteChain moved = std::move(copy);
+    std::string seen;
+    for (const SharedBytes& part : moved.parts()) seen += std::string(part.text()) + "|";
+    EXPECT_EQ(seen, expected);
+    EXPECT_TRUE(copy.parts().empty());  // NOLINT
+  }
+}
+
 TEST(ByteChain, KeepsOrderAndSize) {
   ByteChain chain(of("ab"));
   chain.append(of(""));

@@ -31,7 +31,7 @@ void put(World& world, Log& log, const std::string& key, const std::string& valu
                         .key = base::as_bytes(key),
                         .value = base::as_bytes(value)})
                   .has_value());
-  ASSERT_TRUE(log.append_as_leader(one(*builder.finish(contexts)), LeaderEpoch(0),
+  ASSERT_TRUE(log.append_as_leader(*builder.finish(contexts), LeaderEpoch(0),
                                    logstate::AppendOrigin::kClient)
                   .has_value());
 }
@@ -326,7 +326,7 @@ TEST(CompactionRun, TheTimeAtAnOffsetIsThatOfARecord) {
                           .key = base::as_bytes(key),
                           .value = base::as_bytes(key)})
                     .has_value());
-    ASSERT_TRUE(log->append_as_leader(one(*builder.finish(contexts)), LeaderEpoch(0),
+    ASSERT_TRUE(log->append_as_leader(*builder.finish(contexts), LeaderEpoch(0),
                                       logstate::AppendOrigin::kClient)
                     .has_value());
   }

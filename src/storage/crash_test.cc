@@ -140,7 +140,7 @@ class CrashWorld {
                                    .producer = producer.id,
                                    .sequence = base::Sequence(sequence),
                                    .text = producer.values[static_cast<std::size_t>(sequence)]});
-    const auto info = log.append_as_leader(one(batch), epoch, logstate::AppendOrigin::kClient);
+    const auto info = log.append_as_leader(batch, epoch, logstate::AppendOrigin::kClient);
     if (!info) {
       ADD_FAILURE() << info.error().message;
       co_return false;

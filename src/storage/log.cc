@@ -111,23 +111,14 @@ void Log::let_go() {
   log.unload();
 }
 
-Result<AppendInfo> Log::append_as_leader(std::vector<record::StoredBatch> batches,
-                                         base::LeaderEpoch leader_epoch,
+Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::LeaderEpoch leader_epoch,
                                          logstate::AppendOrigin origin) {
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
-  ASSERT(!batches.empty());
-  base::Offset next = log.end;
-  std::uint64_t bytes = 0;
-  for (record::StoredBatch& batch : batches) {
-    batch.assign(next, leader_epoch);
-    next = batch.header.next_offset();
-    bytes += batch.size();
-    const auto known = log.producer_state().check(batch.header, origin);
-    if (!known) {
-      return error(static_cast<ErrorCode>(known.error().code), known.error().message);
-    }
-    if (!known->has_value()) continue;
+  batch.assign(log.end, leader_epoch);
+  const auto known = log.producer_state().check(batch.header, origin);
+  if (!known) return error(static_cast<ErrorCode>(known.error().code), known.error().message);
+  if (known->has_value()) {
     const logstate::BatchMetadata& earlier = **known;
     if (earlier.last_offset < log.recovered_end) {
       log.store->loop->mark("duplicate recognised after a crash");
@@ -138,16 +129,16 @@ Result<AppendInfo> Log::append_as_leader(std::vector<record::StoredBatch> batche
                       .log_start_offset = log.log_start,
                       .duplicate = true};
   }
-  if (std::cmp_greater(bytes, log.options->segment_bytes)) {
-    return error(ErrorCode::kRecordListTooLarge, "the batches have " + std::to_string(bytes) +
+  if (std::cmp_greater(batch.size(), log.options->segment_bytes)) {
+    return error(ErrorCode::kRecordListTooLarge, "the batch has " + std::to_string(batch.size()) +
                                                      " bytes, segment.bytes is " +
                                                      std::to_string(log.options->segment_bytes));
   }
-  const AppendInfo info{.base_offset = batches.front().header.base_offset,
-                        .last_offset = batches.back().header.last_offset(),
-                        .timestamp = batches.back().header.max_timestamp,
+  const AppendInfo info{.base_offset = batch.header.base_offset,
+                        .last_offset = batch.header.last_offset(),
+                        .timestamp = batch.header.max_timestamp,
                         .log_start_offset = log.log_start};
-  TRY(internal::append_batches(log, batches));
+  TRY(internal::append_batches(log, {&batch, 1}));
   return info;
 }
 

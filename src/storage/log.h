@@ -134,7 +134,7 @@ class Log {
   // --- Appending -----------------------------------------------------------------------------
   // As leader: assigns offsets from end_offset() on and the epoch, checks the producer's sequence
   // (validation by record::validate comes first). Takes effect at once or not at all.
-  [[nodiscard]] Result<AppendInfo> append_as_leader(std::vector<record::StoredBatch> batches,
+  [[nodiscard]] Result<AppendInfo> append_as_leader(record::StoredBatch batch,
                                                     base::LeaderEpoch leader_epoch,
                                                     logstate::AppendOrigin origin);
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or

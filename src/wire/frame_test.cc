@@ -114,7 +114,7 @@ TEST(FrameTest, RecordsTravelWithoutACopy) {
   ASSERT_TRUE(decode(decoded_request, 9, in).has_value());
   const auto& records = decoded_request.topic_data.at(0).partition_data.at(0).records;
   ASSERT_TRUE(records.has_value());
-  const std::byte* data = records->parts().at(0).data();
+  const std::byte* data = records->parts().front().data();
   EXPECT_GE(data, received.data());
   EXPECT_LT(data, received.data() + received.size());
   EXPECT_EQ(*records, base::ByteChain(batch));

@@ -402,9 +402,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     return;
   }
   if (!may_append(terms, outcome)) return;
-  std::vector<record::StoredBatch> batches;
-  batches.push_back(std::move(validation->batch));
-  const auto info = log_->append_as_leader(std::move(batches), replica_->leader_epoch(),
+  const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
                                            logstate::AppendOrigin::kClient);
   if (!info) {
     outcome.error = to_wire(info.error().code);
@@ -441,9 +439,7 @@ void Partition::park(const storage::AppendInfo& info, const ProduceTerms& terms,
 std::expected<base::Offset, wire::ErrorCode> Partition::append_own(record::StoredBatch batch) {
   ProduceOutcome outcome;
   if (!may_append({}, outcome)) return std::unexpected(outcome.error);
-  std::vector<record::StoredBatch> batches;
-  batches.push_back(std::move(batch));
-  const auto info = log_->append_as_leader(std::move(batches), replica_->leader_epoch(),
+  const auto info = log_->append_as_leader(std::move(batch), replica_->leader_epoch(),
                                            logstate::AppendOrigin::kCoordinator);
   if (!info) return std::unexpected(to_wire(info.error().code));
   apply(replica_->step(replica::Appended{log_->end_offset()}, now()));

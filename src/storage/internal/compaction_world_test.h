@@ -179,7 +179,7 @@ class CompactionWorld {
           builder.add({.timestamp = now(), .key = base::as_bytes(record.key), .value = value})
               .has_value());
     }
-    return log_->append_as_leader(one(*builder.finish(contexts)), LeaderEpoch(epoch_),
+    return log_->append_as_leader(*builder.finish(contexts), LeaderEpoch(epoch_),
                                   logstate::AppendOrigin::kClient);
   }
 

@@ -18,7 +18,7 @@ struct AppendShape {
   base::Offset last_offset{0};
 };
 
-AppendShape shape_of(const std::vector<record::StoredBatch>& batches) {
+AppendShape shape_of(std::span<const record::StoredBatch> batches) {
   AppendShape shape{.first_offset = batches.front().header.base_offset,
                     .last_offset = batches.back().header.last_offset()};
   for (const record::StoredBatch& batch : batches) {
@@ -56,7 +56,7 @@ SegmentRef new_segment(LogState& log, base::Offset base) {
   return segment;
 }
 
-void append_one(LogState& log, const record::StoredBatch& batch, base::SharedBytes header) {
+void append_one(LogState& log, record::StoredBatch batch) {
   Segment& active = log.active();
   const record::BatchHeader& fields = batch.header;
   if (active.size == 0) active.first_timestamp = fields.max_timestamp;
@@ -67,7 +67,7 @@ void append_one(LogState& log, const record::StoredBatch& batch, base::SharedByt
                     .size = batch.size()},
                    static_cast<std::uint64_t>(log.options->index_interval_bytes));
   active.index_dirty = true;
-  log.store->tail_cache.add(log, std::move(header), batch, static_cast<std::uint32_t>(active.size));
+  const auto position = static_cast<std::uint32_t>(active.size);
   active.size += batch.size();
   if (fields.partition_leader_epoch >= base::LeaderEpoch(0) &&
       log.epochs.assign(fields.partition_leader_epoch, fields.base_offset)) {
@@ -83,6 +83,7 @@ void append_one(LogState& log, const record::StoredBatch& batch, base::SharedByt
   // What is missing compaction took, on the node that this one follows.
   if (fields.base_offset > log.end) log.cleaned_upto = std::max(log.cleaned_upto, log.log_start);
   log.end = fields.next_offset();
+  log.store->tail_cache.add(log, std::move(batch), position);
 }
 
 // For what goes beyond the blocks that the segment has ahead of its end.
@@ -133,7 +134,7 @@ void roll_to(LogState& log, base::Offset base) {
   log.segments.push_back(new_segment(log, base));
 }
 
-Result<void> append_batches(LogState& log, std::vector<record::StoredBatch>& batches) {
+Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batches) {
   const AppendShape shape = shape_of(batches);
   TRY(take_space(log, shape.bytes));
   log.wanted = true;
@@ -142,16 +143,7 @@ Result<void> append_batches(LogState& log, std::vector<record::StoredBatch>& bat
     log.segments.push_back(new_segment(log, std::max(log.end, log.log_start)));
   }
   if (should_roll(log, shape)) roll_to(log, std::max(log.end, shape.first_offset));
-  base::ByteBuffer headers(batches.size() * record::kBatchHeaderBytes);
-  for (const record::StoredBatch& batch : batches) {
-    record::write_header(batch.header, headers.extend(record::kBatchHeaderBytes).data());
-  }
-  const base::SharedBytes bytes = headers.freeze();
-  std::size_t at = 0;
-  for (const record::StoredBatch& batch : batches) {
-    append_one(log, batch, bytes.slice(at, record::kBatchHeaderBytes));
-    at += record::kBatchHeaderBytes;
-  }
+  for (record::StoredBatch& batch : batches) append_one(log, std::move(batch));
   log.pending_bytes += shape.bytes;
   log.bytes_since_checkpoint += shape.bytes;
   log.store->pending_bytes += shape.bytes;

@@ -2,7 +2,7 @@
 // producer state, index entries, the tail. Nothing here waits or can fail half-way.
 #pragma once
 
-#include <vector>
+#include <span>
 
 #include "base/ids.h"
 #include "record/batch.h"
@@ -13,9 +13,9 @@ namespace moldau::storage::internal {
 
 // Whether the log takes appends now.
 [[nodiscard]] Result<void> check_appendable(const LogState& log);
-// Takes batches whose offsets and epochs are final; they start at or after the log's end. Refuses
-// them when the disk has no space for them.
-[[nodiscard]] Result<void> append_batches(LogState& log, std::vector<record::StoredBatch>& batches);
+// Takes over batches whose offsets and epochs are final; they start at or after the log's end.
+// Refuses them when the disk has no space for them.
+[[nodiscard]] Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batches);
 // A new segment at `base`; the active one is finished in the background.
 void roll_to(LogState& log, base::Offset base);
 

@@ -1,6 +1,7 @@
 #include "storage/internal/tail_cache.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace moldau::storage::internal {
@@ -17,14 +18,15 @@ std::size_t cost(const TailBatch& batch) { return batch.size() + sizeof(TailBatc
 
 }  // namespace
 
-void TailCache::add(TailOwner& owner, base::SharedBytes header, const record::StoredBatch& batch,
-                    std::uint32_t position) {
+void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position) {
+  std::array<std::byte, record::kBatchHeaderBytes> header;
+  record::write_header(batch.header, header.data());
   TailBatch entry{.base_offset = batch.header.base_offset,
                   .last_offset = batch.header.last_offset(),
                   .position = position,
                   .pinned = 0,
-                  .header = std::move(header),
-                  .body = batch.body};
+                  .header = headers_.copy_of(header),
+                  .body = std::move(batch.body)};
   if (entry.body.block() != last_block_) {
     const std::size_t pinned = entry.body.pinned();
     if (pinned_bytes_ + pinned > kPinnedFactor * (bytes_ + cost(entry)) + kPinnedSlackBytes) {

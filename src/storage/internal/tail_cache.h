@@ -3,7 +3,8 @@
 // TailCache is the loop's budget: batches go in order of arrival over all logs; what is not durable
 // stays (it is bounded by the store's pending bytes) and keeps nothing else. A slice keeps its
 // whole frame alive: the frames' sizes are counted, and when they come to more than four times what
-// is cached, new slices are copied (design.md rule 7). One loop.
+// is cached, new slices are copied (design.md rule 7). Headers, which the log has changed, are kept
+// apart, a few in one block. One loop.
 #pragma once
 
 #include <cstddef>
@@ -56,8 +57,7 @@ class TailCache {
  public:
   explicit TailCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  void add(TailOwner& owner, base::SharedBytes header, const record::StoredBatch& batch,
-           std::uint32_t position);
+  void add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position);
   // Drops from the newest end: batches at and above `offset`.
   void drop_from(TailOwner& owner, base::Offset offset);
   // Drops from the oldest end: durable batches that end below `offset`.
@@ -83,6 +83,8 @@ class TailCache {
     std::uint32_t passed = 0;  // batches that were due and not durable: in no arrival
   };
 
+  static constexpr std::size_t kHeadersPerBlock = 16;
+
   [[nodiscard]] bool full() const;
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
@@ -93,6 +95,7 @@ class TailCache {
   std::size_t bytes_ = 0;
   std::size_t pinned_bytes_ = 0;
   const void* last_block_ = nullptr;
+  base::ByteArena headers_{kHeadersPerBlock * record::kBatchHeaderBytes};
   std::deque<Arrival> arrivals_;
   std::vector<Place> places_;
   std::vector<std::uint32_t> free_places_;

@@ -188,7 +188,7 @@ class World {
   }
 
   Result<AppendInfo> append(Log& log, const BatchSpec& spec, LeaderEpoch epoch = LeaderEpoch(0)) {
-    return log.append_as_leader(one(make_batch(spec)), epoch, logstate::AppendOrigin::kClient);
+    return log.append_as_leader(make_batch(spec), epoch, logstate::AppendOrigin::kClient);
   }
   Result<void> durable(Log& log, int partition = 0) {
     return run(loop_of(partition), log.wait_durable(log.end_offset()));
