@@ -152,6 +152,47 @@ rt::Task<> write_directly(Runtime& runtime, std::string folder) {
 }
 TEST_P(DiskBackends, DirectWritesAreReadLikeOthers) { run(1, write_directly); }
 
+// Between slices that are copied, at a block of the file and beside one, and more of them than one
+// call takes. Each write goes on in the block in which the last one ended.
+rt::Task<> write_from_direct_memory(Runtime& runtime, std::string folder) {
+  constexpr std::size_t kBlock = rt::kDirectBlockBytes;
+  constexpr std::size_t kLarge = 16 * kBlock;
+  rt::Loop& loop = runtime.loop(0);
+  const rt::FileRef file = co_await open(loop, folder + "/f");
+  const auto memory = loop.disk().direct_memory();
+  CO_ASSERT(file != nullptr && memory != nullptr && memory->bytes().size() >= 2 * kLarge);
+  const std::vector<std::byte> other = pattern(2 * kLarge, 5);
+  std::ranges::copy(pattern(2 * kLarge, 9), memory->bytes().begin());
+  const auto copied = [&](std::size_t size) { return base::Bytes(other).subspan(1, size); };
+  const auto direct = [&](std::size_t size) { return base::Bytes(memory->bytes()).first(size); };
+  std::vector<std::vector<base::Bytes>> writes{
+      {direct(kLarge)},
+      {direct(kLarge + 100)},
+      {copied(kBlock - 100), direct(kLarge + 7), copied(kBlock - 7), direct(2 * kLarge)},
+      {},
+      {copied(5), direct(kLarge)},
+      {copied(1)}};
+  for (int i = 0; i < 140; ++i) writes[3].insert(writes[3].end(), {direct(kLarge), copied(kBlock)});
+  std::string expected;
+  for (const auto& slices : writes) {
+    const std::size_t position = expected.size();
+    for (const base::Bytes slice : slices) expected += base::as_text(slice);
+    const auto written = co_await loop.disk().write_directly(file, position, slices);
+    EXPECT_EQ(written.value_or(0), expected.size() - position);
+  }
+  std::vector<std::byte> into(expected.size());
+  EXPECT_EQ((co_await loop.disk().read_at(file, 0, into)).value_or(0), into.size());
+  EXPECT_TRUE(base::as_text(into) == expected);
+  // A call that the kernel refuses would be made good through the page cache, for ever. Where
+  // writes go past it, zeros fill the last block.
+  const rt::FileRef plain = co_await open(loop, folder + "/plain");
+  CO_ASSERT(plain != nullptr);
+  EXPECT_TRUE((co_await loop.disk().write_directly(plain, 0, writes.back())).has_value());
+  const bool goes_past = (co_await loop.disk().size(plain)).value_or(0) > 1;
+  EXPECT_EQ((co_await loop.disk().size(file)).value_or(0) > expected.size(), goes_past);
+}
+TEST_P(DiskBackends, DirectMemoryIsWrittenLikeOther) { run(1, write_from_direct_memory); }
+
 // What a direct write keeps of the block in which it ended must not come back over what was written
 // there in another way since.
 rt::Task<> change_between_direct_writes(Runtime& runtime, std::string folder) {

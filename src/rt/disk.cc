@@ -1,10 +1,20 @@
 #include "rt/disk.h"
 
+#include <array>
 #include <utility>
 
 #include "base/result.h"
 
 namespace moldau::rt {
+
+std::unique_ptr<DirectMemory> Disk::direct_memory() {
+  // So little that the small loads of a simulation fill it.
+  struct OnHeap final : DirectMemory {
+    base::MutableBytes bytes() override { return blocks; }
+    alignas(kDirectBlockBytes) std::array<std::byte, 8 * kDirectBlockBytes> blocks{};
+  };
+  return std::make_unique<OnHeap>();
+}
 
 Task<> Disk::forget_all(std::vector<FileRange>) { co_return; }
 

@@ -112,6 +112,13 @@ struct DiskOperation : ResumeJob {
 // Disk::write_directly() writes whole ones.
 inline constexpr std::size_t kDirectBlockBytes = 4096;
 
+// Memory that a direct write needs not copy. It begins at a multiple of kDirectBlockBytes.
+class DirectMemory {
+ public:
+  virtual ~DirectMemory() = default;
+  [[nodiscard]] virtual base::MutableBytes bytes() = 0;
+};
+
 class Disk;
 
 // What read_at, write_at, write_and_sync, write_directly and sync return: co_await it at once.
@@ -187,6 +194,9 @@ class Disk {
                            std::span<const base::Bytes> slices) {
     return {*this, std::move(file), position, slices, DiskOperation::Kind::kDirectWrite};
   }
+  // As much as the runtime sees fit; null when there is none. A large slice of write_directly() is
+  // not copied when it begins with this memory, and with a block of the file.
+  [[nodiscard]] virtual std::unique_ptr<DirectMemory> direct_memory();
   // Makes durable all that was written before the call, and the file's size (fdatasync).
   DiskAwait sync(FileRef file) { return {*this, std::move(file)}; }
 

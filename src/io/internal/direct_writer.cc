@@ -23,31 +23,78 @@ std::size_t round_up(std::size_t bytes, std::size_t unit) {
   return (bytes + unit - 1) / unit * unit;
 }
 
-// What is left to copy of an operation's slices.
-class Rest {
+// Cuts an operation's slices into pieces, each for one call: what the buffer takes, and between it
+// what needs no copy.
+class Pieces {
  public:
-  explicit Rest(std::span<const base::Bytes> slices) : slices_(slices) {}
+  // The buffer has `kept` bytes of the first block.
+  Pieces(std::span<const base::Bytes> slices, std::byte* buffer, std::size_t kept)
+      : slices_(slices), buffer_(buffer), filled_(kept), bytes_(kept) {}
 
-  // Copies until `into` is full or nothing is left; yields how much.
-  std::size_t take(base::MutableBytes into) {
-    std::size_t done = 0;
-    while (done < into.size() && !slices_.empty()) {
-      const base::Bytes left = slices_.front().subspan(offset_);
-      const std::size_t count = std::min(left.size(), into.size() - done);
-      if (count > 0) std::memcpy(into.data() + done, left.data(), count);
-      done += count;
-      offset_ += count;
-      if (count < left.size()) break;
-      slices_ = slices_.subspan(1);
-      offset_ = 0;
+  // In whole blocks: zeros fill the last one. There is one more unless done().
+  std::span<iovec> next() {
+    if (std::exchange(begun_, true)) filled_ = listed_ = bytes_ = count_ = 0;
+    while (filled_ < kDirectBufferBytes && !done()) {
+      if (left_.empty()) {
+        left_ = slices_.front();
+        slices_ = slices_.subspan(1);
+      }
+      if (needs_no_copy()) list_uncopied();
+      copy();
     }
-    return done;
+    const std::size_t whole = round_up(filled_, kBlock);
+    std::memset(buffer_ + filled_, 0, whole - filled_);
+    list_copied(whole);
+    return std::span(parts_).first(count_);
   }
-  [[nodiscard]] bool empty() const { return slices_.empty(); }
+  [[nodiscard]] bool done() const { return left_.empty() && slices_.empty(); }
+  // Of the last piece, without the zeros; and what of them is in a block that they do not fill.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] base::Bytes in_last_block() const {
+    return base::Bytes(buffer_, filled_).last(filled_ % kBlock);
+  }
 
  private:
-  std::span<const base::Bytes> slices_;
-  std::size_t offset_ = 0;
+  static constexpr std::size_t kBlock = rt::kDirectBlockBytes;
+  // Less is copied sooner than its pages are looked up.
+  static constexpr std::size_t kUncopiedBytesMin = std::size_t{64} << 10;
+  static constexpr std::size_t kPartsMax = 256;
+
+  [[nodiscard]] bool needs_no_copy() const {
+    // What is copied before it and behind it may be a part each, too.
+    return left_.size() >= kUncopiedBytesMin && filled_ % kBlock == 0 && count_ + 3 <= kPartsMax &&
+           reinterpret_cast<std::uintptr_t>(left_.data()) % kBlock == 0;
+  }
+  void list_uncopied() {
+    list_copied(filled_);
+    const std::size_t size = left_.size() / kBlock * kBlock;
+    parts_[count_++] = {.iov_base = const_cast<std::byte*>(left_.data()), .iov_len = size};
+    left_ = left_.subspan(size);
+    bytes_ += size;
+  }
+  void copy() {
+    const std::size_t size = std::min(left_.size(), kDirectBufferBytes - filled_);
+    if (size == 0) return;
+    std::memcpy(buffer_ + filled_, left_.data(), size);
+    left_ = left_.subspan(size);
+    filled_ += size;
+    bytes_ += size;
+  }
+  void list_copied(std::size_t upto) {
+    if (upto == listed_) return;
+    parts_[count_++] = {.iov_base = buffer_ + listed_, .iov_len = upto - listed_};
+    listed_ = upto;
+  }
+
+  std::span<const base::Bytes> slices_;  // those behind left_
+  base::Bytes left_;
+  std::byte* buffer_;
+  std::size_t filled_;      // of the buffer
+  std::size_t listed_ = 0;  // of that, in parts_
+  std::size_t bytes_;
+  std::array<iovec, kPartsMax> parts_;
+  std::size_t count_ = 0;
+  bool begun_ = false;
 };
 
 bool refuses_direct_writes(int code) {
@@ -108,21 +155,24 @@ bool DirectWriter::load_block(std::byte* into, std::uint64_t position, std::size
 }
 
 // Whole blocks.
-bool DirectWriter::put(const std::byte* from, std::uint64_t position, std::size_t bytes,
-                       int flags) const {
-  std::size_t done = 0;
-  while (done < bytes) {
-    const iovec part{.iov_base = const_cast<std::byte*>(from + done), .iov_len = bytes - done};
-    const ssize_t count =
-        ::pwritev2(direct_.get(), &part, 1, static_cast<off_t>(position + done), flags);
+bool DirectWriter::put(std::span<iovec> parts, std::uint64_t position, int flags) const {
+  while (!parts.empty()) {
+    const ssize_t count = ::pwritev2(direct_.get(), parts.data(), static_cast<int>(parts.size()),
+                                     static_cast<off_t>(position), flags);
     if (count < 0 && errno == EINTR) continue;
     if (count < 0) return false;
-    const std::size_t whole = static_cast<std::size_t>(count) / kBlock * kBlock;
+    std::size_t whole = static_cast<std::size_t>(count) / kBlock * kBlock;
     if (whole == 0) {
       errno = EIO;
       return false;
     }
-    done += whole;
+    position += whole;
+    for (; whole > 0 && whole >= parts.front().iov_len; parts = parts.subspan(1)) {
+      whole -= parts.front().iov_len;
+    }
+    if (whole == 0) continue;
+    parts.front() = {.iov_base = static_cast<std::byte*>(parts.front().iov_base) + whole,
+                     .iov_len = parts.front().iov_len - whole};
   }
   return true;
 }
@@ -146,29 +196,25 @@ DirectWriter::Outcome DirectWriter::write(rt::DiskOperation& operation, std::uin
 
 DirectWriter::Outcome DirectWriter::write_from(std::byte* buffer, rt::DiskOperation& operation,
                                                std::uint64_t changes) {
-  std::uint64_t position = operation.position / kBlock * kBlock;
-  std::size_t filled = static_cast<std::size_t>(operation.position - position);
-  const std::size_t bytes = transfer_bytes(operation);
-  // What needs several buffers is synced once, behind the last.
-  const int flags = filled + bytes <= kDirectBufferBytes ? RWF_DSYNC : 0;
-  if (!load_block(buffer, position, filled, changes)) {
+  const std::uint64_t begin = operation.position / kBlock * kBlock;
+  const auto kept = static_cast<std::size_t>(operation.position - begin);
+  if (!load_block(buffer, begin, kept, changes)) {
     operation.result = std::unexpected(rt::io_error_from_errno(errno));
     return Outcome::kDone;
   }
+  Pieces pieces(operation.slices, buffer, kept);
+  std::uint64_t position = begin;
   bool ok = true;
-  const std::uint64_t begin = position;
-  Rest rest(operation.slices);
-  while (ok && !rest.empty()) {
-    filled += rest.take({buffer + filled, kDirectBufferBytes - filled});
-    const std::size_t whole = round_up(filled, kBlock);
-    std::memset(buffer + filled, 0, whole - filled);
-    ok = put(buffer, position, whole, flags);
+  bool synced = true;
+  while (ok && !pieces.done()) {
+    const std::span<iovec> parts = pieces.next();
+    // Several pieces are synced once, behind the last.
+    synced = position == begin && pieces.done();
+    ok = put(parts, position, synced ? RWF_DSYNC : 0);
     if (!ok && position == begin && refuses_direct_writes(errno)) return Outcome::kRefused;
-    if (rest.empty()) break;
-    position += filled;  // A full buffer: whole blocks.
-    filled = 0;
+    position += pieces.bytes();
   }
-  if (ok && flags == 0) ok = ::fdatasync(direct_.get()) == 0;
+  if (ok && !synced) ok = ::fdatasync(direct_.get()) == 0;
   if (!ok) {
     // Which of the two failed, writing or syncing, nobody says, unless there is no room.
     operation.sync_failed = !is_without_room(errno);
@@ -176,10 +222,10 @@ DirectWriter::Outcome DirectWriter::write_from(std::byte* buffer, rt::DiskOperat
     end_ = 0;
     return Outcome::kDone;
   }
-  end_ = position + filled;
+  const std::size_t bytes = transfer_bytes(operation);
+  end_ = operation.position + bytes;
   changes_ = changes;
-  const std::size_t in_last = filled % kBlock;
-  std::memcpy(last_block_.data(), buffer + filled - in_last, in_last);
+  std::ranges::copy(pieces.in_last_block(), last_block_.begin());
   operation.result = bytes;
   operation.went_directly = true;
   return Outcome::kDone;

@@ -1,12 +1,13 @@
 // DirectWriter writes a file that is written in order to the disk, past the page cache: one copy
 // into a buffer in large pages and one call that returns when the bytes are durable. Against the
 // page cache, where each page is found, marked, looked for and written back, and the disk asked to
-// sync: docs/decisions/0003-group-commit.md has the figures.
+// sync: docs/decisions/0003-group-commit.md has the figures. Large slices that begin with a block,
+// in memory and in the file, go from where they are.
 //
 // Direct writes take whole blocks. What the block in which a write begins has before it is kept
 // from the write before, or read when the file was changed in another way since; behind its end its
-// last block becomes zeros. Off the loops; calls wait for each other. Limits: kDirectBufferBytes at
-// a time.
+// last block becomes zeros. Off the loops; calls wait for each other. Limits: kDirectBufferBytes
+// are copied at a time.
 #pragma once
 
 #include <array>
@@ -14,7 +15,9 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
+#include <sys/uio.h>
 
 #include "base/bytes.h"
 #include "io/internal/descriptor.h"
@@ -47,8 +50,7 @@ class DirectWriter {
                                    std::uint64_t changes);
   [[nodiscard]] bool load_block(std::byte* into, std::uint64_t position, std::size_t wanted,
                                 std::uint64_t changes) const;
-  [[nodiscard]] bool put(const std::byte* from, std::uint64_t position, std::size_t bytes,
-                         int flags) const;
+  [[nodiscard]] bool put(std::span<iovec> parts, std::uint64_t position, int flags) const;
 
   std::mutex mutex_;
   Descriptor direct_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/prefetch.h"
 #include "base/result.h"
 #include "io/internal/event_loop.h"
 #include "io/internal/file_calls.h"
@@ -16,6 +17,19 @@
 
 namespace moldau::io::internal {
 
+namespace {
+
+// The loop's core has touched them last. They come while this one is carried out.
+void prefetch_behind(const rt::DiskOperation& operation) {
+  const rt::DiskOperation* next = operation.runtime_next;
+  if (next == nullptr) return;
+  base::prefetch(next->runtime_next);
+  base::prefetch(next->slices.data());
+  base::prefetch(static_cast<const OpenFile*>(next->file.get()));
+}
+
+}  // namespace
+
 LoopDisk::Batch::Batch(LoopDisk& disk, Kind& of)
     : PoolTask([](PoolTask& task) {
         auto& batch = static_cast<Batch&>(task);
@@ -23,6 +37,7 @@ LoopDisk::Batch::Batch(LoopDisk& disk, Kind& of)
           sync_together(batch.operations.first());
         } else {
           for (auto* at = batch.operations.first(); at != nullptr; at = at->runtime_next) {
+            prefetch_behind(*at);
             transfer(*at);
           }
         }

@@ -44,6 +44,7 @@ class LoopDisk final : public rt::Disk {
                                                          bool keep_size) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> truncate(rt::FileRef file,
                                                       std::uint64_t size) override;
+  [[nodiscard]] std::unique_ptr<rt::DirectMemory> direct_memory() override;
   [[nodiscard]] rt::Task<> forget_all(std::vector<rt::FileRange> ranges) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rewrite_cached(rt::FileRef file,
                                                             std::uint64_t position,

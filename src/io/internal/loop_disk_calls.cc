@@ -29,7 +29,22 @@ rt::FileRef file_of(Shared& shared, std::string path, OpenedFile opened) {
                                     shared.locks, shared.bulk);
 }
 
+class MappedMemory final : public rt::DirectMemory {
+ public:
+  explicit MappedMemory(DirectBuffer buffer) : buffer_(std::move(buffer)) {}
+  base::MutableBytes bytes() override { return {buffer_.bytes(), kDirectBufferBytes}; }
+
+ private:
+  DirectBuffer buffer_;
+};
+
 }  // namespace
+
+std::unique_ptr<rt::DirectMemory> LoopDisk::direct_memory() {
+  DirectBuffer buffer = loop_->shared().direct_buffers.take();
+  if (buffer.bytes() == nullptr) return nullptr;
+  return std::make_unique<MappedMemory>(std::move(buffer));
+}
 
 rt::Task<rt::IoResult<rt::FileRef>> LoopDisk::open(std::string path, rt::OpenMode mode) {
   OpenedFile opened = CO_TRY(co_await blocking([path, mode] { return open_file(path, mode); }));
