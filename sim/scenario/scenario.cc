@@ -14,7 +14,7 @@
 namespace moldau::sim {
 namespace {
 
-constexpr std::array<std::string_view, 18> kProduceConsumeMarks = {
+constexpr std::array<std::string_view, 19> kProduceConsumeMarks = {
     "journal replayed",
     "journal filled a gap",
     "journal discarded",
@@ -31,6 +31,7 @@ constexpr std::array<std::string_view, 18> kProduceConsumeMarks = {
     "log start moved",
     "zeros behind a segment cut",
     "written past the page cache",
+    "journaled from the stage",
     "crash during the first start",
     "metadata log truncated",
 };

@@ -23,7 +23,7 @@ constexpr base::Duration kLimitsLookEvery = 100ms;
 // Open beside segments: locks, what cleaners read, and up to 256 files at a replay of the journal.
 constexpr std::size_t kOtherFilesMax = 300;
 // The tail cache counts so much for each batch beside its bytes; pending bytes are without.
-constexpr std::size_t kCacheEntryBytes = 72;
+constexpr std::size_t kCacheEntryBytes = 80;
 // Budgets of memory may be passed by what a few requests have under way.
 constexpr std::size_t kOverBytesMax = std::size_t{8} << 20;
 
@@ -34,6 +34,7 @@ storage::LogStoreOptions draw_store_options(base::Rng& rng) {
   if (rng.chance(1, 2)) options.checkpoint_bytes = 500 + rng.below(5'000);
   if (rng.chance(1, 2)) options.recovery_point_bytes = 1'000 + rng.below(20'000);
   if (rng.chance(1, 4)) options.open_files_max = 4 + rng.below(8);
+  if (rng.chance(1, 2)) options.staged_round_bytes = rng.below(2'000);
   return options;
 }
 

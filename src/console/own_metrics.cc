@@ -100,6 +100,8 @@ constexpr ShardMetric kShardMetrics[] = {
      [](const ShardSnapshot& s) { return static_cast<double>(s.storage.rounds); }},
     {"moldau_journaled_bytes_total", "counter", "Bytes made durable by the journal.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.storage.journaled_bytes); }},
+    {"moldau_staged_bytes_total", "counter", "Of these, bytes copied for it as they were appended.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.staged_bytes); }},
     {"moldau_synced_in_place_bytes_total", "counter", "Bytes made durable in their own segment.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.storage.in_place_bytes); }},
     {"moldau_written_directly_bytes_total", "counter",

@@ -172,6 +172,7 @@ class ModelWorld {
     world_.options().store.checkpoint_bytes = 3'000 + rng_.below(30'000);
     world_.options().recovery_point_interval =
         base::Milliseconds64(rng_.chance(1, 2) ? 50 : 60'000);
+    if (seed % 2 == 0) world_.options().store.staged_round_bytes = 0;
     options_ = {.segment_bytes = 3'000 + static_cast<std::int32_t>(rng_.below(10'000)),
                 .index_interval_bytes = 300};
   }

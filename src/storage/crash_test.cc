@@ -73,6 +73,7 @@ class CrashWorld {
     options.store.fill_bytes = rng.chance(1, 2) ? 1'000 : 20'000;
     options.store.recovery_point_bytes = rng.chance(1, 2) ? 30'000 : 64 << 20;
     options.store.in_place_bytes = rng.chance(1, 2) ? 4'000 : 100'000;
+    options.store.staged_round_bytes = rng.chance(1, 2) ? 0 : 10'000;
     options.store.direct_bytes = rng.chance(1, 2) ? 1 : 10'000;
     options.store.checkpoint_bytes = 4'000 + rng.below(100'000);
     options.store.tail_cache_bytes_max = rng.chance(1, 2) ? 10'000 : 10'000'000;

@@ -111,6 +111,8 @@ void Log::let_go() {
   log.unload();
 }
 
+void Log::prefetch() const { state_->prefetch(); }
+
 Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::LeaderEpoch leader_epoch,
                                          logstate::AppendOrigin origin) {
   internal::LogState& log = *state_;

@@ -132,6 +132,8 @@ class Log {
   [[nodiscard]] rt::Task<Result<void>> prepare();
 
   // --- Appending -----------------------------------------------------------------------------
+  // A hint that an append follows.
+  void prefetch() const;
   // As leader: assigns offsets from end_offset() on and the epoch, checks the producer's sequence
   // (validation by record::validate comes first). Takes effect at once or not at all.
   [[nodiscard]] Result<AppendInfo> append_as_leader(record::StoredBatch batch,

@@ -35,6 +35,9 @@ struct LogStoreOptions {
   // Bytes of one partition in one round from which on its own file is synced instead of the
   // journal.
   std::size_t in_place_bytes = std::size_t{96} << 10;
+  // While a loop's rounds bring the journal so many bytes, batches are copied for it as they are
+  // appended.
+  std::size_t staged_round_bytes = std::size_t{128} << 10;
   // From so many on, bytes in place go past the page cache while no reader is behind the tail
   // cache.
   std::size_t direct_bytes = rt::kDirectBlockBytes;
@@ -98,6 +101,7 @@ struct LogStoreStats {
   CommitTimes synced_in_place;
   std::uint32_t journal_used_percent = 0;  // of the fullest one
   std::uint64_t journaled_bytes = 0;
+  std::uint64_t staged_bytes = 0;  // of those
   std::uint64_t in_place_bytes = 0;
   std::uint64_t direct_bytes = 0;  // of those
   std::uint64_t in_place_syncs = 0;

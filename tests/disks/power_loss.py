@@ -13,8 +13,10 @@ import os
 import pathlib
 import random
 import re
+import subprocess
 import sys
 import time
+import urllib.request
 
 sys.dont_write_bytecode = True
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -22,7 +24,7 @@ sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
 
 from client import Client, end_on_sigterm, expect, run_checks
 from forgetful import Disk
-from load import Group, LARGE, Producer, SMALL
+from load import Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat
 from node import Node, NodeError
 
 LOSSES = 10
@@ -33,6 +35,12 @@ PARTITIONS = [SMALL, SMALL, SMALL, LARGE, LARGE]
 # Segments end, and the journal is full, every few moments.
 OVERRIDES = ["log.segment.bytes=4194304", "moldau.journal.bytes=4194304",
              "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]
+# Rounds of some hundred KiB, in small pieces.
+HEAVY_RECORDS = 4000
+HEAVY = ["--spread", "round-robin", "--batch-bytes", "8192", "--in-flight", "1", "--warmup", "0",
+         "--keep"]
+HEAVY_PARTITIONS = 64
+HEAVY_TRIES = 20  # until the journal is ready
 FORGOTTEN_TRIES = 20
 HALF = 4096
 LOST_METADATA = re.compile(r"cannot start: .*__cluster_metadata.* was on (the )?disk")
@@ -41,8 +49,8 @@ LOST_METADATA = re.compile(r"cannot start: .*__cluster_metadata.* was on (the )?
 class Machine(Client):
     """A node, its disk, and the commands of its clients."""
 
-    def __init__(self, folder, seed):
-        self.node = Node(folder, "server", OVERRIDES)
+    def __init__(self, folder, seed, overrides):
+        self.node = Node(folder, "server", overrides)
         super().__init__(folder, self.node.bootstrap)
         self.disk = Disk(self.node.data, seed)
         self.chance = random.Random(seed)
@@ -111,6 +119,35 @@ def nothing_acknowledged_is_lost(machine):
           f"{min(starts) * 1000:.0f} to {max(starts) * 1000:.0f} ms")
 
 
+def staged_bytes(node):
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/metrics") as answer:
+        counts = re.findall(rb"^moldau_staged_bytes_total\S* (\S+)", answer.read(), re.MULTILINE)
+    return sum(map(float, counts))
+
+
+def a_heavy_load_on_many_partitions_is_kept(other):
+    """Its batches are copied for the journal as they come, and written from there."""
+    machine = Machine(other.node.data.parent / "heavy", other.chance.randrange(1 << 32), [])
+    node = machine.node
+    with machine.disk:
+        try:
+            node.start()
+            machine.run("topic", "create", "heavy", "-p", str(HEAVY_PARTITIONS))
+            records = 0
+            while staged_bytes(node) < HEAVY_RECORDS * 1024:
+                expect(records < HEAVY_TRIES * HEAVY_RECORDS, "nothing is staged")
+                machine.run("bench", "produce", "-t", "heavy", "-n", str(HEAVY_RECORDS), *HEAVY)
+                records += HEAVY_RECORDS
+            expect(machine.lose_power() > 0, "there was nothing to lose")
+            node.start()
+            reader = kcat(node, "-C", "-t", "heavy", "-e", "-q", "-X", "check.crcs=true", "-f",
+                          "%S\n", stdout=subprocess.PIPE)
+            whole = reader.communicate(timeout=READ_SECONDS_MAX)[0].split().count(b"1024")
+            expect(whole == records, f"{whole} of {records} records are there")
+        finally:
+            node.destroy()
+
+
 def a_disk_that_lies_is_found_out(machine):
     """The same checks fail when the disk forgets what was synced, too."""
     machine.run("topic", "create", "forgotten")
@@ -130,7 +167,8 @@ def a_disk_that_lies_is_found_out(machine):
     expect(producer.difference(machine.node) is not None, "nobody notices")
 
 
-CHECKS = (the_disk_forgets, nothing_acknowledged_is_lost, a_disk_that_lies_is_found_out)
+CHECKS = (the_disk_forgets, nothing_acknowledged_is_lost, a_heavy_load_on_many_partitions_is_kept,
+          a_disk_that_lies_is_found_out)
 
 
 def main():
@@ -141,7 +179,7 @@ def main():
     options = parser.parse_args()
     end_on_sigterm()
     print(f"     seed {options.seed}", flush=True)
-    machine = Machine(options.logs.resolve() / "power_loss", options.seed)
+    machine = Machine(options.logs.resolve() / "power_loss", options.seed, OVERRIDES)
     with machine.disk:
         try:
             return run_checks(CHECKS, machine, [])

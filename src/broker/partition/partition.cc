@@ -354,6 +354,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
   if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
     if (!log_->prepared() || !shard_->log_store().has_room()) return false;
+    log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =
         std::min(options.decompressed_bytes_max, kInlineUnpackedBytesMax);

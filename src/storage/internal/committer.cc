@@ -36,6 +36,19 @@ base::Bytes padding(std::size_t bytes) {
   return base::Bytes(kPadding).first(padded(bytes) - bytes);
 }
 
+EntryHeader header_of(const LogState& log, const SegmentWrite& write) {
+  return {.number = 0,
+          .kind = EntryKind::kAppend,
+          .log = log.key(),
+          .leader_epoch = log.epochs.latest().value_or(logstate::EpochEntry{}).epoch,
+          .base_offset = write.base_offset,
+          .end_offset = write.end_offset,
+          .segment_base = write.segment->base_offset,
+          .position = static_cast<std::uint32_t>(write.position),
+          .body_bytes = static_cast<std::uint32_t>(write.bytes),
+          .name_bytes = static_cast<std::uint16_t>(log.topic().size())};
+}
+
 }  // namespace
 
 Committer::Committer(StoreState& store, DataDirectory& directory, Journal& journal,
@@ -46,6 +59,7 @@ Committer::Committer(StoreState& store, DataDirectory& directory, Journal& journ
       space_(&space),
       names_(*store.loop, directory.path()),
       journaled_logs_(store, directory.outage()),
+      stage_(store.loop->disk(), store.options.staged_round_bytes),
       work_(*store.loop),
       journal_answered_(*store.loop),
       submission_finished_(*store.loop),
@@ -61,6 +75,17 @@ void Committer::start() {
 }
 
 rt::Task<> Committer::stop() { co_await scope_.stop_and_join(); }
+
+void Committer::appended(LogState& log, std::size_t count) {
+  if (log.synced_writes() && !log.is_metadata &&
+      log.pending_bytes < store_->options.in_place_bytes) {
+    LogTail& tail = log.tail();
+    for (std::uint64_t number = tail.end_number() - count; number < tail.end_number(); ++number) {
+      stage_.offer(log.topic(), tail.at(number));
+    }
+  }
+  enqueue(log);
+}
 
 void Committer::enqueue(LogState& log) {
   if (log.phase != CommitPhase::kIdle) return;
@@ -120,6 +145,7 @@ void Committer::return_round(std::unique_ptr<Round> round) {
   round->bytes = 0;
   round->journal_bytes = 0;
   round->submitted_bytes = 0;
+  round->staged = {};
   round->receipt = {};
   round->journal_answered = false;
   free_rounds_.push_back(std::move(round));
@@ -134,6 +160,7 @@ rt::Task<> Committer::run() {
     auto journaled = take_round();
     auto written = take_round();
     gather(*journaled, *written);
+    build_entries(*journaled);
     ++store_->stats.rounds;
     const auto start = [this](std::unique_ptr<Round> round, auto commit) {
       if (round->logs.empty()) {
@@ -236,8 +263,10 @@ void Committer::add(Round& round, LogState& log) {
       write->file = write->segment->file;
       write->position = batch.position;
       write->first_slice = round.slices.size();
+      write->first_number = number;
       write->base_offset = batch.base_offset;
     }
+    write->end_number = number + 1;
     round.slices.push_back(batch.header.span());
     if (!batch.body.empty()) round.slices.push_back(batch.body.span());
     write->slice_count = round.slices.size() - write->first_slice;
@@ -390,7 +419,6 @@ rt::Task<> Committer::sync_and_complete(LogCommit commit, base::Instant began) {
 // only when its segments are written too: before that a sync of theirs, by which flush_region()
 // frees the region, would cover nothing of it.
 rt::Task<> Committer::commit_journaled(Round& round) {
-  build_entries(round);
   ++submissions_started_;
   scope_.spawn(send_to_journal(round));
   co_await write_segments(round);
@@ -416,8 +444,10 @@ void Committer::write_back(const Round& round) {
 }
 
 rt::Task<> Committer::send_to_journal(Round& round) {
-  const JournalSubmission submission{
-      .slices = round.journal_slices, .entries = round.entries, .bytes = round.submitted_bytes};
+  const JournalSubmission submission{.slices = round.journal_slices,
+                                     .entries = round.entries,
+                                     .bytes = round.submitted_bytes,
+                                     .staged = round.staged};
   round.receipt = co_await rt::call(*store_->loop, journal_->loop(), journal_->commit(submission));
   if (round.receipt.durable) {
     for (const LogCommit& commit : round.logs) {
@@ -428,30 +458,54 @@ rt::Task<> Committer::send_to_journal(Round& round) {
   journal_answered_.notify_all();
 }
 
+// A log's entries come all from the stage or none does, so that they stay in their order.
 void Committer::build_entries(Round& round) {
+  const bool from_stage = stage_.is_worth(count_staged(round));
   round.entry_headers.resize(round.writes.size() * kEntryHeaderBytes);
-  round.entries.reserve(round.writes.size());
   for (std::size_t i = 0; i < round.writes.size(); ++i) {
-    append_entry(round, round.writes[i], round.entry_headers.data() + i * kEntryHeaderBytes);
+    const SegmentWrite& write = round.writes[i];
+    if (from_stage && round.logs[write.log].staged_bytes > 0) {
+      take_staged(round, write);
+    } else {
+      append_entry(round, write, round.entry_headers.data() + i * kEntryHeaderBytes);
+    }
   }
+  round.staged = stage_.finish(round.bytes, round.entries);
+  if (from_stage) store_->loop->mark("journaled from the stage");
+}
+
+std::size_t Committer::count_staged(Round& round) const {
+  std::size_t all = 0;
+  for (LogCommit& commit : round.logs) {
+    const LogState& log = *commit.log;
+    for (std::uint64_t number = log.next_to_write; number < commit.end_number; ++number) {
+      const std::size_t bytes = stage_.bytes_of(log.tail().at(number));
+      commit.staged_bytes = bytes == 0 ? 0 : commit.staged_bytes + bytes;
+      if (bytes == 0) break;
+    }
+    all += commit.staged_bytes;
+  }
+  return all;
+}
+
+void Committer::take_staged(const Round& round, const SegmentWrite& write) {
+  const LogState& log = *round.logs[write.log].log;
+  EntryHeader header = header_of(log, write);
+  for (std::uint64_t number = write.first_number; number < write.end_number; ++number) {
+    const TailBatch& batch = log.tail().at(number);
+    header.base_offset = batch.base_offset;
+    header.end_offset = batch.last_offset + 1;
+    header.position = batch.position;
+    header.body_bytes = static_cast<std::uint32_t>(batch.size());
+    stage_.take(batch, header, log.topic());
+  }
+  store_->stats.staged_bytes += write.bytes;
 }
 
 void Committer::append_entry(Round& round, const SegmentWrite& write, std::byte* header) {
   const LogState& log = *round.logs[write.log].log;
   const std::string& name = log.topic();
-  round.entries.push_back(
-      {.header = {.number = 0,
-                  .kind = EntryKind::kAppend,
-                  .log = log.key(),
-                  .leader_epoch = log.epochs.latest().value_or(logstate::EpochEntry{}).epoch,
-                  .base_offset = write.base_offset,
-                  .end_offset = write.end_offset,
-                  .segment_base = write.segment->base_offset,
-                  .position = static_cast<std::uint32_t>(write.position),
-                  .body_bytes = static_cast<std::uint32_t>(write.bytes),
-                  .name_bytes = static_cast<std::uint16_t>(name.size())},
-       .name = name,
-       .to = header});
+  round.entries.push_back({.header = header_of(log, write), .name = name, .to = header});
   auto& slices = round.journal_slices;
   slices.emplace_back(header, kEntryHeaderBytes);
   slices.push_back(base::as_bytes(name));

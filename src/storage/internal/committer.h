@@ -5,7 +5,8 @@
 // beside the rounds, and gathers meanwhile: past the page cache, unless a reader is behind the tail
 // cache (docs/decisions/0006-past-the-page-cache.md). The crossover falls as the journal fills, and
 // to nothing when the journal cannot be used: then everything syncs in place. A log is in one round
-// at a time. Nothing is allocated per log and round once the pools have grown. One loop.
+// at a time. Under a heavy load batches are copied for the journal before their round
+// (journal_stage.h). Nothing is allocated per log and round once the pools have grown. One loop.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +20,7 @@
 #include "storage/internal/directory_sync.h"
 #include "storage/internal/disk_batch.h"
 #include "storage/internal/journal.h"
+#include "storage/internal/journal_stage.h"
 #include "storage/internal/journaled_logs.h"
 #include "storage/internal/log_state.h"
 #include "storage/internal/write_back.h"
@@ -34,6 +36,8 @@ struct SegmentWrite {
   std::size_t bytes = 0;
   std::size_t first_slice = 0;
   std::size_t slice_count = 0;
+  std::uint64_t first_number = 0;  // of its batches, in the tail
+  std::uint64_t end_number = 0;
   std::size_t fill_bytes = 0;  // zeros behind them, one slice more, for the segment only
   base::Offset base_offset{0};
   base::Offset end_offset{0};
@@ -44,6 +48,7 @@ struct LogCommit {
   std::uint64_t end_number = 0;  // in the tail
   base::Offset end_offset{0};
   std::size_t bytes = 0;
+  std::size_t staged_bytes = 0;  // in the stage, when that has all of these batches
 };
 
 struct Round {
@@ -61,6 +66,7 @@ struct Round {
   std::vector<base::Bytes> journal_slices;
   std::vector<std::byte> entry_headers;
   std::size_t submitted_bytes = 0;
+  base::Bytes staged;
   JournalReceipt receipt;
   bool journal_answered = false;
 };
@@ -78,6 +84,8 @@ class Committer final : public JournalParticipant {
   void start();
   [[nodiscard]] rt::Task<> stop();
 
+  // The log's newest batches have just come.
+  void appended(LogState& log, std::size_t count);
   // The log has batches to write.
   void enqueue(LogState& log);
   // The log's gate was closed and is open again.
@@ -120,7 +128,9 @@ class Committer final : public JournalParticipant {
   void note_direct(const Round& round, std::size_t index);
   void write_back(const Round& round);
   void build_entries(Round& round);
+  [[nodiscard]] std::size_t count_staged(Round& round) const;
   void append_entry(Round& round, const SegmentWrite& write, std::byte* header);
+  void take_staged(const Round& round, const SegmentWrite& write);
   [[nodiscard]] rt::Task<> send_to_journal(Round& round);
   [[nodiscard]] rt::Task<> sync_and_complete(LogCommit commit, base::Instant began);
   void complete(const LogCommit& commit);
@@ -135,6 +145,7 @@ class Committer final : public JournalParticipant {
   SpaceBudget* space_;
   DirectorySync names_;
   JournaledLogs journaled_logs_;
+  JournalStage stage_;
   WriteBack write_back_;
   std::vector<LogState*> queue_;
   std::vector<LogState*> gathering_;

@@ -35,6 +35,8 @@ constexpr base::Duration kAdoptedPause = std::chrono::seconds(2);
 constexpr base::Duration kNoteWaitMax = std::chrono::seconds(30);
 constexpr base::Duration kNotePause = std::chrono::milliseconds(20);
 
+constexpr std::array<std::byte, rt::kDirectBlockBytes> kGap{};
+
 std::size_t region_bytes_for(std::size_t bytes_max) {
   constexpr std::size_t kPage = 4096;
   const std::size_t wanted = bytes_max / kRegionsWanted / kPage * kPage;
@@ -354,7 +356,7 @@ void Journal::take_round() {
   round_bytes_ = 0;
   while (!queue_.empty()) {
     Waiting& waiting = *queue_.front();
-    const std::size_t bytes = waiting.submission.bytes;
+    const std::size_t bytes = waiting.submission.bytes_max();
     const bool fits = region_open_ && region_used_ + bytes <= header_.region_bytes;
     if (!fits && !round_.empty()) break;  // A round lies within one region.
     if (round_bytes_ > 0 && round_bytes_ + bytes > kRoundBytesMax) break;
@@ -399,8 +401,16 @@ void Journal::add_to_round(Waiting& waiting) {
                         {entry.to, kEntryHeaderBytes});
   }
   slices_.insert(slices_.end(), waiting.submission.slices.begin(), waiting.submission.slices.end());
-  region_used_ += waiting.submission.bytes;
-  round_bytes_ += waiting.submission.bytes;
+  std::size_t bytes = waiting.submission.bytes;
+  if (const base::Bytes staged = waiting.submission.staged; !staged.empty()) {
+    const std::uint64_t end = slot_position(live_.back().slot) + region_used_ + bytes;
+    const auto gap = static_cast<std::size_t>(-end % rt::kDirectBlockBytes);
+    if (gap > 0) slices_.push_back(base::Bytes(kGap).first(gap));
+    slices_.push_back(staged);
+    bytes += gap + staged.size();
+  }
+  region_used_ += bytes;
+  round_bytes_ += bytes;
   waiting.receipt.region = live_.back().number;
   round_.push_back(&waiting);
 }
@@ -418,7 +428,7 @@ rt::Task<Result<void>> Journal::note(EntryHeader header, std::string name) {
     if (is_offline()) co_return std::unexpected(*options_.outage->cause());
     if (!failed_) {
       const JournalReceipt receipt =
-          co_await submit({.slices = slices, .entries = entries, .bytes = to.size()});
+          co_await submit({.slices = slices, .entries = entries, .bytes = to.size(), .staged = {}});
       if (receipt.durable) co_return Result<void>();
     }
     if (scope_.stop_requested() || waits_over_) {

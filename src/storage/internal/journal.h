@@ -48,8 +48,13 @@ struct PendingEntry {
 // The memory behind it stays untouched until commit() returns.
 struct JournalSubmission {
   std::span<const base::Bytes> slices;
-  std::span<PendingEntry> entries;
-  std::size_t bytes = 0;
+  std::span<PendingEntry> entries;  // in the order in which they lie there, then in `staged`
+  std::size_t bytes = 0;            // of the slices
+  base::Bytes staged;               // of a JournalStage: behind them, from the next block on
+
+  [[nodiscard]] std::size_t bytes_max() const {
+    return staged.empty() ? bytes : bytes + rt::kDirectBlockBytes + staged.size();
+  }
 };
 
 struct JournalReceipt {

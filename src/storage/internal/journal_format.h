@@ -5,12 +5,12 @@
 //   0       header A (512 bytes used)        two copies; the valid one with the higher counter
 //   holds 4096    header B 8192    slot 0, slot 1, ...              region_bytes each
 //
-// A slot holds one region: a region header and entries without gaps. Regions are numbered in the
-// order of their use; a slot is used again when its region is free, the oldest first. Entries are
-// numbered through all regions, so a reader knows where a run of valid entries ends, and what is
-// left of an older use of the slot. An entry is an entry header, the topic's name and the batches,
-// each padded to 8 bytes. Only header and name are covered by the entry's checksum: each batch has
-// its own. Pure; any loop.
+// A slot holds one region: a region header and entries, between which there may be zeros. Regions
+// are numbered in the order of their use; a slot is used again when its region is free, the oldest
+// first. Entries are numbered through all regions, so a reader knows where a run of valid entries
+// ends, and what is left of an older use of the slot. An entry is an entry header, the topic's name
+// and the batches, each padded to 8 bytes. Only header and name are covered by the entry's
+// checksum: each batch has its own. Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -122,7 +122,7 @@ struct PlacedEntry {
   std::size_t at = 0;  // in the region
 };
 // The first entry from `at` on (a multiple of 8) with a number of `first` to below `end`. What lies
-// before it is damaged, or a write that a crash cut short.
+// before it is zeros, damaged, or a write that a crash cut short.
 [[nodiscard]] std::optional<PlacedEntry> find_entry(base::Bytes region, std::size_t at,
                                                     const base::Uuid& journal_id,
                                                     std::uint64_t first, std::uint64_t end);

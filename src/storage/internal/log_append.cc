@@ -147,7 +147,7 @@ Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batche
   log.pending_bytes += shape.bytes;
   log.bytes_since_checkpoint += shape.bytes;
   log.store->pending_bytes += shape.bytes;
-  log.committer->enqueue(log);
+  log.committer->appended(log, batches.size());
   return {};
 }
 

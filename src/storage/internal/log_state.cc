@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log_change.h"
 #include "storage/internal/store_state.h"
@@ -76,6 +77,20 @@ std::uint64_t LogState::size_bytes() const {
 
 bool LogState::readers_behind() const {
   return last_disk_read && store->loop->now() - *last_disk_read < kReadersBehindFor;
+}
+
+void LogState::prefetch() const {
+  tail().prefetch_end();
+  base::prefetch(producers.get());
+  if (!epochs.entries().empty()) base::prefetch(&epochs.entries().back());
+  if (segments.empty()) return;
+  const Segment& newest = *segments.back();
+  base::prefetch(&newest);
+  if (producers != nullptr && !producers->producers().empty()) {
+    base::prefetch(&*producers->producers().begin());
+  }
+  if (!newest.index.offsets().empty()) base::prefetch(&newest.index.offsets().back());
+  if (!newest.index.times().empty()) base::prefetch(&newest.index.times().back());
 }
 
 void LogState::set_durable_end(base::Offset offset) {

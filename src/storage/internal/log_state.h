@@ -83,6 +83,9 @@ struct LogState : TailOwner {
   // for him.
   [[nodiscard]] bool readers_behind() const;
 
+  // Asks the processor for what an append uses.
+  void prefetch() const;
+
   void set_durable_end(base::Offset offset);
   // The log ends at `offset` now, which is below its end.
   void lower_end(base::Offset offset);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/prefetch.h"
 
 namespace moldau::storage::internal {
 
@@ -35,6 +36,10 @@ class Ring {
   [[nodiscard]] T& back() { return at(end_ - 1); }
   [[nodiscard]] const T& back() const { return at(end_ - 1); }
 
+  // A hint that push_back() follows.
+  void prefetch_end() const {
+    if (!slots_.empty()) base::prefetch(&slots_[end_ & (slots_.size() - 1)]);
+  }
   void push_back(T value) {
     if (size() == slots_.size()) grow();
     slots_[end_ & (slots_.size() - 1)] = std::move(value);

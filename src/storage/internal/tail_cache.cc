@@ -25,6 +25,7 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
                   .last_offset = batch.header.last_offset(),
                   .position = position,
                   .pinned = 0,
+                  .staged = 0,
                   .header = headers_.copy_of(header),
                   .body = std::move(batch.body)};
   if (entry.body.block() != last_block_) {

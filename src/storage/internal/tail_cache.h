@@ -24,6 +24,7 @@ struct TailBatch {
   base::Offset last_offset{0};
   std::uint32_t position = 0;  // in its segment's file
   std::uint32_t pinned = 0;    // bytes of the frame, when this batch is the one that counts them
+  std::uint64_t staged = 0;    // its number in the JournalStage, if it was there
   base::SharedBytes header;
   base::SharedBytes body;
 
