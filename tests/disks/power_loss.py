@@ -16,7 +16,6 @@ import re
 import subprocess
 import sys
 import time
-import urllib.request
 
 sys.dont_write_bytecode = True
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -26,6 +25,7 @@ from client import Client, end_on_sigterm, expect, run_checks
 from forgetful import Disk
 from load import Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat
 from node import Node, NodeError
+from nodes import get
 
 LOSSES = 10
 LOAD_SECONDS = (0.2, 2)  # between a start and the next loss
@@ -120,8 +120,7 @@ def nothing_acknowledged_is_lost(machine):
 
 
 def staged_bytes(node):
-    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/metrics") as answer:
-        counts = re.findall(rb"^moldau_staged_bytes_total\S* (\S+)", answer.read(), re.MULTILINE)
+    counts = re.findall(r"^moldau_staged_bytes_total\S* (\S+)", get(node, "/metrics")[1], re.M)
     return sum(map(float, counts))
 
 
