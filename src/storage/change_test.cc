@@ -352,8 +352,8 @@ TEST(DeleteRecords, IsNotAnsweredBeforeItHolds) {
     static rt::Task<Result<Offset>> second(rt::Loop& loop, Log& log) {
       rt::Scope scope(loop);
       scope.spawn(first(log));
-      while (log.log_start_offset() < Offset(40)) co_await rt::sleep_for(loop, 10us);
-      const auto moved = co_await log.delete_records_to(Offset(30));
+      co_await rt::sleep_for(loop, 10us);
+      const auto moved = co_await log.delete_records_to(Offset(40));
       EXPECT_NE(co_await start_in_file(loop), "");
       co_await scope.join();
       co_return moved;
@@ -365,6 +365,60 @@ TEST(DeleteRecords, IsNotAnsweredBeforeItHolds) {
     }
   };
   EXPECT_EQ(*world.run(0, Both::second(world.node->loop(0), *log)), Offset(40));
+}
+
+// Regression: with nothing in the journal the new start was shown before any file had it. A reader
+// was told that its offset is gone, a crash brought the old start back, and the reader began there.
+TEST(DeleteRecords, AStartThatWasSeenHoldsThroughACrash) {
+  // Within the first segment, behind it, and at the end.
+  for (const std::int64_t wanted : {10, 30, 50}) {
+    for (const auto kind : {sim::CrashKind::kProcess, sim::CrashKind::kPower}) {
+      SCOPED_TRACE(::testing::Message() << "to offset " << wanted);
+      World world(7);
+      world.start();
+      Log* log = world.open("t");
+      fill(world, *log, 30);
+      ASSERT_TRUE(log->roll().has_value());
+      fill(world, *log, 20);
+      ASSERT_TRUE(world.stop().has_value());
+      world.start();
+      log = world.open("t");
+      log->set_high_watermark(Offset(50));
+      {
+        const auto remove = [](Log& of, Offset upto) -> rt::Task<> {
+          std::ignore = co_await of.delete_records_to(upto);
+        };
+        rt::Scope running(world.node->loop(0));
+        running.spawn(remove(*log, Offset(wanted)));
+        while (log->log_start_offset() == Offset(0)) world.simulation.run_for(1us);
+        world.node->crash(kind);
+      }
+      world.storage.reset();
+      world.node->restart();
+      world.start();
+      EXPECT_EQ(world.open("t")->log_start_offset(), Offset(wanted));
+    }
+  }
+}
+
+// Regression: the start was moved though no file had it, so that whoever asked again was told yes.
+TEST(DeleteRecords, ThatFindsNoSpaceMovesNothingAndCanBeRepeated) {
+  World world(7);
+  world.start();
+  Log* log = world.open("t");
+  fill(world, *log, 50);
+  ASSERT_TRUE(world.stop().has_value());
+  world.start();
+  log = world.open("t");
+  log->set_high_watermark(Offset(50));
+  leave_now(world, 0);
+  ASSERT_FALSE(world.run(0, log->delete_records_to(Offset(20))).has_value());
+  EXPECT_EQ(log->log_start_offset(), Offset(0));
+  make_space(world);
+  EXPECT_EQ(*world.run(0, log->delete_records_to(Offset(20))), Offset(20));
+  world.crash(sim::CrashKind::kPower);
+  world.start();
+  EXPECT_EQ(world.open("t")->log_start_offset(), Offset(20));
 }
 
 // Regression: the second of two calls, which asked for less, came to segments that the first had

@@ -50,7 +50,8 @@ rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
                                                         " is above the high watermark " +
                                                         std::to_string(log.high_watermark.value()));
     }
-    const auto moved = co_await internal::move_log_start(log, offset);
+    const auto moved =
+        co_await internal::move_log_start(log, offset, internal::StartMover::kRequest);
     if (log.left) continue;
     CO_TRY(moved);
     co_return log.log_start;
@@ -133,7 +134,8 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
     if (loaded_here) let_go();
     co_return std::size_t{0};
   }
-  const auto removed = co_await internal::move_log_start(log, std::min(expired, log.durable_end));
+  const auto removed = co_await internal::move_log_start(log, std::min(expired, log.durable_end),
+                                                         internal::StartMover::kRetention);
   if (log.left) co_return std::size_t{0};  // Another time, where it lies now.
   co_return removed;
 }

@@ -101,7 +101,7 @@ LogOffsets offsets_of(const LogState& log) {
           .recovery_point = log.prepared ? log.recovery_point : log.end,
           // What a start finds below it was on the disk.
           .high_watermark = std::min(log.high_watermark, log.durable_end),
-          .log_start = log.log_start,
+          .log_start = std::max(log.log_start, log.coming_start),
           .cleaned_upto = log.cleaned_upto};
 }
 

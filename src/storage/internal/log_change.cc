@@ -47,7 +47,7 @@ Result<void> check_is_here(const LogState& log) {
 }
 
 rt::Task<Result<void>> others_done(LogState& log) {
-  while (log.changing_past || log.leaving) co_await log.changed.wait();
+  while (log.changing_past || log.leaving || log.moving_start > 0) co_await log.changed.wait();
   co_return check_is_here(log);
 }
 
@@ -353,6 +353,8 @@ rt::Task<Result<void>> note_durable(LogState& log, base::Offset offset) {
 }
 
 rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
+  // First, since they move the start and the end that decide what is to be done.
+  if (offset < log.end) CO_TRY(co_await others_done(log));
   if (offset >= log.end) {
     if (log.epochs.truncate_from_end(offset)) ++log.epochs_version;
     co_return false;
@@ -363,7 +365,6 @@ rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
     CO_TRY(co_await restart_at(log, offset));
     co_return true;
   }
-  CO_TRY(co_await others_done(log));
   const PastChange change(log);
   co_await settle(log);
   if (log.failed()) co_return std::unexpected(*log.failure);
@@ -449,12 +450,12 @@ rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset) {
 
 namespace {
 
-// While it lives the log start may not be durable.
+// While it lives the log start is about to move, or the segments below it are being taken.
 class StartMove {
  public:
   explicit StartMove(LogState& log) : log_(log) { ++log_.moving_start; }
   ~StartMove() {
-    --log_.moving_start;
+    if (--log_.moving_start == 0) log_.coming_start = base::Offset(0);
     log_.changed.notify_all();
   }
   StartMove(const StartMove&) = delete;
@@ -464,10 +465,28 @@ class StartMove {
   LogState& log_;
 };
 
+// Before anybody sees the new start: a reader who is told that its offset is gone begins again at
+// the start, and would read everything twice if a crash brought the old one back. `first_base`:
+// where the first segment that stays begins.
+rt::Task<Result<void>> record_start(LogState& log, base::Offset offset, base::Offset first_base,
+                                    StartMover mover) {
+  const bool noted = !base::planted(base::PlantedBug::kDeletionForgotten);
+  if (noted) CO_TRY(co_await note_in_journal(log, EntryKind::kLogStart, offset, first_base));
+  // Names may become durable in any order: of several segments one in the middle may be missing
+  // after a power loss.
+  const bool several = log.segments.size() > 1 && log.segments[1]->base_offset < first_base;
+  // Retention mostly takes one segment, and of each log in turn: to write the checkpoint of all
+  // logs each time would cost the square of their number. It relies on the files' names.
+  const bool names_tell = mover == StartMover::kRetention && offset <= first_base;
+  if (!several && (names_tell || !noted)) co_return Result<void>();
+  log.coming_start = std::max(log.coming_start, offset);
+  co_return co_await write_offsets_now(log);
+}
+
 }  // namespace
 
-rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset) {
-  while (log.leaving && !log.failed()) co_await log.changed.wait();
+rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset, StartMover mover) {
+  while ((log.leaving || log.changing_past) && !log.failed()) co_await log.changed.wait();
   CO_TRY(check_is_here(log));
   if (offset <= log.log_start) {
     // Somebody else has moved it there, perhaps not durably yet.
@@ -492,8 +511,7 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset)
   if (log.failed()) co_return std::unexpected(*log.failure);
   const SegmentRef first_kept = log.segment_for(offset);
   const base::Offset first_base = first_kept == nullptr ? base::Offset(0) : first_kept->base_offset;
-  const bool noted = !base::planted(base::PlantedBug::kDeletionForgotten);
-  if (noted) CO_TRY(co_await note_in_journal(log, EntryKind::kLogStart, offset, first_base));
+  CO_TRY(co_await record_start(log, offset, first_base, mover));
   log.log_start = std::max(log.log_start, offset);
   log.high_watermark = std::max(log.high_watermark, log.log_start);
   if (log.epochs.truncate_from_start(log.log_start)) ++log.epochs_version;
@@ -502,9 +520,6 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset)
   co_await log.gate.enter();
   const Gate::Pass pass(log.gate);
   const std::size_t count = retirable(log, first_base);
-  // A start within a segment is known from the checkpoint only; and names may become durable in any
-  // order, so that of several segments one in the middle may be missing after a power loss.
-  if ((log.log_start > first_base && noted) || count > 1) CO_TRY(co_await write_offsets_now(log));
   if (count == 0) co_return std::size_t{0};
   const auto retired = co_await retire_segments(log, first_base);
   if (!retired) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -28,8 +29,11 @@ namespace moldau::storage::internal {
 // Of a log whose appends found no space: cuts it to what is durable, and lets it go on. In the
 // background, again and again until it works.
 void take_back_later(LogState& log);
-// Moves the log start and removes the segments that lie wholly below.
-[[nodiscard]] rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset);
+enum class StartMover : std::uint8_t { kRequest, kRetention };
+// Moves the log start and removes the segments that lie wholly below. A start that anybody has seen
+// holds through a crash; only the one segment that retention was just taking may come back.
+[[nodiscard]] rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
+                                                           StartMover mover);
 // How long files that were renamed away stay: file.delete.delay.ms, not at all while the disk is
 // full.
 [[nodiscard]] base::Duration deletion_delay(const LogState& log);

@@ -192,7 +192,8 @@ struct LogState : TailOwner {
   std::uint32_t reads = 0;                      // tasks of callers that use the log
   std::uint64_t truncations = 0;                // a read that waited compares
   std::uint64_t replacements = 0;               // of segments, by compaction: the same
-  std::uint32_t moving_start = 0;   // tasks that have moved log_start, perhaps not durably yet
+  std::uint32_t moving_start = 0;   // tasks that move log_start and take the segments below
+  base::Offset coming_start{0};     // while they do: what checkpoints have before readers see it
   bool maintaining = false;         // a background task works on the rolled segments
   std::vector<ReadCursor> cursors;  // at most kCursorsMax
   std::uint8_t next_cursor = 0;
