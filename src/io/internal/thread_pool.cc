@@ -1,13 +1,31 @@
 #include "io/internal/thread_pool.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <pthread.h>
+#include <semaphore.h>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
 
 namespace moldau::io::internal {
+
+// A semaphore for each thread: a condition variable wakes whom it likes, mostly the one that has
+// slept longest, and that one pays a second system call for the mutex.
+struct ThreadPool::Sleeper {
+  Sleeper() { ::sem_init(&woken, 0, 0); }
+  Sleeper(const Sleeper&) = delete;
+  Sleeper& operator=(const Sleeper&) = delete;
+  ~Sleeper() { ::sem_destroy(&woken); }
+
+  void sleep() {
+    while (::sem_wait(&woken) != 0) ASSERT(errno == EINTR);
+  }
+
+  sem_t woken{};
+  Sleeper* next = nullptr;
+};
 
 ThreadPool::ThreadPool(std::string name, std::size_t threads_max, base::LogSink& log, Waking waking,
                        ThreadStarter starter)
@@ -26,11 +44,13 @@ rt::IoResult<void> ThreadPool::start() {
 }
 
 void ThreadPool::close() {
+  Sleeper* all = nullptr;
   {
     const std::lock_guard lock(mutex_);
     closing_ = true;
+    all = take_sleepers(threads_.size());
   }
-  work_.notify_all();
+  wake(all);
   for (const pthread_t thread : threads_) ::pthread_join(thread, nullptr);
   threads_.clear();
 }
@@ -42,7 +62,7 @@ std::size_t ThreadPool::threads() const {
 
 void ThreadPool::submit(const PoolChain& chain) {
   if (chain.size() == 0) return;
-  std::size_t wake = 0;
+  Sleeper* needed = nullptr;
   bool refused = false;
   {
     const std::lock_guard lock(mutex_);
@@ -51,10 +71,10 @@ void ThreadPool::submit(const PoolChain& chain) {
     (last_ == nullptr ? first_ : last_->pool_next) = chain.first_;
     last_ = chain.last_;
     queued_ += chain.size();
-    wake = threads_to_wake(chain.size());
+    needed = take_needed_sleepers();
     refused = !grow() && !std::exchange(refusal_said_, true);
   }
-  for (; wake > 0; --wake) work_.notify_one();
+  wake(needed);
   if (!refused) return;
   log_->write(base::LogLevel::kWarn, "io",
               {"cannot start another {pool} thread and go on with {threads}: raise the limit on "
@@ -62,11 +82,22 @@ void ThreadPool::submit(const PoolChain& chain) {
                {name_, threads()}});
 }
 
-std::size_t ThreadPool::threads_to_wake(std::size_t tasks) {
-  if (waking_ == Waking::kAll) return std::min(tasks, idle_);
-  if (tasks == 0 || idle_ == 0 || one_wakes_) return 0;
-  one_wakes_ = true;
-  return 1;
+ThreadPool::Sleeper* ThreadPool::take_sleepers(std::size_t wanted) {
+  Sleeper* taken = nullptr;
+  for (; coming_ < wanted && sleepers_ != nullptr; ++coming_, --asleep_) {
+    Sleeper* sleeper = std::exchange(sleepers_, sleepers_->next);
+    sleeper->next = std::exchange(taken, sleeper);
+  }
+  return taken;
+}
+
+ThreadPool::Sleeper* ThreadPool::take_needed_sleepers() {
+  return take_sleepers(waking_ == Waking::kAll ? queued_ : std::min<std::size_t>(queued_, 1));
+}
+
+void ThreadPool::wake(Sleeper* first) {
+  // Once it is woken a sleeper is its thread's again.
+  while (first != nullptr) ::sem_post(&std::exchange(first, first->next)->woken);
 }
 
 bool ThreadPool::grow() {
@@ -74,7 +105,7 @@ bool ThreadPool::grow() {
     --submits_to_retry_;
     return true;
   }
-  while (idle_ + starting_ < queued_ && threads_.size() < threads_max_) {
+  while (asleep_ + coming_ < queued_ && threads_.size() < threads_max_) {
     if (add_thread()) continue;
     submits_to_retry_ = kSubmitsBeforeRetry;
     return false;
@@ -84,7 +115,7 @@ bool ThreadPool::grow() {
 
 rt::IoResult<void> ThreadPool::add_thread() {
   threads_.push_back(TRY(starter_(name_, kPoolStackBytes, &ThreadPool::enter, this)));
-  ++starting_;
+  ++coming_;
   return {};
 }
 
@@ -94,24 +125,26 @@ void* ThreadPool::enter(void* pool) {
 }
 
 void ThreadPool::run() {
+  Sleeper self;
   std::unique_lock lock(mutex_);
-  --starting_;
+  --coming_;
   for (;;) {
     while (first_ == nullptr) {
       if (closing_) return;
-      ++idle_;
-      work_.wait(lock);
-      --idle_;
-      one_wakes_ = false;
+      self.next = std::exchange(sleepers_, &self);
+      ++asleep_;
+      lock.unlock();
+      self.sleep();
+      lock.lock();
+      --coming_;
     }
     PoolTask& task = *first_;
     first_ = task.pool_next;
     if (first_ == nullptr) last_ = nullptr;
     --queued_;
-    // With kAll those who were needed are awake.
-    const bool wakes_next = waking_ == Waking::kOneByOne && threads_to_wake(queued_) > 0;
+    Sleeper* needed = take_needed_sleepers();
     lock.unlock();
-    if (wakes_next) work_.notify_one();
+    wake(needed);
     task.execute(task);
     lock.lock();
   }

@@ -1,11 +1,11 @@
 // ThreadPool runs tasks on threads: one from start() on, more when they are needed, up to a
 // maximum. A process that may have no more threads goes on with those it has. The queue is
 // intrusive: whoever submits owns the task until it has run. Submitting is possible from any
-// thread, between start() and close(); tasks start in order. close() runs what is queued, then
-// joins.
+// thread, between start() and close(); tasks start in order. The thread that fell asleep last is
+// woken first: its stack is still in the processor's caches, and threads that a burst needed once
+// stay out of the way. close() runs what is queued, then joins.
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
@@ -78,13 +78,19 @@ class ThreadPool {
   // tasks do.
   static constexpr std::size_t kSubmitsBeforeRetry = 64;
 
+  struct Sleeper;
+
   static void* enter(void* pool);
   void run();
   [[nodiscard]] rt::IoResult<void> add_thread();
   // False when a thread was refused just now.
   [[nodiscard]] bool grow();
-  // How many threads to wake for so many tasks more.
-  [[nodiscard]] std::size_t threads_to_wake(std::size_t tasks);
+  // Takes sleepers off their list until `wanted` threads are coming, or none is left. The caller
+  // wakes them once it has let go of the mutex.
+  [[nodiscard]] Sleeper* take_sleepers(std::size_t wanted);
+  // Those that the queued tasks need.
+  [[nodiscard]] Sleeper* take_needed_sleepers();
+  static void wake(Sleeper* first);
 
   const std::string name_;
   const std::size_t threads_max_;
@@ -92,13 +98,12 @@ class ThreadPool {
   const Waking waking_;
   const ThreadStarter starter_;
   mutable std::mutex mutex_;
-  std::condition_variable work_;
+  Sleeper* sleepers_ = nullptr;  // the latest first
   PoolTask* first_ = nullptr;
   PoolTask* last_ = nullptr;
   std::size_t queued_ = 0;
-  std::size_t idle_ = 0;
-  std::size_t starting_ = 0;  // started, not yet looking for work
-  bool one_wakes_ = false;    // kOneByOne: a thread is woken and has not looked yet
+  std::size_t asleep_ = 0;
+  std::size_t coming_ = 0;  // started or woken, not yet looking for work
   std::size_t submits_to_retry_ = 0;
   bool refusal_said_ = false;
   bool closing_ = false;
