@@ -103,6 +103,7 @@ Partition::~Partition() {
 void Partition::detach() {
   if (log_ != nullptr) log_->set_listener(nullptr);
   log_ = nullptr;
+  ticker_.reset();
   replica_.reset();
 }
 
@@ -180,18 +181,18 @@ void Partition::apply(const replica::Output& output) {
   rearm();
 }
 
+// A timer that is too early stays: a tick with nothing due does no harm, and under load the
+// deadline comes and goes with each batch.
 void Partition::rearm() {
   const base::Instant at = replica_->wake_at();
-  if (ticker_ == nullptr) {
-    if (at == base::kNever) return;
-    ticker_ = std::make_unique<Ticker>(shard_->loop(), *this);
-  }
+  if (at == base::kNever) return;
+  if (ticker_ == nullptr) ticker_ = std::make_unique<Ticker>(shard_->loop(), *this);
   rt::Timer& timer = ticker_->timer;
   if (timer.armed()) {
-    if (timer.at == at) return;
+    if (timer.at <= at) return;
     shard_->loop().disarm(timer);
   }
-  if (at != base::kNever) shard_->loop().arm(timer, at);
+  shard_->loop().arm(timer, at);
 }
 
 void Partition::altered(const replica::AlterPartitionAnswer& answer) {
