@@ -12,6 +12,8 @@
 #include <sys/auxv.h>
 #endif
 
+#include "base/prefetch.h"
+
 static_assert(std::endian::native == std::endian::little,
               "The eight-byte steps below take the first byte as the lowest.");
 
@@ -106,15 +108,31 @@ std::uint32_t by_table(std::uint32_t crc, const std::byte* from, std::size_t siz
 // instruction then reduces: that step alone multiplies with x^33.
 consteval std::int64_t lane_factor(std::size_t bytes) { return power_of_x(8 * bytes - 33); }
 
+// Into the second-level cache, which can wait for several times as many lines as the first: what
+// has just come from a socket is in neither.
+void fetch(const std::byte* from, std::size_t size) {
+  constexpr int kSecondLevel = 2;
+  for (std::size_t at = 0; at < size; at += kCacheLineBytes) {
+    __builtin_prefetch(from + at, 0, kSecondLevel);
+  }
+}
+
 // Three lanes side by side, since a crc32 instruction takes three cycles and one can start in each.
+// Meanwhile as many bytes behind them are fetched, as far as they lie below `fetch_upto`.
 template <std::size_t kLane>
-MOLDAU_CRC_TARGET std::uint64_t three_lanes(std::uint64_t crc, const std::byte* from) {
+MOLDAU_CRC_TARGET std::uint64_t three_lanes(std::uint64_t crc, const std::byte* from,
+                                            std::size_t fetch_upto = 0) {
   std::uint64_t second = 0;
   std::uint64_t third = 0;
-  for (std::size_t i = 0; i < kLane; i += 8) {
-    crc = _mm_crc32_u64(crc, load64(from + i));
-    second = _mm_crc32_u64(second, load64(from + kLane + i));
-    third = _mm_crc32_u64(third, load64(from + 2 * kLane + i));
+  for (std::size_t line = 0; line < kLane; line += kCacheLineBytes) {
+    const std::size_t ahead = 3 * (kLane + line);
+    if (ahead + 3 * kCacheLineBytes <= fetch_upto) fetch(from + ahead, 3 * kCacheLineBytes);
+#pragma unroll
+    for (std::size_t i = line; i < line + kCacheLineBytes; i += 8) {
+      crc = _mm_crc32_u64(crc, load64(from + i));
+      second = _mm_crc32_u64(second, load64(from + kLane + i));
+      third = _mm_crc32_u64(third, load64(from + 2 * kLane + i));
+    }
   }
   const __m128i first_moved =
       _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<std::int64_t>(crc)),
@@ -134,8 +152,9 @@ MOLDAU_CRC_TARGET std::uint32_t by_hardware(std::uint32_t start, const std::byte
   constexpr std::size_t kMiddle = 256;
   constexpr std::size_t kShort = 64;
   std::uint64_t crc = start;
+  if (size >= 3 * kLong) fetch(from, 3 * kLong);
   for (; size >= 3 * kLong; size -= 3 * kLong, from += 3 * kLong) {
-    crc = three_lanes<kLong>(crc, from);
+    crc = three_lanes<kLong>(crc, from, size);
   }
   for (; size >= 3 * kMiddle; size -= 3 * kMiddle, from += 3 * kMiddle) {
     crc = three_lanes<kMiddle>(crc, from);

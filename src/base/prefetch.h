@@ -6,12 +6,13 @@
 
 namespace moldau::base {
 
+inline constexpr std::size_t kCacheLineBytes = 64;
+
 template <class T>
 void prefetch(const T* object) {
-  constexpr std::size_t kLineBytes = 64;
   if (object == nullptr) return;
   const auto* bytes = reinterpret_cast<const std::byte*>(object);
-  for (std::size_t at = 0; at < sizeof(T); at += kLineBytes) __builtin_prefetch(bytes + at);
+  for (std::size_t at = 0; at < sizeof(T); at += kCacheLineBytes) __builtin_prefetch(bytes + at);
   __builtin_prefetch(bytes + sizeof(T) - 1);
 }
 

@@ -7,13 +7,14 @@
 #include <immintrin.h>
 #endif
 
+#include "base/prefetch.h"
+
 namespace moldau::base {
 
 #if defined(__x86_64__)
 
 namespace {
 
-constexpr std::size_t kLineBytes = 64;
 // For less the processor's widest units are not woken.
 constexpr std::size_t kWholeBytesMin = 1024;
 
@@ -35,9 +36,10 @@ void stream_in_quarters(Bytes lines, std::byte* to) {
 
 // Whole lines of the cache only: a part of one would cost a read of the rest.
 void streaming_copy(Bytes from, std::byte* to) {
-  const std::size_t to_line = -reinterpret_cast<std::uintptr_t>(to) % kLineBytes;
+  const std::size_t to_line = -reinterpret_cast<std::uintptr_t>(to) % kCacheLineBytes;
   const std::size_t begin = std::min(to_line, from.size());
-  const Bytes lines = from.subspan(begin, (from.size() - begin) / kLineBytes * kLineBytes);
+  const Bytes lines =
+      from.subspan(begin, (from.size() - begin) / kCacheLineBytes * kCacheLineBytes);
   const std::size_t end = begin + lines.size();
   std::ranges::copy(from.first(begin), to);
   if (lines.size() >= kWholeBytesMin && __builtin_cpu_supports("avx512f") != 0) {

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -394,6 +395,11 @@ bool Journal::make_room(std::size_t bytes) {
 void Journal::add_to_round(Waiting& waiting) {
   if (slices_.empty()) round_position_ = slot_position(live_.back().slot) + region_used_;
   if (round_.empty()) round_first_entry_ = next_entry_;
+  // Their places lie far apart, and another core has written there last.
+  for (const PendingEntry& entry : waiting.submission.entries) {
+    base::prefetch(reinterpret_cast<const std::array<std::byte, kEntryHeaderBytes>*>(entry.to));
+    base::prefetch(entry.name.data());
+  }
   for (PendingEntry& entry : waiting.submission.entries) {
     entry.header.number = next_entry_++;
     entry.header.round = round_first_entry_;

@@ -1,10 +1,12 @@
 #include "storage/internal/journal_stage.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/prefetch.h"
 #include "base/streaming_copy.h"
 
 namespace moldau::storage::internal {
@@ -18,6 +20,9 @@ constexpr std::size_t kSmallestBatchPart = 64;
 constexpr std::size_t kWastedPartMax = 8;
 // After two rounds in a row that took nothing.
 constexpr std::uint32_t kRestRounds = 16;
+// The end of an entry and the headers of the next. They are written the ordinary way, so their
+// lines must be fetched, and the streaming stores would wait behind that.
+using Seam = std::array<std::byte, 256>;
 
 }  // namespace
 
@@ -28,6 +33,9 @@ void JournalStage::offer(std::string_view topic, TailBatch& batch) {
   const base::MutableBytes left = memory_.front()->bytes().subspan(used_);
   const std::size_t size = entry_bytes(topic.size(), batch.size());
   if (size > left.size()) return;
+  if (left.size() - size >= sizeof(Seam)) {
+    base::prefetch(reinterpret_cast<const Seam*>(left.data() + size - 1));
+  }
   const std::size_t batch_at = entry_bytes(topic.size(), 0);
   std::memset(left.data(), 0, batch_at);
   std::ranges::copy(base::as_bytes(topic), left.data() + kEntryHeaderBytes);
