@@ -19,6 +19,7 @@ add_archive(lz4 liblz4.a)
 add_archive(snappy libsnappy.a)
 add_archive(z libz.a)
 add_archive(uring liburing.a)
+add_archive(tcmalloc libtcmalloc_minimal.a Threads::Threads)
 add_archive(gtest libgtest.a Threads::Threads)
 add_archive(gtest_main libgtest_main.a dep::gtest)
 

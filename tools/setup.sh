@@ -28,7 +28,7 @@ RUST_OLDEST=1.85
 BUILD_PACKAGES=(
   clang-19 lld-19 cmake ninja-build ccache python3
   libstdc++-12-dev libboost1.81-dev libcli11-dev libfmt-dev libgtest-dev
-  liblz4-dev libsnappy-dev liburing-dev libzstd-dev zlib1g-dev
+  libgoogle-perftools-dev liblz4-dev libsnappy-dev liburing-dev libzstd-dev zlib1g-dev
 )
 CHECK_PACKAGES=(clang-format-19 libclang-rt-19-dev llvm-19)
 

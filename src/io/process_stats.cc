@@ -3,12 +3,12 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
-#include <malloc.h>
 #include <string>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "io/internal/clock.h"
+#include "io/internal/heap.h"
 
 namespace moldau::io {
 namespace {
@@ -66,9 +66,9 @@ rt::ProcessStats process_stats() {
   stats.disk_read_bytes = static_cast<std::uint64_t>(usage.ru_inblock) * kBlockBytes;
   stats.disk_written_bytes = static_cast<std::uint64_t>(usage.ru_oublock) * kBlockBytes;
   stats.resident_bytes = resident_pages() * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  const auto heap = ::mallinfo2();
-  stats.heap_used_bytes = heap.uordblks + heap.hblkhd;
-  stats.heap_free_bytes = heap.fordblks;
+  const internal::HeapUse heap = internal::heap_use();
+  stats.heap_used_bytes = heap.used_bytes;
+  stats.heap_free_bytes = heap.free_bytes;
   stats.open_files = count_open_files();
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);

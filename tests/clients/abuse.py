@@ -31,7 +31,7 @@ CORES = 2
 # Answers that nobody reads take more than their budget counts.
 CONNECTION_KB_MAX = 7
 WAITING = ("silent ones", "half frames")
-# The allocator keeps up to 32 MB when the node is quiet.
+# When the node is quiet the allocator keeps up to 16 MB of free pages, and its caches.
 MEMORY_MB_KEPT = 40
 LOG_LINES_MAX = 200
 LOG_BYTES_MAX = 40_000

@@ -8,9 +8,7 @@ timed_build fuzz sim_test
 # worlds SCENARIO COUNT: they keep their promises, and together they reach each required mark.
 worlds() {
   local log=$LOGS/worlds-$1.txt
-  # A fifth of a world is malloc and free: more freed blocks are kept at hand.
-  GLIBC_TUNABLES=glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864 \
-    limited "$MOLDAU" sim --scenario "$1" --seeds "1..$2" >"$log" 2>&1 || true
+  limited "$MOLDAU" sim --scenario "$1" --seeds "1..$2" >"$log" 2>&1 || true
   grep -E 'FAILED|NEVER REACHED|^  |assertion|simulation:' "$log" || true
   sed -n 's/^[0-9]* worlds, /     &/p' "$log"
   tail -n 1 "$log" | grep -E '^[0-9]+ passed, ' || echo "0 passed, 1 failed"

@@ -58,6 +58,7 @@ INCLUDES = [
         "use rt::Disk", ("io", "cmd", TESTS)),
     Ban(r"openssl/(?:ssl|bio|tls1)", "use rt::Net; TLS is io's", ("io",)),
     Ban(r"openssl/", "use base/crypto.h", ("base", "io")),
+    Ban(r"gperftools/|malloc\.h", "use io/internal/heap.h", ("io/internal/heap.cc",)),
     Ban(r"CLI/", "command lines are parsed in cmd", ("cmd",)),
     Ban(r"thread|future|condition_variable|mutex|shared_mutex|semaphore|latch|barrier",
         "use rt loops and messages", ("io", "rt", "base")),

@@ -4,7 +4,6 @@
 // every few seconds, and trims on a pool thread.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -15,22 +14,6 @@
 namespace moldau::io::internal {
 
 struct Shared;
-
-// When to trim. The loop calls look(), the pool thread the rest, one after the other.
-class TrimPolicy {
- public:
-  static constexpr std::int64_t kBusyPermilleMax = 50;
-  static constexpr std::size_t kFreeBytesMin = 32 << 20;
-
-  // How busy the loops were since the last look. True when it is quiet enough to count.
-  [[nodiscard]] bool look(std::int64_t busy_permille);
-  [[nodiscard]] bool worth_it(std::size_t free_bytes) const;
-  // What is still counted as free after a trim, although the system has its pages.
-  void trimmed(std::size_t free_bytes) { given_back_.store(free_bytes); }
-
- private:
-  std::atomic<std::size_t> given_back_{0};
-};
 
 class MemoryTrimmer {
  public:
@@ -43,6 +26,10 @@ class MemoryTrimmer {
 
  private:
   static constexpr base::Duration kLookEvery = std::chrono::seconds(5);
+  // Of the loops' time since the last look: above it the node is not quiet.
+  static constexpr std::int64_t kBusyPermilleMax = 50;
+  // Less is not worth it.
+  static constexpr std::size_t kTrimBytesMin = std::size_t{16} << 20;
 
   struct Look : rt::Timer {
     explicit Look(MemoryTrimmer& trimmer);

@@ -8,7 +8,6 @@
 #include "base/result.h"
 #include "io/internal/acceptor.h"
 #include "io/internal/log_writer.h"
-#include "io/internal/memory_trimmer.h"
 #include "io/internal/open_file.h"
 #include "io/internal/resolver.h"
 #include "io/internal/thread_pool.h"
@@ -46,7 +45,6 @@ struct Shared {
   AcceptorTable acceptors;
   DirectBuffers direct_buffers;
   FileLocks locks;
-  TrimPolicy trim_policy;
   // Apart from each other, so that what answers wait for never queues behind what may take long.
   ThreadPool writers;   // buffered writes, in batches
   ThreadPool syncs;     // syncs that the ring does not take, and writes with theirs
