@@ -384,17 +384,13 @@ TEST(DeleteRecords, AStartThatWasSeenHoldsThroughACrash) {
       world.start();
       log = world.open("t");
       log->set_high_watermark(Offset(50));
-      {
-        const auto remove = [](Log& of, Offset upto) -> rt::Task<> {
-          std::ignore = co_await of.delete_records_to(upto);
-        };
-        rt::Scope running(world.node->loop(0));
-        running.spawn(remove(*log, Offset(wanted)));
+      const auto remove = [](Log& of, Offset upto) -> rt::Task<> {
+        std::ignore = co_await of.delete_records_to(upto);
+      };
+      const auto until_seen = [&] {
         while (log->log_start_offset() == Offset(0)) world.simulation.run_for(1us);
-        world.node->crash(kind);
-      }
-      world.storage.reset();
-      world.node->restart();
+      };
+      world.crash_during(remove(*log, Offset(wanted)), until_seen, kind);
       world.start();
       EXPECT_EQ(world.open("t")->log_start_offset(), Offset(wanted));
     }

@@ -155,10 +155,14 @@ class World {
   // The same while `task` is under way on the first loop, for so long. The node crashes before the
   // task goes: the journal may be writing what it holds.
   void crash_during(rt::Task<> task, base::Duration after, sim::CrashKind kind) {
+    crash_during(std::move(task), [&] { simulation.run_for(after); }, kind);
+  }
+  // Or for as long as `meanwhile` lets the simulation run.
+  void crash_during(rt::Task<> task, const std::function<void()>& meanwhile, sim::CrashKind kind) {
     {
       rt::Scope running(node->loop(0));
       running.spawn(std::move(task));
-      simulation.run_for(after);
+      meanwhile();
       node->crash(kind);
     }
     storage.reset();
