@@ -1,17 +1,18 @@
 // What values take on the heap, told by their size alone: for metrics, which must not look at each
-// of them. Estimates, after glibc's allocator and libstdc++'s containers: what a value holds
+// of them. Estimates, after tcmalloc's size classes and libstdc++'s containers: what a value holds
 // elsewhere (a long text, a list) is not in them.
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 
 namespace moldau::base {
 
-// One allocation: a word before it, in steps of 16 bytes, 32 at least.
+// One allocation: in steps of 16 bytes, or of an eighth of the power of two below it.
 [[nodiscard]] constexpr std::size_t heap_bytes(std::size_t size) {
-  constexpr std::size_t kStep = 16;
-  return std::max((size + sizeof(std::size_t) + kStep - 1) / kStep * kStep, 2 * kStep);
+  const std::size_t step = std::max<std::size_t>(16, std::bit_floor(size) / 8);
+  return (size + step - 1) / step * step;
 }
 
 // An entry of a std::map: beside it a colour and three links.
