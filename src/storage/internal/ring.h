@@ -65,7 +65,7 @@ class Ring {
     slots_ = std::move(larger);
   }
   void release_when_empty() {
-    if (empty() && slots_.size() > kSlotsMin) slots_ = {};
+    if (empty() && slots_.size() > kSlotsMin) slots_ = std::vector<T>();
   }
 
   static constexpr std::size_t kSlotsMin = 4;
