@@ -15,6 +15,7 @@
 
 #include "io/internal/address.h"
 #include "io/internal/descriptor.h"
+#include "io/internal/tcp_connection.h"
 #include "io/internal/testing.h"
 #include "io/runtime.h"
 #include "rt/call.h"
@@ -543,6 +544,60 @@ TEST(Net, LeavesDescriptorsForFiles) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(::_exit(leave_some_for_files_in_a_runtime()), testing::ExitedWithCode(0), "");
 }
+
+rt::Task<> receive_announced(rt::Connection& connection, base::MutableBytes into,
+                             rt::IoResult<std::size_t>& count) {
+  count = co_await connection.receive_announced(into);
+}
+
+// The receive is waiting before the peer does anything.
+rt::Task<rt::IoResult<std::size_t>> announced_while(rt::Loop& loop, rt::Connection& connection,
+                                                    base::MutableBytes into, rt::Task<> peer) {
+  rt::IoResult<std::size_t> count = 0;
+  rt::Scope scope(loop);
+  scope.spawn(receive_announced(connection, into, count));
+  scope.spawn(std::move(peer));
+  co_await scope.join();
+  co_return count;
+}
+rt::Task<> send_all(rt::Connection& connection, base::Bytes bytes) {
+  EXPECT_TRUE((co_await connection.send(bytes)).has_value());
+}
+rt::Task<> hang_up(rt::Connection& connection) {
+  connection.close();
+  co_return;
+}
+
+rt::Task<> break_an_announcement(Runtime& runtime) {
+  rt::Loop& loop = runtime.loop(0);
+  Pair pair = co_await connected(loop);
+  const std::vector<std::byte> sent = payload(1000);
+  std::vector<std::byte> buffer(1 << 20);
+  const base::Instant before = loop.now();
+  auto count = co_await announced_while(loop, *pair.server, buffer, send_all(*pair.client, sent));
+  EXPECT_EQ(count.value_or(0), sent.size()) << "what has come is handed over in the end";
+  EXPECT_GE(loop.now() - before, internal::TcpConnection::kGatherMax) << "and not at once";
+  // A mark that stayed would hold these back for good.
+  count = co_await announced_while(loop, *pair.server, base::MutableBytes(buffer).first(2000),
+                                   send_all(*pair.client, sent));
+  EXPECT_EQ(count.value_or(0), sent.size());
+  count = co_await announced_while(loop, *pair.server, buffer, hang_up(*pair.client));
+  CO_ASSERT(!count.has_value());
+  EXPECT_EQ(count.error().code, rt::IoErrorCode::kClosed);
+}
+TEST(Net, WaitsForAnnouncedBytesButNotForEver) { run(1, break_an_announcement); }
+
+rt::Task<> close_while_gathering(Runtime& runtime) {
+  rt::Loop& loop = runtime.loop(0);
+  Pair pair = co_await connected(loop);
+  std::vector<std::byte> buffer(1 << 20);
+  const auto count = co_await announced_while(loop, *pair.server, buffer, hang_up(*pair.server));
+  EXPECT_FALSE(count.has_value());
+  pair.server.reset();
+  // A timer that was left behind would fire in freed memory.
+  co_await rt::sleep_for(loop, 2 * internal::TcpConnection::kGatherMax);
+}
+TEST(Net, ClosesWhileItWaitsForAnnouncedBytes) { run(1, close_while_gathering); }
 
 // A connection with endless input must not keep timers and others waiting.
 rt::Task<> flood(rt::Connection& connection, const bool& stop) {

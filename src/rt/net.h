@@ -45,6 +45,7 @@ struct NetOperation : ResumeJob {
 
   Kind kind = Kind::kReceive;
   base::MutableBytes into;              // kReceive
+  bool announced = false;               // kReceive: the peer is sending all of that
   std::span<const base::Bytes> slices;  // kSend
   base::Bytes single;                   // kSend of one slice: slices refers to it
   FileRef file;                         // kSendFile
@@ -59,9 +60,15 @@ class Connection;
 // What the operations of a connection return: co_await it at once.
 class [[nodiscard]] NetAwait {
  public:
-  explicit NetAwait(Connection& connection, base::MutableBytes into) : connection_(&connection) {
+  struct Receive {
+    base::MutableBytes into;
+    bool announced = false;
+  };
+
+  NetAwait(Connection& connection, Receive receive) : connection_(&connection) {
     operation_.kind = NetOperation::Kind::kReceive;
-    operation_.into = into;
+    operation_.into = receive.into;
+    operation_.announced = receive.announced;
   }
   NetAwait(Connection& connection, std::span<const base::Bytes> slices) : connection_(&connection) {
     operation_.kind = NetOperation::Kind::kSend;
@@ -103,7 +110,12 @@ class Connection {
 
   // Some bytes, at least one; kClosed when the peer ended its side. Into nothing it only waits
   // until there is something to receive, and yields 0: so who may wait for long lends no memory.
-  NetAwait receive(base::MutableBytes into) { return NetAwait(*this, into); }
+  NetAwait receive(base::MutableBytes into) { return {*this, NetAwait::Receive{.into = into}}; }
+  // The same, for bytes that the peer has announced and that are of no use before all are there:
+  // the runtime may wait some milliseconds for all of them, instead of waking for each packet.
+  NetAwait receive_announced(base::MutableBytes into) {
+    return {*this, NetAwait::Receive{.into = into, .announced = true}};
+  }
   // All bytes, or an error after an unknown part of them.
   NetAwait send(base::Bytes bytes) { return {*this, bytes}; }
   NetAwait send(std::span<const base::Bytes> slices) { return {*this, slices}; }

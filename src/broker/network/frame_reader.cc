@@ -57,7 +57,7 @@ rt::Task<std::expected<void, FrameError>> FrameReader::receive_rest(base::ByteBu
     const std::size_t room = std::min(block.capacity(), share.bytes()) - block.size();
     const std::size_t before = block.size();
     receiving_ = &share;
-    const auto count = co_await connection_->receive(block.extend(room));
+    const auto count = co_await connection_->receive_announced(block.extend(room));
     receiving_ = nullptr;
     if (!count) co_return std::unexpected(FrameError::kCut);
     block.shrink(before + *count);

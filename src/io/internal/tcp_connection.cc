@@ -1,5 +1,6 @@
 #include "io/internal/tcp_connection.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <netinet/tcp.h>
@@ -18,11 +19,14 @@ namespace moldau::io::internal {
 namespace {
 
 constexpr std::size_t kSlicesPerCall = 256;
+// The kernel lets the socket's buffer grow to what is gathered.
+constexpr std::size_t kGatherBytesMax = std::size_t{1} << 20;
 
 }  // namespace
 
 TcpConnection::TcpConnection(EventLoop& loop, Descriptor socket, std::shared_ptr<const Guest> guest)
-    : loop_(&loop),
+    : rt::Timer([](rt::Job& job) { static_cast<TcpConnection&>(job).take_input(); }),
+      loop_(&loop),
       socket_(std::move(socket)),
       guest_(std::move(guest)),
       peer_(peer_address(socket_.get()).endpoint()),
@@ -42,6 +46,7 @@ TcpConnection::~TcpConnection() {
 void TcpConnection::close() {
   if (!socket_.valid()) return;
   ASSERT(loop_->is_current());
+  end_gathering();
   if (watched_) loop_->poller().remove(socket_.get(), *this);
   watched_ = false;
   socket_.reset();
@@ -75,6 +80,7 @@ bool TcpConnection::submit(rt::NetOperation& operation) {
   }
   if (!done && watch(operation)) {
     place = &operation;
+    if (operation.announced) begin_gathering(operation.into.size());
     return false;
   }
   if (loop_->take_inline()) return true;
@@ -84,7 +90,10 @@ bool TcpConnection::submit(rt::NetOperation& operation) {
 
 void TcpConnection::abandon(rt::NetOperation& operation) {
   ASSERT(loop_->is_current());
-  if (receive_ == &operation) receive_ = nullptr;
+  if (receive_ == &operation) {
+    receive_ = nullptr;
+    if (gathering_) take_input();
+  }
   if (send_ == &operation) send_ = nullptr;
   if (operation.queue != nullptr) loop_->withdraw(operation);
 }
@@ -102,17 +111,41 @@ bool TcpConnection::watch(rt::NetOperation& operation) {
 void TcpConnection::on_ready(std::uint32_t events) {
   constexpr std::uint32_t kInput = EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR;
   if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) ended_ = true;
-  if ((events & kInput) != 0) {
-    readable_ = true;
-    // Who receives into nothing knows enough by the event.
-    const bool done = receive_ != nullptr && (receive_->into.empty() || try_receive(*receive_));
-    if (done) finish(receive_);
-  }
+  if ((events & kInput) != 0) take_input();
   if ((events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0 && send_ != nullptr) {
     const bool done =
         send_->kind == rt::NetOperation::Kind::kSend ? try_send(*send_) : try_send_file(*send_);
     if (done) finish(send_);
   }
+}
+
+// What came while the socket gathered has made no event, and need not make one now.
+void TcpConnection::take_input() {
+  end_gathering();
+  readable_ = true;
+  // Who receives into nothing knows enough by the event.
+  const bool done = receive_ != nullptr && (receive_->into.empty() || try_receive(*receive_));
+  if (done) finish(receive_);
+}
+
+void TcpConnection::begin_gathering(std::size_t bytes) {
+  if (bytes < kGatherBytesMin) return;
+  gathering_ = true;
+  set_low_water_mark(std::min(bytes, kGatherBytesMax));
+  loop_->arm(*this, loop_->now() + kGatherMax);
+}
+
+void TcpConnection::end_gathering() {
+  if (!std::exchange(gathering_, false)) return;
+  if (armed()) loop_->disarm(*this);
+  set_low_water_mark(1);
+}
+
+// A system that refuses wakes us for each packet. Linux does not hold back what would fill the
+// socket's buffer.
+void TcpConnection::set_low_water_mark(std::size_t bytes) {
+  const int mark = static_cast<int>(bytes);
+  ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVLOWAT, &mark, sizeof mark);
 }
 
 void TcpConnection::finish(rt::NetOperation*& operation) {
