@@ -1,4 +1,6 @@
 // The tail cache keeps to its budget, also when a log cannot let go of what it has.
+#include "storage/internal/tail_cache.h"
+
 #include <gtest/gtest.h>
 
 #include "storage/internal/world_test.h"
@@ -8,23 +10,56 @@ namespace {
 
 using namespace testing;
 
+bool is_cached(Log& log, std::int64_t offset) {
+  const ReadRequest request{.from = Offset(offset),
+                            .upto = log.end_offset(),
+                            .bytes_max = 100'000,
+                            .at_least_one_batch = true};
+  return log.read_cached(request).has_value();
+}
+
+void append_durably(World& world, Log& log) {
+  ASSERT_TRUE(world.append(log, {.value_bytes = 2'000}).has_value());
+  ASSERT_TRUE(world.durable(log).has_value());
+}
+
 TEST(TailCache, KeepsToItsBudget) {
   World world(13);
   world.options().store.tail_cache_bytes_max = 50'000;
   world.start();
   Log* log = world.open("t");
   for (int i = 0; i < 100; ++i) {
-    ASSERT_TRUE(world.append(*log, {.value_bytes = 2'000}).has_value());
-    ASSERT_TRUE(world.durable(*log).has_value());
+    append_durably(world, *log);
+    ASSERT_TRUE(is_cached(*log, i));
     ASSERT_LE(world.storage->store(0).stats().tail_cache_bytes, 55'000U);
   }
-  const ReadRequest newest{
-      .from = Offset(95), .upto = Offset(100), .bytes_max = 100'000, .at_least_one_batch = true};
-  EXPECT_TRUE(log->read_cached(newest).has_value());
-  const ReadRequest oldest{
-      .from = Offset(5), .upto = Offset(100), .bytes_max = 100'000, .at_least_one_batch = true};
-  EXPECT_FALSE(log->read_cached(oldest).has_value());
+  EXPECT_TRUE(is_cached(*log, 95));
+  EXPECT_FALSE(is_cached(*log, 5));
   EXPECT_EQ(world.read_all(*log).size(), 100U);
+}
+
+TEST(TailCache, KeepsNothingWhileNobodyReads) {
+  World world(14, {}, 1);
+  world.options().store.tail_cache_bytes_max = 50'000;
+  world.start();
+  Log* log = world.open("t");
+  const auto kept_after_a_budget = [&] {
+    for (int i = 0; i < 50; ++i) append_durably(world, *log);
+    return world.storage->store(0).stats().tail_cache_bytes;
+  };
+  EXPECT_EQ(kept_after_a_budget(), 0U);
+  EXPECT_EQ(world.read_all(*log).size(), 50U);
+  EXPECT_GT(kept_after_a_budget(), 45'000U) << "the reader may come again";
+  world.simulation.run_for(internal::TailCache::kUnreadAfter);
+  EXPECT_EQ(kept_after_a_budget(), 0U);
+}
+
+TEST(TailCache, KeepsForNobodyWhileThereIsRoom) {
+  World world(18);
+  world.start();
+  Log* log = world.open("t");
+  for (int i = 0; i < 50; ++i) append_durably(world, *log);
+  EXPECT_TRUE(is_cached(*log, 0));
 }
 
 // The cache grew without bound while the sync of one log lasted: what arrived after its batches

@@ -38,6 +38,7 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
         static_cast<std::uint32_t>(std::min<std::size_t>(entry.body.pinned(), UINT32_MAX));
   }
   bytes_ += cost(entry);
+  added_since_read_ += cost(entry);
   pinned_bytes_ += entry.pinned;
   owner.tail_.push_back(std::move(entry));
   note_arrival(owner);
@@ -112,7 +113,14 @@ void TailCache::drop_all(TailOwner& owner) {
   free_place_if_unused(place);
 }
 
-bool TailCache::full() const { return bytes_ > bytes_max_ || arrivals_.size() > kArrivalsMax; }
+void TailCache::note_read(base::Instant now) {
+  last_read_ = now;
+  added_since_read_ = 0;
+}
+
+bool TailCache::is_unread(base::Instant now) const {
+  return added_since_read_ > bytes_max_ && (!last_read_ || now - *last_read_ > kUnreadAfter);
+}
 
 void TailCache::reconsider(TailOwner& owner) {
   if (owner.place_ == TailOwner::kNoPlace) return;
@@ -122,7 +130,9 @@ void TailCache::reconsider(TailOwner& owner) {
   ++at.arrivals;
 }
 
-void TailCache::trim() {
+void TailCache::trim(base::Instant now) {
+  const std::size_t budget = is_unread(now) ? 0 : bytes_max_;
+  const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
   while (full() && !arrivals_.empty()) {
     Arrival& oldest = arrivals_.front();
     Place& at = places_[oldest.place];

@@ -4,16 +4,21 @@
 // stays (it is bounded by the store's pending bytes) and keeps nothing else. A slice keeps its
 // whole frame alive: the frames' sizes are counted, and when they come to more than four times what
 // is cached, new slices are copied (design.md rule 7). Headers, which the log has changed, are kept
-// apart, a few in one block. One loop.
+// apart, a few in one block. While nobody reads on this loop (for kUnreadAfter, and a whole budget
+// has passed) nothing durable is kept: docs/decisions/0023-whole-frames-and-no-readers.md. One
+// loop.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/time.h"
 #include "record/batch.h"
 #include "storage/internal/ring.h"
 
@@ -56,6 +61,8 @@ class TailOwner {
 
 class TailCache {
  public:
+  static constexpr base::Duration kUnreadAfter = std::chrono::seconds(60);
+
   explicit TailCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   void add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position);
@@ -67,8 +74,10 @@ class TailCache {
   void drop_all(TailOwner& owner);
   // What trim() passed over may have become durable.
   void reconsider(TailOwner& owner);
+  // Somebody looks for batches, also in vain.
+  void note_read(base::Instant now);
   // Makes room; called when batches became durable.
-  void trim();
+  void trim(base::Instant now);
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
@@ -86,7 +95,7 @@ class TailCache {
 
   static constexpr std::size_t kHeadersPerBlock = 16;
 
-  [[nodiscard]] bool full() const;
+  [[nodiscard]] bool is_unread(base::Instant now) const;
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
   void end_arrival();
@@ -95,6 +104,8 @@ class TailCache {
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
   std::size_t pinned_bytes_ = 0;
+  std::uint64_t added_since_read_ = 0;
+  std::optional<base::Instant> last_read_;
   const void* last_block_ = nullptr;
   base::ByteArena headers_{kHeadersPerBlock * record::kBatchHeaderBytes};
   std::deque<Arrival> arrivals_;
