@@ -593,11 +593,25 @@ rt::Task<> close_while_gathering(Runtime& runtime) {
   std::vector<std::byte> buffer(1 << 20);
   const auto count = co_await announced_while(loop, *pair.server, buffer, hang_up(*pair.server));
   EXPECT_FALSE(count.has_value());
-  pair.server.reset();
-  // A timer that was left behind would fire in freed memory.
-  co_await rt::sleep_for(loop, 2 * internal::TcpConnection::kGatherMax);
+  pair.server.reset();  // Asserts that no timer is left behind.
 }
 TEST(Net, ClosesWhileItWaitsForAnnouncedBytes) { run(1, close_while_gathering); }
+
+rt::Task<> abandon_while_gathering(Runtime& runtime) {
+  Pair pair = co_await connected(runtime.loop(0));
+  const std::vector<std::byte> sent = payload(1000);
+  std::vector<std::byte> buffer(1 << 20);
+  {
+    auto receiving = pair.server->receive_announced(buffer);
+    CO_ASSERT(receiving.await_suspend(std::noop_coroutine()));
+    co_await send_all(*pair.client, sent);
+  }
+  // They made no event, and nothing but the timer would tell of them: they must be had at once.
+  auto receiving = pair.server->receive(buffer);
+  CO_ASSERT(!receiving.await_suspend(std::noop_coroutine()));
+  EXPECT_EQ(receiving.await_resume().value_or(0), sent.size());
+}
+TEST(Net, LosesNothingWhenAWaitForAnnouncedBytesIsAbandoned) { run(1, abandon_while_gathering); }
 
 // A connection with endless input must not keep timers and others waiting.
 rt::Task<> flood(rt::Connection& connection, const bool& stop) {

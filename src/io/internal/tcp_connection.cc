@@ -41,6 +41,7 @@ TcpConnection::~TcpConnection() {
   ASSERT(receive_ == nullptr);
   ASSERT(send_ == nullptr);
   close();
+  ASSERT(!armed());
 }
 
 void TcpConnection::close() {
