@@ -8,6 +8,8 @@ import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
 QUIET_PERCENT = 5  # of a core, that others and the host may take
+QUIET_RETURNED_MB = 128  # to the host during a load: so much stops the disk for about 50 ms
+RETURNED_KIB = pathlib.Path("/sys/module/page_reporting/parameters/reported_kib")
 KERNEL_THREADS = 2  # the process whose children are the kernel's own threads
 
 
@@ -61,8 +63,16 @@ def kernel_seconds():
     return threads
 
 
+def returned_mb():
+    """Free memory that a virtual machine has given back to its host; 0 unless its kernel tells."""
+    try:
+        return int(RETURNED_KIB.read_text("ascii")) / 1024
+    except OSError:
+        return 0
+
+
 class Activity:
-    """CPU of the whole machine since its making: how quiet it was beside broker and client."""
+    """What the whole machine did since its making: how quiet it was beside broker and client."""
 
     def __init__(self):
         self.started = self.sample()
@@ -74,10 +84,11 @@ class Activity:
         own = os.times()
         return {"wall": time.monotonic(), "busy": (user + nice + system) / TICKS,
                 "steal": int(fields[7]) / TICKS, "kernel": kernel_seconds(),
-                "own": own.user + own.system}
+                "own": own.user + own.system, "returned": returned_mb()}
 
     def ended(self, measured_seconds):
-        """Seconds of wall time; of a core, in percent: kernel threads, all others and steal."""
+        """Seconds of wall time; of a core, in percent: kernel threads, all others and steal; MB
+        returned to the host."""
         now = self.sample()
         gone = {name: now[name] - self.started[name] for name in now if name != "kernel"}
         # One by one: a thread that has ended takes along what it had used before the start.
@@ -86,14 +97,20 @@ class Activity:
         others = gone["busy"] - gone["kernel"] - gone["own"] - measured_seconds
         percent = 100 / gone["wall"]
         return {"wall": gone["wall"], "kernel": gone["kernel"] * percent,
-                "disturbed": (max(0.0, others) + gone["steal"]) * percent}
+                "disturbed": (max(0.0, others) + gone["steal"]) * percent,
+                "returned": gone["returned"]}
+
+
+def noise(meanwhile):
+    """Of what Activity.ended() gives: up to 1 the machine was quiet."""
+    return max(meanwhile["disturbed"] / QUIET_PERCENT, meanwhile["returned"] / QUIET_RETURNED_MB)
 
 
 def quietest(measure, tries):
-    """Measures until the machine was quiet for it, at most so often: the least disturbed result,
-    whatever it says, and how many there were. While the host keeps the cores from running, a p99
-    tells about the host."""
+    """Measures until the machine was quiet for it, at most so often: the result with the least
+    noise, whatever it says, and all of them. While the host keeps the cores from running, or the
+    disk, a p99 tells about the host."""
     results = [measure()]
-    while results[-1].disturbed > QUIET_PERCENT and len(results) < tries:
+    while results[-1].noise > 1 and len(results) < tries:
         results.append(measure())
-    return min(results, key=lambda result: result.disturbed), len(results)
+    return min(results, key=lambda result: result.noise), results

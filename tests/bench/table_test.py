@@ -210,27 +210,34 @@ class File(unittest.TestCase):
 
 class Activity(unittest.TestCase):
     def test_a_kernel_thread_that_has_ended_is_no_negative_time(self):
-        samples = [{"wall": wall, "busy": busy, "steal": 0, "own": 0, "kernel": kernel}
-                   for wall, busy, kernel in ((0, 0, {"7": 30, "8": 1}),
-                                              (100, 3, {"8": 2, "9": 2}))]
+        samples = [{"wall": wall, "busy": busy, "steal": 0, "own": 0, "kernel": kernel,
+                    "returned": returned}
+                   for wall, busy, kernel, returned in ((0, 0, {"7": 30, "8": 1}, 500),
+                                                        (100, 3, {"8": 2, "9": 2}, 540))]
         with mock.patch.object(machine.Activity, "sample", side_effect=samples):
             self.assertEqual(machine.Activity().ended(0),
-                             {"wall": 100, "kernel": 3, "disturbed": 0})
+                             {"wall": 100, "kernel": 3, "disturbed": 0, "returned": 40})
 
 
 class Quietest(unittest.TestCase):
     @staticmethod
     def chosen(loads, tries):
-        """Of loads that are (disturbed, p99): the p99 that counts, and how many were made."""
-        results = (types.SimpleNamespace(disturbed=one, p99=p99) for one, p99 in loads)
-        result, count = machine.quietest(lambda: next(results), tries)
-        return result.p99, count
+        """Of loads that are (disturbed, returned, p99): the p99 that counts, and how many were
+        made."""
+        results = (types.SimpleNamespace(noise=machine.noise({"disturbed": cpu, "returned": mb}),
+                                         p99=p99) for cpu, mb, p99 in loads)
+        result, made = machine.quietest(lambda: next(results), tries)
+        return result.p99, len(made)
 
     def test_the_first_quiet_load_counts_although_another_looks_better(self):
-        self.assertEqual(self.chosen([(40, 3), (machine.QUIET_PERCENT, 9), (0, 2)], 4), (9, 2))
+        loads = [(40, 0, 3), (machine.QUIET_PERCENT, machine.QUIET_RETURNED_MB, 9), (0, 0, 2)]
+        self.assertEqual(self.chosen(loads, 4), (9, 2))
+
+    def test_a_load_during_which_memory_went_to_the_host_does_not_count_however_good(self):
+        self.assertEqual(self.chosen([(0, 900, 3), (0, 0, 150)], 4), (150, 2))
 
     def test_without_a_quiet_one_the_least_disturbed_counts(self):
-        self.assertEqual(self.chosen([(40, 3), (8, 9), (20, 4), (0, 2)], 3), (9, 3))
+        self.assertEqual(self.chosen([(40, 0, 3), (8, 0, 9), (0, 900, 4), (0, 0, 2)], 3), (9, 3))
 
 
 if __name__ == "__main__":
