@@ -17,7 +17,7 @@ Log::Log(std::unique_ptr<internal::LogState> state) : state_(std::move(state)) {
 }
 
 Log::~Log() {
-  state_->store->tail_cache.drop_all(*state_);
+  state_->tail_cache().drop_all(*state_);
   for (const auto& segment : state_->segments) state_->store->open_files.close(*segment);
 }
 

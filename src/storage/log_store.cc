@@ -482,12 +482,16 @@ rt::Task<void> LogStore::room(rt::StopToken token) {
   while (!has_room() && !token.stop_requested()) co_await state_->room.wait(token);
 }
 
+void LogStore::reader_came() { state_->tail_cache.reader_came(); }
+
+void LogStore::reader_left() { state_->tail_cache.reader_left(loop().now()); }
+
 LogStoreStats LogStore::stats() const {
   LogStoreStats stats = state_->stats;
   stats.logs = state_->logs.size();
   stats.open_files = state_->open_files.count();
   stats.pending_bytes = state_->pending_bytes;
-  stats.tail_cache_bytes = state_->tail_cache.bytes();
+  stats.tail_cache_bytes = state_->tail_cache.bytes() + state_->metadata_tail_cache.bytes();
   stats.index_bytes = state_->loaded_index_bytes;
   for (const auto& committer : state_->committers) {
     stats.journal_used_percent =

@@ -172,6 +172,11 @@ class LogStore {
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] rt::Task<void> room(rt::StopToken token);
 
+  // Between the two somebody waits for records, who may have nothing to read for long: the tail
+  // cache keeps what comes.
+  void reader_came();
+  void reader_left();
+
   [[nodiscard]] LogStoreStats stats() const;
   // Of all logs but the metadata log, and of copies of them that are being made. Those that were
   // not used since the start are looked at on disk, once.

@@ -70,6 +70,7 @@ TEST(TailCache, OneLogThatLagsBehindKeepsNothingOfOthers) {
   world.start();
   Log* slow = world.open("slow", 0, {}, 300);
   Log* fast = world.open("fast");
+  world.storage->store(0).reader_came();
   world.node->disk_faults().odd_path = "/slow-0/";
   world.node->disk_faults().odd_write_lag = 600s;
   ASSERT_TRUE(world.append(*slow, {.value_bytes = 10'000}).has_value());
@@ -89,6 +90,7 @@ TEST(TailCache, ManyLogsThatLagBehindKeepNothingOfOthers) {
   std::vector<Log*> slow;
   for (int i = 0; i < 4; ++i) slow.push_back(world.open("slow", i, {}, 300));
   Log* fast = world.open("fast");
+  world.storage->store(0).reader_came();
   world.node->disk_faults().odd_path = "/slow-";
   world.node->disk_faults().odd_write_lag = 600s;
   for (int i = 0; i < 600; ++i) {

@@ -183,6 +183,7 @@ rt::Task<std::vector<FetchItem>> fetch_here(Shard& shard, std::vector<FetchItem>
                                             rt::StopToken token) {
   LoopReads reads(shard, items, terms);
   FetchPoll::Place& place = poll->place(shard.loop().index());
+  shard.log_store().reader_came();
   for (;;) {
     const std::size_t found = co_await reads.read();
     place.complete = poll->add(found) || reads.urgent();
@@ -198,6 +199,7 @@ rt::Task<std::vector<FetchItem>> fetch_here(Shard& shard, std::vector<FetchItem>
     place.parked = nullptr;
     if (!woken || !event.happened()) break;
   }
+  shard.log_store().reader_left();
   co_return items;
 }
 

@@ -89,6 +89,55 @@ TEST_F(FetchTest, OnlyAReaderWhoWaitedAndGotRecordsCountsAsWoken) {
   EXPECT_EQ(woken(), 1U);
 }
 
+// On a loop whose only consumer had had nothing to read for a minute the tail cache kept nothing,
+// and its next record came from the file; so did those of the metadata log.
+class FetchBesideAnUnreadLoad : public FetchTest {
+ protected:
+  FetchBesideAnUnreadLoad() : FetchTest({{"moldau.tail.cache.bytes", "50000"}}) {
+    node.create("silent", 1);
+    node.create("unread", 2);
+  }
+  void load() {
+    for (std::int32_t i = 0; i < 100; ++i) {
+      node.produce("unread", i % 2, batch_of({.value_bytes = 2'000}));
+    }
+  }
+  [[nodiscard]] std::uint64_t reads_from_files() {
+    return node.broker->shard(0).log_store().stats().reads_disk +
+           node.broker->shard(1).log_store().stats().reads_disk;
+  }
+};
+
+TEST_F(FetchBesideAnUnreadLoad, WhoWaitsForLongIsServedFromMemory) {
+  auto request = TestNode::fetch_request("silent", {{0, 0}});
+  request.max_wait_ms = base::Milliseconds32(600'000);
+  begin(std::move(request));
+  node.world.run_for(2min);
+  load();
+  const std::uint64_t before = reads_from_files();
+  node.produce("silent", 0, batch_of({}));
+  ASSERT_TRUE(answered(1s));
+  EXPECT_EQ(offsets_of(*polled.response, 0), (std::vector<std::int64_t>{0}));
+  EXPECT_EQ(reads_from_files(), before);
+}
+
+TEST_F(FetchBesideAnUnreadLoad, WhoAsksAgainAndAgainIsServedFromMemory) {
+  const auto ask = [this] { return node.fetch(TestNode::fetch_request("silent", {{0, 0}})); };
+  load();
+  EXPECT_TRUE(offsets_of(ask(), 0).empty());
+  const std::uint64_t before = reads_from_files();
+  node.produce("silent", 0, batch_of({}));
+  EXPECT_EQ(offsets_of(ask(), 0), (std::vector<std::int64_t>{0}));
+  EXPECT_EQ(reads_from_files(), before);
+}
+
+TEST_F(FetchBesideAnUnreadLoad, MetadataIsServedFromMemory) {
+  load();
+  const std::uint64_t before = reads_from_files();
+  node.create("another", 1);
+  EXPECT_EQ(reads_from_files(), before);
+}
+
 TEST_F(FetchTest, TheTimeIsUp) {
   node.create("t", 2);
   const base::Instant began = loop().now();

@@ -531,7 +531,7 @@ void Committer::complete(const LogCommit& commit) {
 }
 
 void Committer::release(LogState& log) {
-  store_->tail_cache.trim(loop().now());
+  log.tail_cache().trim(loop().now());
   if (store_->pending_bytes < store_->options.pending_bytes_max) store_->room.notify_all();
   log.phase = CommitPhase::kIdle;
   if (log.has_unwritten() && !log.failed()) enqueue(log);

@@ -83,7 +83,7 @@ void append_one(LogState& log, record::StoredBatch batch) {
   // What is missing compaction took, on the node that this one follows.
   if (fields.base_offset > log.end) log.cleaned_upto = std::max(log.cleaned_upto, log.log_start);
   log.end = fields.next_offset();
-  log.store->tail_cache.add(log, std::move(batch), position);
+  log.tail_cache().add(log, std::move(batch), position);
 }
 
 // For what goes beyond the blocks that the segment has ahead of its end.

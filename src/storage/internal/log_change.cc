@@ -149,7 +149,7 @@ rt::Task<Result<void>> truncate_index_files(LogState& log, SegmentRef segment) {
 
 // Offsets, tail and readers after everything at and above `offset` is gone.
 void forget_from(LogState& log, base::Offset offset) {
-  log.store->tail_cache.drop_from(log, offset);
+  log.tail_cache().drop_from(log, offset);
   log.next_to_write = log.tail().end_number();
   log.lower_end(offset);
   log.cursors.clear();
@@ -202,7 +202,7 @@ rt::Task<Result<void>> restart_files(LogState& log, base::Offset offset) {
   while (!log.segments.empty()) CO_TRY(co_await remove_segment(log, log.segments.back()));
   co_await remove_producer_snapshots(log, base::Offset(0), base::Offset(INT64_MAX));
   ++log.names_version;
-  log.store->tail_cache.drop_all(log);
+  log.tail_cache().drop_all(log);
   log.next_to_write = log.tail().end_number();
   log.log_start = offset;
   log.restart_offsets(offset);

@@ -428,7 +428,7 @@ Result<void> hand_over_unwritten(const LogState& log, LogState& copy) {
 
 void drop_unwritten(LogState& log) {
   log.settle_pending(log.pending_bytes);
-  log.store->tail_cache.drop_from(log, log.durable_end);
+  log.tail_cache().drop_from(log, log.durable_end);
   log.next_to_write = log.tail().end_number();
 }
 

@@ -261,8 +261,7 @@ rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, bas
 }  // namespace
 
 std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const ReadRequest& request) {
-  // Every node reads the metadata log all the time, and the page cache has its end.
-  if (!log.is_metadata) log.store->tail_cache.note_read(log.store->loop->now());
+  log.tail_cache().note_read(log.store->loop->now());
   if (request.from < log.log_start || request.from > log.end) {
     return std::unexpected(out_of_range(log, request.from));
   }

@@ -93,11 +93,15 @@ void LogState::prefetch() const {
   if (!newest.index.times().empty()) base::prefetch(&newest.index.times().back());
 }
 
+TailCache& LogState::tail_cache() const {
+  return is_metadata ? store->metadata_tail_cache : store->tail_cache;
+}
+
 void LogState::set_durable_end(base::Offset offset) {
   if (offset <= durable_end) return;
   durable_end = offset;
   evictable_below_ = offset;
-  store->tail_cache.reconsider(*this);
+  tail_cache().reconsider(*this);
   changed.notify_all();
   if (listener != nullptr) listener->durable_end_moved(*log, offset);
 }
@@ -179,7 +183,7 @@ void LogState::tell_failure() const {
 }
 
 void LogState::drop_failed_tail() {
-  store->tail_cache.drop_from(*this, durable_end);
+  tail_cache().drop_from(*this, durable_end);
   next_to_write = tail().end_number();
 }
 

@@ -58,6 +58,7 @@ struct LogState : TailOwner {
 
   [[nodiscard]] bool failed() const { return failure != nullptr; }
   [[nodiscard]] Outage& outage() const;  // of its directory
+  [[nodiscard]] TailCache& tail_cache() const;
   [[nodiscard]] bool synced_writes() const { return is_metadata || options->sync == LogSync::kAck; }
   // Whether the next writes are synced before they count: always, or by flush.messages.
   [[nodiscard]] bool next_is_synced() const {

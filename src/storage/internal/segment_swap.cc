@@ -46,7 +46,7 @@ void exchange(LogState& log, const std::vector<SegmentRef>& old, const SegmentRe
   const auto first = std::ranges::find(log.segments, old.front());
   *first = fresh;
   const auto next = log.segments.erase(first + 1, first + std::ssize(old));
-  log.store->tail_cache.drop_below(log, (*next)->base_offset);
+  log.tail_cache().drop_below(log, (*next)->base_offset);
   for (const SegmentRef& segment : old) {
     segment->deleted = true;
     log.store->open_files.close(*segment);

@@ -2,6 +2,7 @@
 // themselves. Owned by LogStore.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -69,6 +70,7 @@ struct StoreState {
       : loop(&on),
         options(with),
         tail_cache(with.tail_cache_bytes_max),
+        metadata_tail_cache(std::min(with.tail_cache_bytes_max, kMetadataTailBytesMax)),
         open_files(with.open_files_max),
         page_window(with.page_cache_bytes_max),
         opening(on, with.opening_max),
@@ -88,6 +90,7 @@ struct StoreState {
   static constexpr std::size_t kMaintenanceMax = 8;
   // Logs that are copied to another directory at one time.
   static constexpr std::size_t kMovesMax = 1;
+  static constexpr std::size_t kMetadataTailBytesMax = std::size_t{4} << 20;
 
   [[nodiscard]] Committer& committer_for(const DataDirectory& directory);
   [[nodiscard]] LogKey key_of(const DataDirectory& directory,
@@ -108,6 +111,8 @@ struct StoreState {
   rt::Loop* loop;
   LogStoreOptions options;
   TailCache tail_cache;
+  // Apart: that log is read all the time, whether others are or not, and no load pushes it out.
+  TailCache metadata_tail_cache;
   OpenFiles open_files;
   PageWindow page_window;
   bool forgetting = false;  // a task gives pages back

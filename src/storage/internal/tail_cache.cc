@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace moldau::storage::internal {
 
 namespace {
@@ -118,8 +120,15 @@ void TailCache::note_read(base::Instant now) {
   added_since_read_ = 0;
 }
 
+void TailCache::reader_left(base::Instant now) {
+  ASSERT(readers_ > 0);
+  --readers_;
+  note_read(now);
+}
+
 bool TailCache::is_unread(base::Instant now) const {
-  return added_since_read_ > bytes_max_ && (!last_read_ || now - *last_read_ > kUnreadAfter);
+  if (readers_ > 0 || added_since_read_ <= bytes_max_) return false;
+  return !last_read_ || now - *last_read_ > kUnreadAfter;
 }
 
 void TailCache::reconsider(TailOwner& owner) {

@@ -4,9 +4,9 @@
 // stays (it is bounded by the store's pending bytes) and keeps nothing else. A slice keeps its
 // whole frame alive: the frames' sizes are counted, and when they come to more than four times what
 // is cached, new slices are copied (design.md rule 7). Headers, which the log has changed, are kept
-// apart, a few in one block. While nobody reads on this loop (for kUnreadAfter, and a whole budget
-// has passed) nothing durable is kept: docs/decisions/0023-whole-frames-and-no-readers.md. One
-// loop.
+// apart, a few in one block. While nobody reads or waits for records (for kUnreadAfter, and a whole
+// budget has passed) nothing durable is kept: docs/decisions/0023-whole-frames-and-no-readers.md.
+// One loop.
 #pragma once
 
 #include <chrono>
@@ -76,6 +76,9 @@ class TailCache {
   void reconsider(TailOwner& owner);
   // Somebody looks for batches, also in vain.
   void note_read(base::Instant now);
+  // Somebody waits for batches in between.
+  void reader_came() { ++readers_; }
+  void reader_left(base::Instant now);
   // Makes room; called when batches became durable.
   void trim(base::Instant now);
 
@@ -104,6 +107,7 @@ class TailCache {
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
   std::size_t pinned_bytes_ = 0;
+  std::size_t readers_ = 0;
   std::uint64_t added_since_read_ = 0;
   std::optional<base::Instant> last_read_;
   const void* last_block_ = nullptr;
