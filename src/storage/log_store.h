@@ -48,7 +48,8 @@ struct LogStoreOptions {
   std::uint64_t fill_bytes = std::uint64_t{32} << 10;
   // Appended bytes of a log after which a producer snapshot is taken: so much of each log a start
   // after a crash reads at most, beside what lies above its recovery point. Of a log that got
-  // more within the last half second, up to eight times as much.
+  // more within the last half second, up to eight times as much. Batches of 8 KiB and more, of
+  // which it reads the headers only, count with a quarter of their size.
   std::uint64_t checkpoint_bytes = std::uint64_t{2} << 20;
   // Synced bytes of a directory's logs on one loop after which the recovery points are written
   // without waiting for their interval: so much more a start after a crash reads at most.

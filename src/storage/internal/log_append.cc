@@ -5,11 +5,16 @@
 
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
+#include "storage/internal/segment_scan.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
 
 namespace {
+
+// Towards the next checkpoint a batch of which a start reads the header only counts with this part
+// of its size (docs/decisions/0024-fewer-checkpoints.md).
+constexpr std::uint64_t kSkippedBatchPart = 4;
 
 struct AppendShape {
   std::uint64_t bytes = 0;
@@ -69,6 +74,8 @@ void append_one(LogState& log, record::StoredBatch batch) {
   active.index_dirty = true;
   const auto position = static_cast<std::uint32_t>(active.size);
   active.size += batch.size();
+  log.bytes_since_checkpoint +=
+      batch.size() < kSkippedBatchBytes ? batch.size() : batch.size() / kSkippedBatchPart;
   if (fields.partition_leader_epoch >= base::LeaderEpoch(0) &&
       log.epochs.assign(fields.partition_leader_epoch, fields.base_offset)) {
     ++log.epochs_version;
@@ -145,7 +152,6 @@ Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batche
   if (should_roll(log, shape)) roll_to(log, std::max(log.end, shape.first_offset));
   for (record::StoredBatch& batch : batches) append_one(log, std::move(batch));
   log.pending_bytes += shape.bytes;
-  log.bytes_since_checkpoint += shape.bytes;
   log.store->pending_bytes += shape.bytes;
   log.committer->appended(log, batches.size());
   return {};

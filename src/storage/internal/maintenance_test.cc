@@ -12,7 +12,8 @@ namespace {
 // Each batch is enough for a checkpoint, and the disk takes no time to speak of.
 class LogCheckpoints : public ::testing::Test {
  protected:
-  LogCheckpoints() {
+  explicit LogCheckpoints(std::uint64_t checkpoint_bytes = 1'000) {
+    world_.options().store.checkpoint_bytes = checkpoint_bytes;
     world_.node->disk_options().sync = world_.node->disk_options().write;
     world_.start();
     world_.simulation.run_for(2'050ms);
@@ -20,10 +21,10 @@ class LogCheckpoints : public ::testing::Test {
   }
 
   // The offsets of all producer snapshots that there were meanwhile.
-  std::set<std::int64_t> append(int batches, base::Duration each) {
+  std::set<std::int64_t> append(int batches, base::Duration each, std::size_t value_bytes = 1'000) {
     std::set<std::int64_t> offsets;
     for (int i = 0; i < batches; ++i) {
-      EXPECT_TRUE(world_.append(*log_, {.value_bytes = 1'000}).has_value());
+      EXPECT_TRUE(world_.append(*log_, {.value_bytes = value_bytes}).has_value());
       world_.simulation.run_for(each);
       offsets.merge(snapshots());
     }
@@ -38,7 +39,7 @@ class LogCheckpoints : public ::testing::Test {
     return offsets;
   }
 
-  World world_{1, {.store = {.checkpoint_bytes = 1'000}}};
+  World world_{1};
   Log* log_ = nullptr;
 };
 
@@ -57,6 +58,19 @@ TEST_F(LogCheckpoints, OneThatWasPutOffComesWithoutAnotherAppend) {
   EXPECT_FALSE(append(3, 20ms).contains(3));
   world_.simulation.run_for(500ms);
   EXPECT_TRUE(snapshots().contains(3));
+}
+
+class LogCheckpointsBySize : public LogCheckpoints {
+ protected:
+  LogCheckpointsBySize() : LogCheckpoints(16'000) {}
+};
+
+TEST_F(LogCheckpointsBySize, BatchesThatAStartReadsCountInFull) {
+  EXPECT_EQ(append(6, 1s, 8'000), (std::set<std::int64_t>{2, 4, 6}));
+}
+
+TEST_F(LogCheckpointsBySize, BatchesThatAStartSkipsCountAQuarter) {
+  EXPECT_EQ(append(9, 1s, 16'000), (std::set<std::int64_t>{4, 8}));
 }
 
 }  // namespace

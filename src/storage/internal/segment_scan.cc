@@ -14,8 +14,6 @@ namespace {
 constexpr std::uint64_t kChunkBytesMax = std::uint64_t{1} << 20;
 // Of small batches what is read first: large ones may follow, which need not be read.
 constexpr std::uint64_t kFirstChunkBytes = std::uint64_t{16} << 10;
-// Batches of this size are walked by their headers alone where nobody asks for their checksums.
-constexpr std::uint64_t kSkippedBatchBytes = std::uint64_t{8} << 10;
 // So little is parsed and checked in less time than it takes to hand it to another thread.
 constexpr std::size_t kParsedInPlaceMax = std::size_t{16} << 10;
 

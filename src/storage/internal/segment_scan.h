@@ -35,6 +35,9 @@ class BatchVisitor {
   virtual bool visit(const ScannedBatch& batch) = 0;
 };
 
+// Batches of this size are walked by their headers alone where nobody asks for their checksums.
+inline constexpr std::uint64_t kSkippedBatchBytes = std::uint64_t{8} << 10;
+
 // ScanOptions::crc_from: checks nothing.
 inline constexpr std::uint64_t kNoCrc = std::numeric_limits<std::uint64_t>::max();
 
