@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/command_tree.h"
-#include "cmd/moldau/completion.h"
-#include "cmd/moldau/output.h"
-#include "cmd/moldau/usage_error.h"
+#include "cmd/moldau/usage/command_tree.h"
+#include "cmd/moldau/usage/completion.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/usage/usage_error.h"
 
 namespace {
 

@@ -10,7 +10,7 @@
 #include <fmt/core.h>
 
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/output.h"
+#include "cmd/moldau/common/output.h"
 #include "io/processes.h"
 #include "io/runtime.h"
 #include "sim/scenario/seeds.h"

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/output.h"
+#include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
 namespace {

@@ -1,0 +1,173 @@
+// moldau config list|describe|set|unset: settings of topics, brokers, groups and client metrics.
+#include "cmd/moldau/admin/config.h"
+
+#include <algorithm>
+#include <iostream>
+#include <memory>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/units.h"
+#include "config/describe.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+const Setting* find_setting(const Settings& settings, const std::string& key) {
+  const auto found = std::ranges::find(settings.configs, key, &Setting::name);
+  return found == settings.configs.end() ? nullptr : &*found;
+}
+
+// What holds once a resource's own value is gone.
+std::string value_behind(ConfigResource kind, const std::string& name, const Setting* setting) {
+  if (setting == nullptr) return "not set";
+  if (!is_own(kind, name, *setting)) return value_text(*setting);
+  if (setting->synonyms.size() < 2) return "its default";
+  const auto& behind = setting->synonyms[1];
+  const std::string value = explained_value(behind.name, behind.value.value_or("(null)"));
+  return behind.name == setting->name ? value : behind.name + "=" + value;
+}
+
+// What the cluster says that its keys mean. Of all brokers it describes only what is set; any of
+// them knows the rest.
+rt::Task<Settings> explained_keys(client::Cluster& cluster, ConfigResource kind, std::string name,
+                                  const Settings& described) {
+  if (kind != ConfigResource::kBroker || !name.empty()) co_return described;
+  const auto seen = co_await cluster.refresh(std::nullopt, cluster.default_deadline());
+  const auto brokers = cluster.brokers();
+  if (!seen || brokers.empty()) co_return described;
+  const std::string broker = std::to_string(brokers.front().id.value());
+  const auto said = co_await client::SettingsAdmin(cluster).describe_one(kind, broker);
+  co_return said ? *said : described;
+}
+
+std::string reason_without_effect(const Settings& explained, const client::SettingChange& change) {
+  const Setting* setting = find_setting(explained, change.name);
+  if (setting == nullptr || !change.value) return "";
+  return std::string(config::reason_without_effect(setting->documentation.value_or("")));
+}
+
+// Says what becomes of each key: "retention.ms: 604800000 (7d) -> 3600000 (1h)".
+rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& options,
+                              std::vector<client::SettingChange> changes) {
+  client::SettingsAdmin admin(cluster);
+  const ConfigResource kind = options.resource();
+  const std::string name = options.resource_name();
+  const auto before = co_await admin.describe_one(kind, name);
+  if (!before) co_return failed(before.error());
+  const auto changed = co_await admin.change(kind, name, changes, options.dry_run);
+  if (!changed) {
+    std::vector<std::string> keys;
+    for (const auto& change : changes) keys.push_back(change.name);
+    client::ClientError error = changed.error();
+    error.message += suggestion(kind, keys);
+    co_return failed(error);
+  }
+  const Settings explained = co_await explained_keys(cluster, kind, name, *before);
+  json::array documents;
+  for (const client::SettingChange& change : changes) {
+    const Setting* setting = find_setting(*before, change.name);
+    const auto old = setting == nullptr ? std::nullopt : setting->value;
+    const std::string no_effect = reason_without_effect(explained, change);
+    documents.push_back(json::object{{"key", change.name},
+                                     {"before", value_document(old)},
+                                     {"value", value_document(change.value)},
+                                     {"done", !options.dry_run},
+                                     {"no_effect", no_effect}});
+    if (options.client.json) continue;
+    std::cout << (options.dry_run ? "would set " : "") << change.name << ": "
+              << (setting == nullptr ? "not set" : value_text(*setting)) << " -> "
+              << (change.value ? explained_value(change.name, *change.value)
+                               : value_behind(kind, name, setting))
+              << "\n";
+    if (!no_effect.empty()) std::cout << "  without effect: " << no_effect << "\n";
+  }
+  if (options.client.json) print_json(documents);
+  co_return kExitDone;
+}
+
+rt::Task<int> set_settings(client::Cluster& cluster, const ConfigOptions& options) {
+  std::vector<client::SettingChange> changes;
+  for (const std::string& pair : options.items) {
+    const std::size_t equals = pair.find('=');
+    if (equals == std::string::npos || equals == 0) {
+      print_error(pair + ": write it as key=value, for example retention.ms=7d");
+      co_return kExitUsage;
+    }
+    const std::string key = pair.substr(0, equals);
+    changes.push_back({.name = key, .value = plain_value(key, pair.substr(equals + 1))});
+  }
+  co_return co_await change_settings(cluster, options, std::move(changes));
+}
+
+rt::Task<int> unset_settings(client::Cluster& cluster, const ConfigOptions& options) {
+  std::vector<client::SettingChange> changes;
+  for (const std::string& key : options.items) {
+    changes.push_back({.name = key, .value = std::nullopt});
+  }
+  co_return co_await change_settings(cluster, options, std::move(changes));
+}
+
+CLI::Option* add_kind(CLI::App& command, ConfigOptions& options) {
+  std::vector<std::string> words;
+  for (const auto& [word, kind] : config_kinds()) words.push_back(word);
+  return command.add_option("kind", options.kind, "What is set")->check(CLI::IsMember(words));
+}
+
+CLI::App* add_named(CLI::App& config, const char* name, const char* help,
+                    const std::shared_ptr<ConfigOptions>& options, ClientTask<ConfigOptions> task,
+                    Action& action) {
+  CLI::App* command = add_client_command(config, name, help, options, task, action);
+  add_kind(*command, *options)->required();
+  command->add_option("name", options->name, "Its name; a broker's id, or all for all brokers")
+      ->required();
+  return command;
+}
+
+}  // namespace
+
+void add_config(CLI::App& app, Action& action) {
+  CLI::App* config =
+      app.add_subcommand("config", "Settings of topics, brokers, groups and client metrics");
+  config->require_subcommand(1);
+  config->footer(
+      "Examples:\n"
+      "  moldau config list\n"
+      "  moldau config describe topic orders retention.ms\n"
+      "  moldau config set topic orders retention.ms=7d segment.bytes=256MiB --dry-run\n"
+      "  moldau config unset broker all log.cleaner.threads");
+
+  auto listed = std::make_shared<ConfigOptions>();
+  CLI::App* command = add_client_command(*config, "list", "Show everything that somebody has set",
+                                         listed, &list_settings, action);
+  add_kind(*command, *listed);
+  command->footer("Examples:\n  moldau config list\n  moldau config list topic");
+
+  auto told = std::make_shared<ConfigOptions>();
+  command = add_named(*config, "describe", "Show settings, where they come from, what they mean",
+                      told, &describe_settings, action);
+  command->add_option("key", told->items, "Only these keys, in full");
+  command->add_flag("--all,-a", told->everything, "Those with their default too");
+  command->footer(
+      "Examples:\n"
+      "  moldau config describe topic orders\n"
+      "  moldau config describe broker 1 log.retention.ms");
+
+  auto set = std::make_shared<ConfigOptions>();
+  command = add_named(*config, "set", "Set keys", set, &set_settings, action);
+  command->add_option("setting", set->items, "Times may be 7d, 12h, 30m; sizes 1GiB, 10MB")
+      ->type_name("KEY=VALUE")
+      ->required();
+  command->add_flag("--dry-run", set->dry_run, "Only say whether it would work");
+  command->footer("Example:\n  moldau config set topic orders retention.ms=7d");
+
+  auto unset = std::make_shared<ConfigOptions>();
+  command = add_named(*config, "unset", "Go back to what holds without a setting", unset,
+                      &unset_settings, action);
+  command->add_option("key", unset->items, "Keys")->required();
+  command->add_flag("--dry-run", unset->dry_run, "Only say whether it would work");
+  command->footer("Example:\n  moldau config unset topic orders retention.ms");
+}
+
+}  // namespace moldau::cmd

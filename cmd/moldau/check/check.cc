@@ -1,0 +1,119 @@
+// moldau check: what is unsafe or odd in a server.properties and in a running cluster, and the fix.
+#include <fstream>
+#include <iostream>
+#include <memory>
+#include <sstream>
+
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/check/cluster_rules.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/check/settings_rules.h"
+#include "cmd/moldau/common/text_escape.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+struct CheckOptions {
+  ClientOptions client;
+  std::vector<std::string> files;
+  bool with_cluster = false;
+  bool brief = false;
+};
+
+std::string gravity_text(Gravity gravity) {
+  constexpr std::array<Colour, 3> kColours{Colour::kRed, Colour::kYellow, Colour::kBlue};
+  return coloured(to_string(gravity), kColours[static_cast<std::size_t>(gravity)]);
+}
+
+void print_finding(const Finding& finding) {
+  std::cout << gravity_text(finding.gravity) << "  "
+            << coloured(escaped(finding.what), Colour::kBold);
+  if (!finding.where.empty()) std::cout << "  (" << escaped(finding.where) << ")";
+  std::cout << "\n    " << finding.why << "\n    fix: " << escaped(finding.fix) << "\n\n";
+}
+
+// Exit code 1 when something is worse than a note.
+int report_findings(const Findings& findings, const CheckOptions& options) {
+  std::array<std::size_t, 3> counts{};
+  json::array documents;
+  for (const Finding& finding : findings) {
+    ++counts[static_cast<std::size_t>(finding.gravity)];
+    documents.push_back(json::object{{"gravity", to_string(finding.gravity)},
+                                     {"rule", finding.rule},
+                                     {"where", finding.where},
+                                     {"what", finding.what},
+                                     {"why", finding.why},
+                                     {"fix", finding.fix}});
+    const bool shown = !options.brief || finding.gravity != Gravity::kNote;
+    if (!options.client.json && shown) print_finding(finding);
+  }
+  if (options.client.json) {
+    print_json(documents);
+  } else if (findings.empty()) {
+    std::cout << coloured("Nothing unsafe or odd was found.", Colour::kGreen) << "\n";
+  } else {
+    std::cout << counts[0] << (counts[0] == 1 ? " danger, " : " dangers, ") << counts[1]
+              << (counts[1] == 1 ? " warning, " : " warnings, ") << counts[2]
+              << (counts[2] == 1 ? " note\n" : " notes\n");
+  }
+  return counts[0] + counts[1] > 0 ? kExitFailed : kExitDone;
+}
+
+std::expected<Findings, std::string> check_files(const std::vector<std::string>& files) {
+  Findings findings;
+  for (const std::string& path : files) {
+    std::ifstream file(path);
+    std::ostringstream text;
+    text << file.rdbuf();
+    if (!file) return std::unexpected("cannot read " + path + ": is the path right?");
+    const auto properties = config::Properties::parse(text.str());
+    if (!properties) {
+      return std::unexpected(path + ":" + std::to_string(properties.error().line) + ": " +
+                             properties.error().message);
+    }
+    for (Finding& finding : check_file(*properties, path)) findings.push_back(std::move(finding));
+  }
+  return findings;
+}
+
+rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
+  auto findings = check_files(options.files);
+  if (!findings) {
+    print_error(findings.error());
+    co_return kExitUsage;
+  }
+  bool all_seen = true;
+  if (options.files.empty() || options.with_cluster) {
+    const auto facts = co_await check_facts(cluster);
+    if (!facts) co_return failed(facts.error());
+    for (Finding& finding : check_cluster(*facts)) findings->push_back(std::move(finding));
+    for (const std::string& what : facts->not_seen) print_error("not checked: " + what);
+    all_seen = facts->not_seen.empty();
+  }
+  const int code = report_findings(in_order(std::move(*findings)), options);
+  co_return all_seen ? code : kExitFailed;
+}
+
+}  // namespace
+
+void add_check(CLI::App& app, Action& action) {
+  auto options = std::make_shared<CheckOptions>();
+  CLI::App* command =
+      add_client_command(app, "check", "What is unsafe or odd in a cluster or a file, and the fix",
+                         options, &check, action);
+  options->client.add_watch_to(*command);
+  command->add_option("file", options->files, "A server.properties; without one the cluster")
+      ->type_name("FILE");
+  command->add_flag("--cluster", options->with_cluster, "The cluster too, when there is a file");
+  command->add_flag("--brief,-q", options->brief, "No notes");
+  command->footer(
+      "Exit code 1 when something is worse than a note, or could not be checked.\n"
+      "Examples:\n"
+      "  moldau check\n"
+      "  moldau check server.properties\n"
+      "  moldau check server.properties --cluster -b kafka1:9092 --json");
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,182 @@
+#include "cmd/moldau/check/check_facts.h"
+
+#include <algorithm>
+#include <string>
+
+#include "client/settings_admin.h"
+#include "cmd/moldau/admin/config.h"
+#include "config/describe.h"
+#include "config/layers.h"
+
+namespace moldau::cmd {
+namespace {
+
+using client::ConfigResource;
+
+config::Values values_in_force(const client::SettingsAdmin::Settings& settings) {
+  config::Values values;
+  for (const auto& setting : settings.configs) {
+    if (setting.value) values[setting.name] = *setting.value;
+  }
+  return values;
+}
+
+BrokerSettings broker_settings(const client::SettingsAdmin::Settings& settings) {
+  BrokerSettings broker{.in_force = values_in_force(settings), .chosen = {}};
+  for (const auto& setting : settings.configs) {
+    const auto source = static_cast<config::Source>(setting.config_source);
+    if (setting.value && source != config::Source::kDefault) {
+      broker.chosen.set(setting.name, *setting.value);
+    }
+  }
+  return broker;
+}
+
+// What has no effect, and what nobody could tell.
+void add_unused(ConfigResource kind, const std::vector<client::SettingsDescription>& described,
+                CheckFacts& facts) {
+  for (const auto& [name, settings] : described) {
+    if (!settings) continue;
+    for (const auto& setting : settings->configs) {
+      const std::string reason(config::reason_without_effect(setting.documentation.value_or("")));
+      if (reason.empty() || !is_own(kind, name, setting)) continue;
+      facts.unused[{.key = setting.name, .reason = reason}].push_back(
+          client::resource_text(kind, name));
+    }
+  }
+  const std::string failures = client::failures_text(described);
+  if (!failures.empty()) facts.not_seen.push_back("settings of " + failures);
+}
+
+rt::Task<client::ClientResult<void>> add_unused_settings(client::Cluster& cluster,
+                                                         CheckFacts& facts) {
+  client::SettingsAdmin admin(cluster);
+  for (const ConfigResource kind : {ConfigResource::kGroup, ConfigResource::kClientMetrics}) {
+    const auto described = co_await admin.describe(kind, CO_TRY(co_await admin.names(kind)));
+    add_unused(kind, described, facts);
+  }
+  co_return {};
+}
+
+rt::Task<client::ClientResult<void>> add_settings(client::Cluster& cluster, CheckFacts& facts) {
+  client::SettingsAdmin admin(cluster);
+  std::vector<std::string> names;
+  for (const auto& topic : facts.cluster.topics) names.push_back(topic.name.value());
+  const auto topics = co_await admin.describe(ConfigResource::kTopic, std::move(names));
+  for (const auto& [name, settings] : topics) {
+    if (settings) facts.topics[name] = values_in_force(*settings);
+  }
+  names = {""};  // what is set for all brokers
+  for (const BrokerFacts& broker : facts.cluster.brokers) {
+    if (broker.refused) facts.not_seen.push_back(broker.problem);
+    if (!broker.fenced && !broker.unreachable()) names.push_back(std::to_string(broker.id.value()));
+  }
+  const auto brokers = co_await admin.describe(ConfigResource::kBroker, std::move(names));
+  for (const BrokerFacts& broker : facts.cluster.brokers) {
+    const auto said = std::ranges::find(brokers, std::to_string(broker.id.value()),
+                                        &client::SettingsDescription::name);
+    if (said == brokers.end() || !said->settings) continue;
+    facts.brokers[broker.id] = broker_settings(*said->settings);
+  }
+  add_unused(ConfigResource::kTopic, topics, facts);
+  add_unused(ConfigResource::kBroker, brokers, facts);
+  co_return {};
+}
+
+rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts) {
+  const auto answer = CO_TRY(co_await client::Admin(cluster).quorum());
+  const auto& quorum = answer.topics[0].partitions[0];
+  for (const auto& voter : quorum.current_voters) {
+    facts.voters.push_back({.id = voter.replica_id, .behind = time_behind(quorum, voter)});
+  }
+  co_return {};
+}
+
+// Ends of each topic that some group has committed offsets for, asked once.
+class TopicEnds {
+ public:
+  TopicEnds(client::Cluster& cluster, CheckFacts& facts)
+      : cluster_(&cluster),
+        facts_(&facts),
+        old_(cluster.loop().wall_now().value() - std::chrono::milliseconds(kOldRecords).count()) {}
+
+  // Nothing for a partition that is gone, or whose leader does not tell: that is in `not_seen`.
+  rt::Task<std::optional<GroupPosition>> position(client::CommittedOffset committed) {
+    const auto [found, is_new] = ends_.try_emplace(committed.partition.topic);
+    if (is_new) co_await ask(committed.partition.topic, found->second);
+    const Ends& ends = found->second;
+    const auto index = static_cast<std::size_t>(committed.partition.partition.value());
+    if (index >= ends.ranges.size()) co_return std::nullopt;
+    if (!ends.ranges[index]) co_return std::nullopt;
+    const client::OffsetRange range = *ends.ranges[index];
+    const base::Offset young = ends.young[index]->value_or(range.latest);
+    const base::Offset first_unread = std::max(committed.offset, range.earliest);
+    co_return GroupPosition{.partition = committed.partition,
+                            .committed = committed.offset,
+                            .offsets = range,
+                            .old = first_unread < young};
+  }
+
+ private:
+  struct Ends {
+    std::vector<client::ClientResult<client::OffsetRange>> ranges;
+    // The first record that is not old.
+    std::vector<client::ClientResult<std::optional<base::Offset>>> young;
+  };
+
+  rt::Task<> ask(base::TopicName name, Ends& ends) {
+    const auto& topics = facts_->cluster.topics;
+    const auto topic = std::ranges::find(topics, name, &client::TopicInfo::name);
+    if (topic == topics.end()) co_return;
+    client::Admin admin(*cluster_);
+    ends.ranges = co_await admin.offsets(*topic);
+    ends.young = co_await admin.offsets_at(*topic, base::Timestamp(old_));
+    for (std::size_t i = 0; i < ends.ranges.size(); ++i) {
+      if (!ends.young[i]) ends.ranges[i] = std::unexpected(ends.young[i].error());
+    }
+    const auto untold = std::ranges::find_if(ends.ranges, [](const auto& one) { return !one; });
+    if (untold == ends.ranges.end()) co_return;
+    facts_->not_seen.push_back("how far groups are in " + name.value() + ": " +
+                               untold->error().message);
+  }
+
+  client::Cluster* cluster_;
+  CheckFacts* facts_;
+  std::int64_t old_;
+  std::map<base::TopicName, Ends> ends_;
+};
+
+rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckFacts& facts) {
+  client::GroupAdmin admin(cluster);
+  TopicEnds ends(cluster, facts);
+  for (const client::ListedGroup& listed : CO_TRY(co_await admin.list())) {
+    GroupFacts group{.name = listed.id.value(),
+                     .has_members = listed.state != "Empty" && listed.state != "Dead",
+                     .positions = {}};
+    const auto committed = co_await admin.committed(listed.id);
+    if (!committed) {
+      facts.not_seen.push_back(committed.error().message);
+      continue;
+    }
+    for (const client::CommittedOffset& offset : *committed) {
+      const auto position = co_await ends.position(offset);
+      if (position) group.positions.push_back(*position);
+    }
+    facts.groups.push_back(std::move(group));
+  }
+  co_return {};
+}
+
+}  // namespace
+
+rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
+  CheckFacts facts;
+  facts.cluster = CO_TRY(co_await cluster_facts(cluster));
+  for (const auto add : {&add_settings, &add_unused_settings, &add_voters, &add_groups}) {
+    const auto added = co_await add(cluster, facts);
+    if (!added) facts.not_seen.push_back(added.error().message);
+  }
+  co_return facts;
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,62 @@
+// What `check` asks a running cluster, beyond cluster_facts: settings, the quorum, groups. Plain
+// values, so that the rules need no cluster.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/group_admin.h"
+#include "cmd/moldau/cluster/cluster_facts.h"
+#include "config/properties.h"
+#include "config/value.h"
+
+namespace moldau::cmd {
+
+struct BrokerSettings {
+  config::Values in_force;
+  config::Properties chosen;  // without defaults: what its file and the cluster set
+};
+
+struct GroupPosition {
+  base::TopicPartition partition;
+  base::Offset committed;
+  client::OffsetRange offsets;
+  bool old = false;  // the first record that it has not read is older than kOldRecords
+};
+inline constexpr auto kOldRecords = std::chrono::hours(1);
+
+struct GroupFacts {
+  std::string name;
+  bool has_members = false;
+  std::vector<GroupPosition> positions;
+};
+
+struct VoterFacts {
+  base::BrokerId id;
+  std::optional<base::Duration> behind;  // since it last had all records
+};
+
+// What somebody has set and the nodes do not act on, as they say themselves.
+struct UnusedSetting {
+  std::string key;
+  std::string reason;
+  auto operator<=>(const UnusedSetting&) const = default;
+};
+
+struct CheckFacts {
+  ClusterFacts cluster;
+  std::map<std::string, config::Values, std::less<>> topics;  // settings in force, by topic
+  std::map<base::BrokerId, BrokerSettings> brokers;           // of those that answered
+  std::map<UnusedSetting, std::vector<std::string>> unused;  // "topic orders", "group billing", ...
+  std::vector<VoterFacts> voters;
+  std::vector<GroupFacts> groups;
+  std::vector<std::string> not_seen;  // why something is missing here
+};
+
+// What cannot be asked is in `not_seen`; an error means that there is no cluster to talk to.
+[[nodiscard]] rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster);
+
+}  // namespace moldau::cmd

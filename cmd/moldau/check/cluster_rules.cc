@@ -1,0 +1,237 @@
+#include "cmd/moldau/check/cluster_rules.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+
+#include <fmt/core.h>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/check/settings_rules.h"
+
+namespace moldau::cmd {
+namespace {
+
+constexpr double kDiskAlmostFull = 0.05;
+constexpr double kDiskFilling = 0.15;
+constexpr auto kVoterLate = std::chrono::seconds(10);
+
+std::string id_text(base::BrokerId id) { return std::to_string(id.value()); }
+
+void brokers_away(const CheckFacts& facts, Findings& found) {
+  for (const BrokerFacts& broker : facts.cluster.brokers) {
+    if (broker.fenced) {
+      found.push_back({.gravity = Gravity::kDanger,
+                       .rule = "broker-away",
+                       .where = "broker " + id_text(broker.id),
+                       .what = "it is registered and not there",
+                       .why = "Its replicas fall behind, and one more failure may stop partitions.",
+                       .fix = "start it, or remove it for good: kafka-cluster.sh unregister --id " +
+                              id_text(broker.id)});
+    } else if (broker.unreachable()) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "broker-unreachable",
+                       .where = "broker " + id_text(broker.id),
+                       .what = "it does not answer here: " + broker.problem,
+                       .why = "Clients are told to connect to " + broker.address + ".",
+                       .fix = "make that address reachable, or correct advertised.listeners"});
+    }
+  }
+}
+
+void disks(const CheckFacts& facts, Findings& found) {
+  for (const BrokerFacts& broker : facts.cluster.brokers) {
+    for (const LogDirFacts& dir : broker.dirs) {
+      const std::string where = "broker " + id_text(broker.id) + ", " + dir.path;
+      if (dir.failed) {
+        found.push_back({.gravity = Gravity::kDanger,
+                         .rule = "failed-directory",
+                         .where = where,
+                         .what = "the data directory is out of service",
+                         .why = "A read or write failed there; its partitions are not served.",
+                         .fix = "look into the broker's log and after the disk, then restart it"});
+        continue;
+      }
+      if (dir.total_bytes <= 0) continue;
+      const double part =
+          static_cast<double>(dir.free_bytes) / static_cast<double>(dir.total_bytes);
+      if (part >= kDiskFilling) continue;
+      found.push_back(
+          {.gravity = part < kDiskAlmostFull ? Gravity::kDanger : Gravity::kWarning,
+           .rule = "disk-filling",
+           .where = where,
+           .what = fmt::format("{} of the disk are free, {:.0f} %",
+                               human_bytes(static_cast<double>(dir.free_bytes)), part * 100),
+           .why = "Writes are refused, or the node stops, when it is full.",
+           .fix = "shorten retention (`moldau config set topic NAME retention.ms=1d`), "
+                  "delete topics, or add room"});
+    }
+  }
+}
+
+// What has to differ between brokers, or does no harm.
+bool may_differ(std::string_view key) {
+  constexpr std::array<std::string_view, 12> kOwn{"node.id",
+                                                  "broker.id",
+                                                  "broker.rack",
+                                                  "log.dir",
+                                                  "log.dirs",
+                                                  "metadata.log.dir",
+                                                  "listeners",
+                                                  "advertised.listeners",
+                                                  "process.roles",
+                                                  "cordoned.log.dirs",
+                                                  "moldau.http.listener",
+                                                  "early.start.listeners"};
+  return std::ranges::find(kOwn, key) != kOwn.end() || key.find("ssl.") != std::string_view::npos;
+}
+
+void brokers_that_differ(const CheckFacts& facts, Findings& found) {
+  std::map<std::string, std::map<std::string, std::vector<std::string>>> keys;  // value: brokers
+  for (const auto& [id, broker] : facts.brokers) {
+    for (const auto& [key, value] : broker.in_force) {
+      if (!may_differ(key)) keys[key][value].push_back(id_text(id));
+    }
+  }
+  for (const auto& [key, values] : keys) {
+    if (values.size() < 2) continue;
+    std::string text;
+    for (const auto& [value, brokers] : values) {
+      text += (text.empty() ? "" : "; ") + (value.empty() ? "nothing" : value) + " on " +
+              some_of(brokers);
+    }
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "brokers-differ",
+                     .where = key,
+                     .what = "brokers do not agree: " + text,
+                     .why = "What holds for a partition changes when its leader does.",
+                     .fix = "set it for all: moldau config set broker all " + key +
+                            "=..., or in each server.properties"});
+  }
+}
+
+void settings_of_brokers(const CheckFacts& facts, Findings& found) {
+  for (const auto& [id, broker] : facts.brokers) {
+    const config::LoadedConfig loaded = config::load(broker.chosen);
+    for (Finding& finding :
+         check_settings({.config = loaded.config, .nodes = facts.cluster.brokers.size()})) {
+      finding.where = "broker " + id_text(id);
+      found.push_back(std::move(finding));
+    }
+  }
+}
+
+void settings_without_effect(const CheckFacts& facts, Findings& found) {
+  for (const auto& [setting, owners] : facts.unused) {
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "no-effect",
+                     .where = some_of(owners),
+                     .what = setting.key + " is set and has no effect: " + setting.reason,
+                     .why = "The cluster keeps the setting and goes on as without it.",
+                     .fix = "`moldau config unset`, unless a later version is to act on it"});
+  }
+}
+
+void quorum_health(const CheckFacts& facts, Findings& found) {
+  if (facts.voters.size() == 1 && facts.cluster.brokers.size() > 2) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "one-voter",
+                     .what = "one node alone decides about the cluster's metadata",
+                     .why =
+                         "While it is away no leader changes and no topic is made; if its disk is "
+                         "lost, so is the cluster.",
+                     .fix = "have three controllers: kafka-metadata-quorum.sh add-controller"});
+  }
+  for (const VoterFacts& voter : facts.voters) {
+    if (voter.behind && *voter.behind < kVoterLate) continue;
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "voter-behind",
+                     .where = "node " + id_text(voter.id),
+                     .what = voter.behind ? "this voter is " + human_duration(*voter.behind) +
+                                                " behind in the metadata"
+                                          : "this voter has never been heard of",
+                     .why = "It cannot take over, so that fewer failures are borne.",
+                     .fix = "see whether it runs: `moldau quorum`, its log"});
+  }
+}
+
+void old_features(const CheckFacts& facts, Findings& found) {
+  for (const client::FeatureLevel& feature : facts.cluster.features) {
+    if (feature.name != "metadata.version" || feature.finalized >= feature.supported_max) continue;
+    const std::string possible = level_text(feature.name, feature.supported_max);
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "old-features",
+                     .what = "the cluster works at metadata.version " +
+                             level_text(feature.name, feature.finalized) + " of " + possible,
+                     .why = "Its nodes can do more; there is no way back from most levels.",
+                     .fix = "when all nodes are new: kafka-features.sh upgrade --release-version " +
+                            possible.substr(0, possible.find('-'))});
+  }
+}
+
+struct GroupLosses {
+  std::int64_t lost = 0;    // deleted before the group read them
+  std::int64_t unread = 0;  // still there
+  bool old = false;
+};
+
+GroupLosses losses_of(const GroupFacts& group) {
+  GroupLosses losses;
+  for (const GroupPosition& position : group.positions) {
+    const std::int64_t earliest = position.offsets.earliest.value();
+    const std::int64_t from = std::max(position.committed.value(), earliest);
+    losses.lost += std::max<std::int64_t>(0, earliest - position.committed.value());
+    losses.unread += std::max<std::int64_t>(0, position.offsets.latest.value() - from);
+    losses.old = losses.old || position.old;
+  }
+  return losses;
+}
+
+void groups_left_behind(const CheckFacts& facts, Findings& found) {
+  for (const GroupFacts& group : facts.groups) {
+    const GroupLosses losses = losses_of(group);
+    const std::string waiting =
+        human_count(static_cast<std::uint64_t>(losses.unread)) + " records wait";
+    if (losses.lost > 0) {
+      found.push_back({.gravity = group.has_members ? Gravity::kDanger : Gravity::kWarning,
+                       .rule = "group-lost-records",
+                       .where = "group " + group.name,
+                       .what = human_count(static_cast<std::uint64_t>(losses.lost)) +
+                               " records were deleted before it read them",
+                       .why = "It is further behind than its topics keep records.",
+                       .fix = "add consumers or lengthen retention; `moldau group describe " +
+                              group.name + "` shows where"});
+    } else if (losses.old && !group.has_members) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "group-abandoned",
+                       .where = "group " + group.name,
+                       .what = "it has no members: " + waiting + ", some for over an hour",
+                       .why = "Its consumers are gone, or stand still and choose their partitions "
+                              "themselves; records go when their retention ends.",
+                       .fix = "start its consumers; `moldau group describe " + group.name +
+                              "` shows where they were"});
+    } else if (losses.old) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "group-behind",
+                       .where = "group " + group.name,
+                       .what = "it is over an hour behind: " + waiting,
+                       .why = "It reads more slowly than others write, or stands still.",
+                       .fix = "`moldau group describe " + group.name + "` shows which partitions"});
+    }
+  }
+}
+
+using ClusterRule = void (*)(const CheckFacts&, Findings&);
+constexpr ClusterRule kClusterRules[] = {
+    brokers_away,  disks,        brokers_that_differ, settings_of_brokers, settings_without_effect,
+    quorum_health, old_features, groups_left_behind};
+
+}  // namespace
+
+Findings check_cluster(const CheckFacts& facts) {
+  Findings found = check_topics(facts);
+  for (const ClusterRule rule : kClusterRules) rule(facts, found);
+  return found;
+}
+
+}  // namespace moldau::cmd

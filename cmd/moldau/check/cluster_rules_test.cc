@@ -1,0 +1,229 @@
+// Rules about a running cluster, each on a sound cluster of three with one thing changed.
+#include "cmd/moldau/check/cluster_rules.h"
+
+#include <algorithm>
+
+#include <gtest/gtest.h>
+
+namespace moldau::cmd {
+namespace {
+
+using namespace std::chrono_literals;
+using base::BrokerId;
+using base::Offset;
+
+constexpr std::string_view kTopic = "orders";
+
+CheckFacts sound_cluster() {
+  CheckFacts facts;
+  facts.cluster.features = {{.name = "metadata.version", .finalized = 30, .supported_max = 30}};
+  const std::vector<BrokerId> ids{BrokerId(1), BrokerId(2), BrokerId(3)};
+  client::TopicInfo topic{.name = base::TopicName(std::string(kTopic))};
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    facts.cluster.brokers.push_back(
+        {.id = ids[i],
+         .address = "kafka:9092",
+         .dirs = {{.path = "/data", .total_bytes = 1000, .free_bytes = 600}}});
+    facts.voters.push_back({.id = ids[i], .behind = base::Duration(0)});
+    std::vector<BrokerId> replicas = ids;
+    std::ranges::rotate(replicas, replicas.begin() + static_cast<std::ptrdiff_t>(i));
+    topic.partitions.push_back({.leader = ids[i], .replicas = replicas, .isr = replicas});
+  }
+  facts.cluster.topics.push_back(std::move(topic));
+  facts.topics["orders"] = {{"min.insync.replicas", "2"},
+                            {"retention.ms", "604800000"},
+                            {"retention.bytes", "-1"},
+                            {"cleanup.policy", "delete"}};
+  return facts;
+}
+
+GroupFacts reading_group() {
+  return {.name = "billing",
+          .has_members = true,
+          .positions = {{.partition = {.topic = base::TopicName(std::string(kTopic)),
+                                       .partition = base::PartitionIndex(0)},
+                         .committed = Offset(50),
+                         .offsets = {.earliest = Offset(10), .latest = Offset(60)}}}};
+}
+
+std::vector<std::string> rules_of(const CheckFacts& facts) {
+  std::vector<std::string> rules;
+  for (const Finding& finding : check_cluster(facts)) {
+    EXPECT_FALSE(finding.why.empty());
+    EXPECT_FALSE(finding.fix.empty()) << finding.rule;
+    rules.push_back(finding.rule);
+  }
+  return rules;
+}
+
+using Rules = std::vector<std::string>;
+
+TEST(ClusterRules, ASoundClusterHasNoFindings) {
+  CheckFacts facts = sound_cluster();
+  facts.groups.push_back(reading_group());
+  EXPECT_EQ(rules_of(facts), Rules());
+}
+
+TEST(ClusterRules, ASettingWithoutEffectIsANoteWithTheReason) {
+  CheckFacts facts = sound_cluster();
+  facts.unused[{.key = "flush.ms", .reason = "nobody flushes"}] = {"topic a", "topic b"};
+  const Findings findings = check_cluster(facts);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_EQ(findings[0].gravity, Gravity::kNote);
+  EXPECT_EQ(findings[0].where, "topic a, topic b");
+  EXPECT_EQ(findings[0].what, "flush.ms is set and has no effect: nobody flushes");
+}
+
+TEST(ClusterRules, APartitionWithoutALeaderNamesWhoHasItsRecords) {
+  CheckFacts facts = sound_cluster();
+  auto& partition = facts.cluster.topics[0].partitions[1];
+  partition.leader = base::kNoBroker;
+  partition.isr = {BrokerId(2)};
+  const Findings findings = check_cluster(facts);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_EQ(findings[0].rule, "no-leader");
+  EXPECT_EQ(findings[0].where, "orders-1");
+  EXPECT_EQ(findings[0].fix, "start broker 2, which has the records");
+}
+
+TEST(ClusterRules, MissingReplicasAreADangerBelowTheLeastNumber) {
+  CheckFacts facts = sound_cluster();
+  facts.cluster.topics[0].partitions[0].isr = {BrokerId(1), BrokerId(2)};
+  EXPECT_EQ(rules_of(facts), Rules{"under-replicated"});
+  facts.cluster.topics[0].partitions[0].isr = {BrokerId(1)};
+  EXPECT_EQ(rules_of(facts), Rules{"below-min-isr"});
+}
+
+TEST(ClusterRules, CopiesAreHeldAgainstTheLeastNumberInSync) {
+  CheckFacts facts = sound_cluster();
+  const auto with_least = [&](const char* least) {
+    facts.topics["orders"]["min.insync.replicas"] = least;
+    return rules_of(facts);
+  };
+  EXPECT_EQ(with_least("1"), Rules{"min-isr-is-one"});
+  EXPECT_EQ(with_least("3"), Rules{"min-isr-is-all"});
+  EXPECT_EQ(with_least("4"), Rules{"min-isr-too-high"});
+  for (auto& partition : facts.cluster.topics[0].partitions) {
+    partition.replicas = partition.isr = {partition.leader};
+  }
+  EXPECT_EQ(with_least("1"), Rules{"one-copy"});
+}
+
+// Regression: with two copies the advice was to be content with one.
+TEST(ClusterRules, TwoCopiesNeedAThird) {
+  CheckFacts facts = sound_cluster();
+  for (auto& partition : facts.cluster.topics[0].partitions) partition.replicas.pop_back();
+  for (auto& partition : facts.cluster.topics[0].partitions) partition.isr = partition.replicas;
+  const Findings findings = check_cluster(facts);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_EQ(findings[0].rule, "min-isr-is-all");
+  EXPECT_NE(findings[0].fix.find("a third copy"), std::string::npos);
+}
+
+// Regression: what the cluster may not tell us was taken for its default.
+TEST(ClusterRules, WhatWasRefusedIsNotJudged) {
+  CheckFacts facts = sound_cluster();
+  facts.topics.clear();
+  EXPECT_EQ(rules_of(facts), Rules());
+  facts.cluster.brokers[0].problem = "CLUSTER_AUTHORIZATION_FAILED";
+  facts.cluster.brokers[0].refused = true;
+  EXPECT_EQ(rules_of(facts), Rules());
+}
+
+// Regression: a voter was late by as much as this machine's clock was ahead.
+TEST(ClusterRules, VotersAreLateByTheLeadersClock) {
+  wire::DescribeQuorumResponse::PartitionData quorum;
+  quorum.leader_id = BrokerId(1);
+  for (const int id : {1, 2, 3}) {
+    quorum.current_voters.push_back({.replica_id = BrokerId(id)});
+  }
+  quorum.current_voters[0].last_caught_up_timestamp = base::Timestamp(60'000);
+  quorum.current_voters[1].last_caught_up_timestamp = base::Timestamp(59'500);
+  EXPECT_EQ(time_behind(quorum, quorum.current_voters[0]), base::Duration(0));
+  EXPECT_EQ(time_behind(quorum, quorum.current_voters[1]), base::Duration(500ms));
+  EXPECT_EQ(time_behind(quorum, quorum.current_voters[2]), std::nullopt);
+}
+
+TEST(ClusterRules, TopicsThatLoseRecordsOrKeepThemForEver) {
+  CheckFacts facts = sound_cluster();
+  facts.topics["orders"]["unclean.leader.election.enable"] = "true";
+  EXPECT_EQ(rules_of(facts), Rules{"unclean-election"});
+  facts = sound_cluster();
+  facts.topics["orders"]["retention.ms"] = "-1";
+  EXPECT_EQ(rules_of(facts), Rules{"endless-retention"});
+  facts.topics["orders"]["cleanup.policy"] = "compact";
+  EXPECT_EQ(rules_of(facts), Rules());
+}
+
+TEST(ClusterRules, LeadersThatAreNotWhereTheyBelong) {
+  CheckFacts facts = sound_cluster();
+  facts.cluster.topics[0].partitions[1].leader = BrokerId(1);
+  EXPECT_EQ(rules_of(facts), Rules{"stray-leaders"});
+}
+
+TEST(ClusterRules, BrokersAndTheirDisks) {
+  CheckFacts facts = sound_cluster();
+  facts.cluster.brokers[0].fenced = true;
+  facts.cluster.brokers[1].problem = "no route";
+  facts.cluster.brokers[2].dirs[0].free_bytes = 100;
+  EXPECT_EQ(rules_of(facts), (Rules{"broker-away", "broker-unreachable", "disk-filling"}));
+  facts = sound_cluster();
+  facts.cluster.brokers[2].dirs[0].free_bytes = 20;
+  EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kDanger);
+  facts.cluster.brokers[2].dirs[0].failed = true;
+  EXPECT_EQ(rules_of(facts), Rules{"failed-directory"});
+}
+
+TEST(ClusterRules, BrokersAgreeOnWhatIsNotTheirOwn) {
+  CheckFacts facts = sound_cluster();
+  facts.brokers[BrokerId(1)].in_force = {{"node.id", "1"}, {"num.partitions", "1"}};
+  facts.brokers[BrokerId(2)].in_force = {{"node.id", "2"}, {"num.partitions", "6"}};
+  const Findings findings = check_cluster(facts);
+  const auto differ = std::ranges::find(findings, "brokers-differ", &Finding::rule);
+  ASSERT_NE(differ, findings.end());
+  EXPECT_EQ(differ->where, "num.partitions");
+  EXPECT_EQ(differ->what, "brokers do not agree: 1 on 1; 6 on 2");
+}
+
+TEST(ClusterRules, SettingsOfARunningBrokerAreHeldAgainstTheRulesForFiles) {
+  CheckFacts facts = sound_cluster();
+  facts.brokers[BrokerId(2)].chosen.set("unclean.leader.election.enable", "true");
+  const Findings findings = check_cluster(facts);
+  const auto unclean = std::ranges::find(findings, "unclean-election", &Finding::rule);
+  ASSERT_NE(unclean, findings.end());
+  EXPECT_EQ(unclean->where, "broker 2");
+}
+
+TEST(ClusterRules, TheQuorum) {
+  CheckFacts facts = sound_cluster();
+  facts.voters[1].behind = 1min;
+  EXPECT_EQ(rules_of(facts), Rules{"voter-behind"});
+  facts.voters = {{.id = BrokerId(1), .behind = base::Duration(0)}};
+  EXPECT_EQ(rules_of(facts), Rules{"one-voter"});
+}
+
+TEST(ClusterRules, AnOldFeatureLevel) {
+  CheckFacts facts = sound_cluster();
+  facts.cluster.features[0].finalized = 23;
+  const Findings findings = check_cluster(facts);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_EQ(findings[0].what, "the cluster works at metadata.version 4.0-IV1 of 4.3-IV0");
+}
+
+TEST(ClusterRules, GroupsThatFallBehind) {
+  CheckFacts facts = sound_cluster();
+  facts.groups.push_back(reading_group());
+  GroupFacts& group = facts.groups[0];
+  group.positions[0].old = true;
+  EXPECT_EQ(rules_of(facts), Rules{"group-behind"});
+  group.has_members = false;
+  EXPECT_EQ(rules_of(facts), Rules{"group-abandoned"});
+  group.positions[0].committed = Offset(3);
+  EXPECT_EQ(check_cluster(facts)[0].what, "7 records were deleted before it read them");
+  EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kWarning);
+  group.has_members = true;
+  EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kDanger);
+}
+
+}  // namespace
+}  // namespace moldau::cmd

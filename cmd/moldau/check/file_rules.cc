@@ -1,0 +1,90 @@
+// What is wrong with the lines of a server.properties, beside what its values mean.
+#include <algorithm>
+
+#include "cmd/moldau/check/settings_rules.h"
+#include "config/table.h"
+
+namespace moldau::cmd {
+namespace {
+
+Finding finding_of(const config::Problem& problem) {
+  switch (problem.kind) {
+    case config::Problem::Kind::kError:
+      return {.gravity = Gravity::kDanger,
+              .rule = "invalid",
+              .what = problem.message,
+              .why = "The node does not start with this file.",
+              .fix = "`moldau start --help` and docs/configuration.md say what is allowed"};
+    case config::Problem::Kind::kUnknownKey:
+      return {.gravity = Gravity::kWarning,
+              .rule = "unknown-key",
+              .what = problem.message,
+              .why = problem.key.starts_with("zookeeper.")
+                         ? "There is no ZooKeeper any more: the controllers keep the metadata."
+                         : "The line is passed over, and the default holds.",
+              .fix = "correct the name, or remove the line"};
+    case config::Problem::Kind::kNoEffect:
+      break;
+  }
+  return {.gravity = Gravity::kNote,
+          .rule = "no-effect",
+          .what = problem.message,
+          .why = "Apache Kafka acts on it, Moldau does not.",
+          .fix = "remove the line if only Moldau reads this file"};
+}
+
+// Two names of one thing, like log.retention.hours beside log.retention.ms.
+void overruled_lines(const config::Properties& file, const std::string& name, Findings& found) {
+  for (const auto& [key, property] : file.entries()) {
+    if (config::split_listener_key(key)) continue;  // stands beside what holds for the others
+    bool seen = false;
+    for (const std::string& weaker : config::alternative_broker_keys(key)) {
+      if (seen && file.contains(weaker)) {
+        found.push_back(
+            {.gravity = Gravity::kWarning,
+             .rule = "overruled",
+             .where = name + ":" + std::to_string(file.entries().find(weaker)->second.line),
+             .what = weaker + " has no effect: " + key + " is set too",
+             .why = "Both set the same thing, and the latter wins.",
+             .fix = "remove one of the lines"});
+      }
+      seen = seen || weaker == key;
+    }
+  }
+}
+
+// A quorum of this node alone, which is a broker too. Any other file says nothing about how many
+// brokers there are: controllers may be nodes of their own, and one address may stand for many.
+bool is_alone(const config::BrokerConfig& node) {
+  const config::QuorumSettings& quorum = node.quorum;
+  if (!node.combined()) return false;
+  if (!quorum.voters.empty()) {
+    return quorum.voters.size() == 1 && quorum.voters[0].id == node.node_id;
+  }
+  return std::ranges::all_of(quorum.bootstrap_servers, [](const config::HostPort& server) {
+    return is_loopback(server.host);
+  });
+}
+
+}  // namespace
+
+Findings check_file(const config::Properties& file, const std::string& name) {
+  const config::LoadedConfig loaded = config::load(file);
+  Findings found;
+  for (const config::Problem& problem : loaded.problems) {
+    found.push_back(finding_of(problem));
+    found.back().where = problem.line > 0 ? name + ":" + std::to_string(problem.line) : name;
+  }
+  overruled_lines(file, name, found);
+  const config::QuorumSettings& quorum = loaded.config.quorum;
+  const std::size_t nodes =
+      std::max<std::size_t>({1, quorum.voters.size(), quorum.bootstrap_servers.size()});
+  for (Finding& finding : check_settings(
+           {.config = loaded.config, .nodes = nodes, .maybe_more = !is_alone(loaded.config)})) {
+    finding.where = name;
+    found.push_back(std::move(finding));
+  }
+  return found;
+}
+
+}  // namespace moldau::cmd

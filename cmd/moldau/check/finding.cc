@@ -1,0 +1,56 @@
+#include "cmd/moldau/check/finding.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace moldau::cmd {
+namespace {
+
+constexpr std::size_t kNamesShown = 5;
+
+}  // namespace
+
+std::string_view to_string(Gravity gravity) {
+  switch (gravity) {
+    case Gravity::kDanger:
+      return "danger";
+    case Gravity::kWarning:
+      return "warning";
+    case Gravity::kNote:
+      return "note";
+  }
+  return "";
+}
+
+Findings in_order(Findings findings) {
+  std::ranges::sort(findings, [](const Finding& a, const Finding& b) {
+    return std::tie(a.gravity, a.rule, a.where) < std::tie(b.gravity, b.rule, b.where);
+  });
+  Findings ordered;
+  for (Finding& finding : findings) {
+    const auto same = std::ranges::find_if(ordered, [&](const Finding& other) {
+      return other.rule == finding.rule && other.what == finding.what && other.fix == finding.fix;
+    });
+    if (same == ordered.end()) {
+      ordered.push_back(std::move(finding));
+    } else {
+      same->where += ", " + finding.where;
+    }
+  }
+  return ordered;
+}
+
+std::string counted(std::size_t count, std::string_view one, std::string_view many) {
+  return std::to_string(count) + " " + std::string(count == 1 ? one : many);
+}
+
+std::string some_of(const std::vector<std::string>& names) {
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), kNamesShown); ++i) {
+    text += (text.empty() ? "" : ", ") + names[i];
+  }
+  if (names.size() <= kNamesShown) return text;
+  return text + " and " + std::to_string(names.size() - kNamesShown) + " more";
+}
+
+}  // namespace moldau::cmd

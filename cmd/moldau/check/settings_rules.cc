@@ -1,0 +1,330 @@
+#include "cmd/moldau/check/settings_rules.h"
+
+#include <algorithm>
+#include <array>
+
+#include "cmd/moldau/common/units.h"
+#include "config/table.h"
+
+namespace moldau::cmd {
+namespace {
+
+using config::BrokerConfig;
+
+constexpr std::array<std::string_view, 4> kFleetingFolders{"/tmp/", "/var/tmp/", "/dev/shm/",
+                                                           "/run/"};
+constexpr std::int64_t kHourMs = 3'600'000;
+constexpr std::int32_t kLargeMessage = 10 << 20;
+constexpr std::int32_t kSmallSegment = 16 << 20;
+constexpr std::int32_t kHeartbeatsInASession = 3;
+
+std::string line(std::string_view key, std::int64_t value) {
+  return std::string(key) + "=" + std::to_string(value);
+}
+
+std::string milliseconds(std::int64_t value) {
+  const std::string spoken = spoken_value(".ms", std::to_string(value));
+  return spoken.empty() ? std::to_string(value) + " ms" : spoken;
+}
+
+const config::Listener* listener_named(const std::vector<config::Listener>& listeners,
+                                       const std::string& name) {
+  const auto found = std::ranges::find(listeners, name, &config::Listener::name);
+  return found == listeners.end() ? nullptr : &*found;
+}
+
+void data_in_a_fleeting_folder(const NodeSettings& node, Findings& found) {
+  for (const std::string& dir : node.config.log.dirs) {
+    const std::string path = dir + "/";
+    const bool fleeting = std::ranges::any_of(
+        kFleetingFolders, [&](std::string_view folder) { return path.starts_with(folder); });
+    if (!fleeting) continue;
+    found.push_back({.gravity = Gravity::kDanger,
+                     .rule = "data-in-tmp",
+                     .what = "the data is in " + dir,
+                     .why = "Many systems empty that folder at a restart or after some days, and "
+                            "with it go all records and what the cluster knows of itself.",
+                     .fix = "stop the node, move the folder, and set log.dirs=/var/lib/kafka"});
+  }
+}
+
+void advertised_to_itself(const NodeSettings& node, Findings& found) {
+  for (const config::Listener& listener : node.config.network.advertised_broker_listeners) {
+    const config::Listener* bound =
+        listener_named(node.config.network.broker_listeners, listener.name);
+    const bool bound_outside = bound == nullptr || !is_loopback(bound->host);
+    if (!is_loopback(listener.host) || (!bound_outside && node.nodes == 1)) continue;
+    found.push_back(
+        {.gravity = node.nodes > 1 ? Gravity::kDanger : Gravity::kWarning,
+         .rule = "advertised-loopback",
+         .what = "listener " + listener.name + " tells clients to connect to " + listener.host,
+         .why = "A client on another machine connects once, is told this address, and then talks "
+                "to itself. So do the other brokers.",
+         .fix = "advertised.listeners=" + listener.name +
+                "://<a name that clients can resolve>:" + std::to_string(listener.port)});
+  }
+}
+
+void open_to_everybody(const NodeSettings& node, Findings& found) {
+  if (node.config.layers.get("authorizer.class.name").value_or("") != "") return;
+  for (const config::Listener& listener : node.config.network.broker_listeners) {
+    if (listener.protocol != config::SecurityProtocol::kPlaintext || is_loopback(listener.host)) {
+      continue;
+    }
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "open-listener",
+         .what = "whoever reaches port " + std::to_string(listener.port) +
+                 " may read, write and delete everything",
+         .why = "Listener " + listener.name + " is PLAINTEXT, and no authorizer is set.",
+         .fix = "let only trusted networks reach the port, or bind it to 127.0.0.1"});
+  }
+}
+
+void unclean_elections(const NodeSettings& node, Findings& found) {
+  if (!node.config.log.topic_defaults.unclean_leader_election) return;
+  found.push_back({.gravity = Gravity::kDanger,
+                   .rule = "unclean-election",
+                   .what = "a replica that lacks records may become leader",
+                   .why =
+                       "unclean.leader.election.enable=true: acknowledged records are lost then, "
+                       "without a word to anybody.",
+                   .fix = "unclean.leader.election.enable=false"});
+}
+
+void copies_of_new_topics(const NodeSettings& node, Findings& found) {
+  const std::int32_t copies = node.config.topics.replication_factor;
+  const std::int32_t in_sync = node.config.log.topic_defaults.min_insync_replicas;
+  const std::string key = "min.insync.replicas";
+  if (copies == 1 && node.nodes > 1) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "one-copy",
+                     .what = "new topics have one copy in a cluster of " +
+                             std::to_string(node.nodes) + " nodes",
+                     .why = "While its broker is away a partition can be neither read nor written; "
+                            "if its disk is lost, so are the records.",
+                     .fix = line("default.replication.factor",
+                                 static_cast<std::int64_t>(std::min<std::size_t>(node.nodes, 3)))});
+  }
+  if (in_sync > copies) {
+    found.push_back({.gravity = Gravity::kDanger,
+                     .rule = "min-isr-too-high",
+                     .what = "new topics refuse records sent with acks=all",
+                     .why = key + "=" + std::to_string(in_sync) + ", but they have " +
+                            std::to_string(copies) + (copies == 1 ? " copy." : " copies."),
+                     .fix = line(key, sound_min_isr(copies))});
+  } else if (in_sync == copies && copies > 1) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "min-isr-is-all",
+                     .what = "one broker that restarts stops all writes with acks=all",
+                     .why = key + " is as high as default.replication.factor.",
+                     .fix = copies == 2 ? line("default.replication.factor", 3)
+                                        : line(key, sound_min_isr(copies))});
+  } else if (in_sync == 1 && copies > 2) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "min-isr-is-one",
+                     .what = "acks=all may mean one copy",
+                     .why = "When the other replicas are behind, a record is acknowledged with the "
+                            "leader's copy alone, and lost with its disk.",
+                     .fix = line(key, 2)});
+  }
+}
+
+void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
+  struct Internal {
+    std::string_view key;
+    std::string_view without;
+  };
+  constexpr std::array<Internal, 2> kInternal{
+      {{.key = "offsets.topic.replication.factor", .without = "consumer groups stand still"},
+       {.key = "transaction.state.log.replication.factor", .without = "transactions stand still"}}};
+  for (const Internal& internal : kInternal) {
+    const config::Key* key = config::find_key(config::Scope::kBroker, internal.key);
+    const bool is_set = node.config.layers.file.contains(internal.key);
+    if (!is_set && !key->honoured()) continue;  // this version makes no such topic
+    const auto text = node.config.layers.get(internal.key);
+    const std::int64_t copies = text ? std::strtoll(std::string(*text).c_str(), nullptr, 10) : 1;
+    const auto nodes = static_cast<std::int64_t>(node.nodes);
+    if (copies == 1 && nodes > 1) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "one-copy-internal",
+                       .what = std::string(internal.without) + " when one broker is away",
+                       .why = std::string(internal.key) + "=1 in a cluster of " +
+                              std::to_string(nodes) + " nodes. It counts when the topic is made.",
+                       .fix = line(internal.key, std::min<std::int64_t>(nodes, 3))});
+    } else if (copies > nodes && !node.maybe_more) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "too-few-brokers",
+                       .what = std::string(internal.without) + " until there are " +
+                               std::to_string(copies) + " brokers",
+                       .why = std::string(internal.key) + "=" + std::to_string(copies) +
+                              ", and the cluster has " + std::to_string(nodes) + ".",
+                       .fix = line(internal.key, nodes)});
+    }
+  }
+}
+
+void odd_retention(const NodeSettings& node, Findings& found) {
+  const config::TopicConfig& topic = node.config.log.topic_defaults;
+  const std::int64_t time = topic.retention_time.count();
+  const auto note = [&](Gravity gravity, const char* rule, std::string what, std::string why,
+                        std::string fix) {
+    found.push_back({.gravity = gravity,
+                     .rule = rule,
+                     .what = std::move(what),
+                     .why = std::move(why),
+                     .fix = std::move(fix)});
+  };
+  if (!topic.cleanup_delete) return;
+  if (time < 0 && topic.retention_bytes < 0) {
+    note(
+        Gravity::kWarning, "endless-retention", "records are kept for ever",
+        "Neither a time nor a size limits a topic: the disk fills up, and then writes are refused.",
+        "log.retention.ms=604800000 (7d), and -1 only for topics that need it");
+  } else if (time >= 0 && time < kHourMs) {
+    note(Gravity::kWarning, "short-retention", "records are deleted after " + milliseconds(time),
+         "A consumer that stands still for longer misses them.", "log.retention.ms=604800000 (7d)");
+  } else if (time >= 0 && time < topic.segment_time.count()) {
+    note(Gravity::kNote, "late-retention",
+         "records may stay for longer than the " + milliseconds(time) + " that are set",
+         "Only whole segments are deleted, and one may take records for " +
+             milliseconds(topic.segment_time.count()) + ".",
+         line("log.roll.ms", std::max(kHourMs, time / 4)));
+  }
+  if (topic.retention_bytes >= 0 && topic.retention_bytes < topic.segment_bytes) {
+    note(Gravity::kNote, "retention-below-segment",
+         "a partition takes more than log.retention.bytes",
+         "Only whole segments are deleted, and log.segment.bytes is larger.",
+         line("log.segment.bytes", std::max<std::int64_t>(1 << 20, topic.retention_bytes / 4)));
+  }
+  const std::int64_t offsets = node.config.offsets.retention.count();
+  if (offsets < time || (time < 0 && offsets < 24 * kHourMs)) {
+    note(Gravity::kNote, "offsets-before-records",
+         "a group that stands still for " + milliseconds(offsets) + " forgets where it was",
+         "offsets.retention.minutes is shorter than the retention of records.",
+         line("offsets.retention.minutes", std::max(time, 7 * 24 * kHourMs) / 60'000));
+  }
+}
+
+void large_messages(const NodeSettings& node, Findings& found) {
+  const std::int32_t most = node.config.log.topic_defaults.message_bytes_max;
+  if (most > node.config.network.request_bytes_max) {
+    found.push_back({.gravity = Gravity::kDanger,
+                     .rule = "message-above-request",
+                     .what = "messages as large as message.max.bytes allows never arrive",
+                     .why = "The connection is closed at socket.request.max.bytes, which is less.",
+                     .fix = line("socket.request.max.bytes", std::int64_t{most} + (1 << 20))});
+  } else if (most > kLargeMessage) {
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "large-messages",
+                     .what = "batches may have " + std::to_string(most >> 20) + " MiB",
+                     .why = "Brokers, followers and consumers hold a batch in memory as a whole, "
+                            "and a fetch returns at least one, whatever its limits.",
+                     .fix = "keep large things elsewhere and send where they are"});
+  }
+}
+
+void quorum_of_an_even_number(const NodeSettings& node, Findings& found) {
+  const std::size_t voters = node.config.quorum.voters.size();
+  if (voters == 0 || voters % 2 != 0) return;
+  found.push_back(
+      {.gravity = voters == 2 ? Gravity::kWarning : Gravity::kNote,
+       .rule = "even-quorum",
+       .what = std::to_string(voters) + " voters bear no more failures than " +
+               std::to_string(voters - 1),
+       .why = "More than half must be there to decide anything.",
+       .fix = "have " + std::to_string(voters + 1) + " voters, or " + std::to_string(voters - 1)});
+}
+
+void disabled_cleaner(const NodeSettings& node, Findings& found) {
+  if (node.config.log.cleaner_enabled) return;
+  found.push_back({.gravity = Gravity::kDanger,
+                   .rule = "no-cleaner",
+                   .what = "compacted topics grow for ever",
+                   .why = "log.cleaner.enable=false: __consumer_offsets is one of them, and a node "
+                          "that starts reads all of it.",
+                   .fix = "log.cleaner.enable=true"});
+}
+
+void hasty_sessions(const NodeSettings& node, Findings& found) {
+  const auto& controller = node.config.controller;
+  if (controller.broker_session_timeout >=
+      controller.broker_heartbeat_interval * kHeartbeatsInASession) {
+    return;
+  }
+  found.push_back(
+      {.gravity = Gravity::kWarning,
+       .rule = "hasty-sessions",
+       .what = "a broker counts as gone after a heartbeat or two too late",
+       .why = "broker.session.timeout.ms is less than three times "
+              "broker.heartbeat.interval.ms.",
+       .fix = line("broker.session.timeout.ms", controller.broker_heartbeat_interval.count() * 4)});
+}
+
+void unsynced_single_copy(const NodeSettings& node, Findings& found) {
+  if (node.config.log.sync != config::LogSync::kOs || node.config.topics.replication_factor > 1) {
+    return;
+  }
+  found.push_back({.gravity = Gravity::kWarning,
+                   .rule = "no-sync",
+                   .what = "a power failure loses records that were acknowledged",
+                   .why =
+                       "moldau.log.sync=os answers before the disk has them, and new topics have "
+                       "no other copy.",
+                   .fix = "moldau.log.sync=ack"});
+}
+
+void odd_habits(const NodeSettings& node, Findings& found) {
+  const config::TopicConfig& topic = node.config.log.topic_defaults;
+  if (node.config.topics.auto_create) {
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "auto-create",
+                     .what = "a misspelt name makes a new topic",
+                     .why = "auto.create.topics.enable is true, as it is unless set.",
+                     .fix = "auto.create.topics.enable=false, and `moldau topic create`"});
+  }
+  if (topic.compression_type != config::CompressionType::kProducer) {
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "recompression",
+                     .what = "brokers compress what producers send anew",
+                     .why = "compression.type is not producer: that costs the brokers much time.",
+                     .fix = "compression.type=producer, and compression in the producers"});
+  }
+  if (topic.segment_bytes < kSmallSegment) {
+    found.push_back({.gravity = Gravity::kNote,
+                     .rule = "small-segments",
+                     .what = "logs are cut into small files",
+                     .why = "log.segment.bytes=" + std::to_string(topic.segment_bytes) +
+                            ": each has two index files, and a start looks at all of them.",
+                     .fix = "log.segment.bytes=1073741824"});
+  }
+}
+
+using SettingsRule = void (*)(const NodeSettings&, Findings&);
+constexpr SettingsRule kSettingsRules[] = {data_in_a_fleeting_folder,
+                                           advertised_to_itself,
+                                           open_to_everybody,
+                                           unclean_elections,
+                                           copies_of_new_topics,
+                                           copies_of_internal_topics,
+                                           odd_retention,
+                                           large_messages,
+                                           quorum_of_an_even_number,
+                                           disabled_cleaner,
+                                           hasty_sessions,
+                                           unsynced_single_copy,
+                                           odd_habits};
+
+}  // namespace
+
+bool is_loopback(const std::string& host) {
+  return host == "localhost" || host.starts_with("127.") || host == "::1";
+}
+
+Findings check_settings(const NodeSettings& node) {
+  Findings found;
+  for (const SettingsRule rule : kSettingsRules) rule(node, found);
+  return found;
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,34 @@
+// Rules of `check` about the settings of one node, from its server.properties or as a running
+// broker tells them. Pure: typed settings in, findings out.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "cmd/moldau/check/finding.h"
+#include "config/broker_config.h"
+#include "config/properties.h"
+
+namespace moldau::cmd {
+
+struct NodeSettings {
+  const config::BrokerConfig& config;
+  std::size_t nodes = 1;    // of the cluster
+  bool maybe_more = false;  // `nodes` are those that a file tells of
+};
+
+// The min.insync.replicas with which a failure loses no acknowledged record and, from three copies
+// on, stops no writes.
+[[nodiscard]] constexpr std::int64_t sound_min_isr(std::int64_t copies) {
+  return copies > 2 ? copies - 1 : copies;
+}
+
+[[nodiscard]] bool is_loopback(const std::string& host);
+
+// What is unsafe or odd in values that a node would start with.
+[[nodiscard]] Findings check_settings(const NodeSettings& node);
+
+// The same for a file, with what is wrong with its lines. `name` is how findings call it.
+[[nodiscard]] Findings check_file(const config::Properties& file, const std::string& name);
+
+}  // namespace moldau::cmd

@@ -1,0 +1,222 @@
+// Rules about partitions and topics: who leads them, how many copies there are, what they keep.
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+#include <utility>
+
+#include "cmd/moldau/check/cluster_rules.h"
+#include "cmd/moldau/check/settings_rules.h"
+
+namespace moldau::cmd {
+namespace {
+
+constexpr double kStrayLeadersPart = 0.2;
+
+std::optional<std::int64_t> number_of_topic(const CheckFacts& facts, const std::string& topic,
+                                            std::string_view key) {
+  const auto settings = facts.topics.find(topic);
+  if (settings == facts.topics.end()) return std::nullopt;
+  const auto value = settings->second.find(key);
+  if (value == settings->second.end()) return std::nullopt;
+  return std::strtoll(value->second.c_str(), nullptr, 10);
+}
+
+std::string text_of_topic(const CheckFacts& facts, const std::string& topic, std::string_view key) {
+  const auto settings = facts.topics.find(topic);
+  if (settings == facts.topics.end()) return "";
+  const auto value = settings->second.find(key);
+  return value == settings->second.end() ? "" : value->second;
+}
+
+std::string broker_names(const std::set<base::BrokerId>& ids) {
+  std::vector<std::string> names;
+  for (const base::BrokerId id : ids) names.push_back(std::to_string(id.value()));
+  return some_of(names);
+}
+
+void partitions_without_leader(const CheckFacts& facts, Findings& found) {
+  std::vector<std::string> names;
+  std::set<base::BrokerId> holders;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+      const client::PartitionInfo& partition = topic.partitions[i];
+      if (partition.leader != base::kNoBroker) continue;
+      names.push_back(topic.name.value() + "-" + std::to_string(i));
+      const auto& last = partition.isr.empty() ? partition.replicas : partition.isr;
+      holders.insert(last.begin(), last.end());
+    }
+  }
+  if (names.empty()) return;
+  found.push_back({.gravity = Gravity::kDanger,
+                   .rule = "no-leader",
+                   .where = some_of(names),
+                   .what = counted(names.size(), "partition has", "partitions have") + " no leader",
+                   .why = "They can be neither read nor written.",
+                   .fix = "start broker " + broker_names(holders) + ", which has the records"});
+}
+
+void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
+  std::vector<std::string> refusing;
+  std::vector<std::string> lacking;
+  std::set<base::BrokerId> missing;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    const auto least = number_of_topic(facts, topic.name.value(), "min.insync.replicas");
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+      const client::PartitionInfo& partition = topic.partitions[i];
+      if (partition.leader == base::kNoBroker) continue;
+      if (partition.isr.size() >= partition.replicas.size()) continue;
+      const bool refuses = least && std::cmp_less(partition.isr.size(), *least);
+      (refuses ? refusing : lacking).push_back(topic.name.value() + "-" + std::to_string(i));
+      for (const base::BrokerId id : partition.replicas) {
+        if (std::ranges::find(partition.isr, id) == partition.isr.end()) missing.insert(id);
+      }
+    }
+  }
+  const std::string fix = "see why broker " + broker_names(missing) +
+                          " is away or behind: `moldau cluster`, its log, its disk";
+  if (!refusing.empty()) {
+    found.push_back({.gravity = Gravity::kDanger,
+                     .rule = "below-min-isr",
+                     .where = some_of(refusing),
+                     .what = counted(refusing.size(), "partition refuses", "partitions refuse") +
+                             " records sent with acks=all",
+                     .why = "Fewer replicas are in sync than min.insync.replicas demands.",
+                     .fix = fix});
+  }
+  if (!lacking.empty()) {
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "under-replicated",
+         .where = some_of(lacking),
+         .what = counted(lacking.size(), "partition lacks", "partitions lack") + " replicas",
+         .why = "There are fewer copies of their records than were asked for.",
+         .fix = fix});
+  }
+}
+
+// What the number of a topic's copies means together with its min.insync.replicas.
+void copies_of_topics(const CheckFacts& facts, Findings& found) {
+  std::vector<std::string> single;
+  std::vector<std::string> refusing;
+  std::int64_t refusing_copies = 0;  // of the first of them
+  std::vector<std::string> strict;
+  std::vector<std::string> strict_pairs;
+  std::vector<std::string> loose;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    if (topic.partitions.empty()) continue;
+    const auto copies = static_cast<std::int64_t>(topic.partitions[0].replicas.size());
+    const std::string& name = topic.name.value();
+    if (copies == 1 && facts.cluster.brokers.size() > 1) single.push_back(name);
+    const auto least = number_of_topic(facts, name, "min.insync.replicas");
+    if (!least) continue;  // It was not told.
+    if (*least > copies && refusing.empty()) refusing_copies = copies;
+    if (*least > copies) refusing.push_back(name);
+    if (*least == copies && copies > 1) (copies == 2 ? strict_pairs : strict).push_back(name);
+    if (*least == 1 && copies > 2) loose.push_back(name);
+  }
+  const auto set_least = [](const std::string& topic, std::int64_t value) {
+    return "moldau config set topic " + topic + " min.insync.replicas=" + std::to_string(value);
+  };
+  const auto add = [&](Gravity gravity, const char* rule, const std::vector<std::string>& names,
+                       const std::string& what, const std::string& why, const std::string& fix) {
+    if (names.empty()) return;
+    found.push_back({.gravity = gravity,
+                     .rule = rule,
+                     .where = some_of(names),
+                     .what = counted(names.size(), "topic ", "topics ") + what,
+                     .why = why,
+                     .fix = fix});
+  };
+  add(Gravity::kWarning, "one-copy", single, "with one copy in a cluster of several brokers",
+      "While its broker is away a partition can be neither read nor written; if its disk is lost, "
+      "so are the records.",
+      "give them more replicas with kafka-reassign-partitions.sh");
+  add(Gravity::kDanger, "min-isr-too-high", refusing, "that can take no records with acks=all",
+      "min.insync.replicas is more than the number of copies.",
+      refusing.empty() ? "" : set_least(refusing[0], sound_min_isr(refusing_copies)));
+  add(Gravity::kWarning, "min-isr-is-all", strict,
+      "where one broker that restarts stops all writes",
+      "min.insync.replicas is the number of copies.",
+      "moldau config set topic NAME min.insync.replicas=(one less than its copies)");
+  // One copy in sync would not be enough: the next failure could take acknowledged records.
+  add(Gravity::kWarning, "min-isr-is-all", strict_pairs,
+      "where one broker that restarts stops all writes",
+      "min.insync.replicas is 2, the number of copies.",
+      "give them a third copy with kafka-reassign-partitions.sh");
+  add(Gravity::kWarning, "min-isr-is-one", loose, "where acks=all may mean one copy",
+      "When the other replicas are behind, a record is acknowledged with the leader's copy alone.",
+      loose.empty() ? "" : set_least(loose[0], 2));
+}
+
+void odd_topics(const CheckFacts& facts, Findings& found) {
+  std::vector<std::string> unclean;
+  std::vector<std::string> endless;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    const std::string& name = topic.name.value();
+    if (text_of_topic(facts, name, "unclean.leader.election.enable") == "true") {
+      unclean.push_back(name);
+    }
+    const bool deletes =
+        text_of_topic(facts, name, "cleanup.policy").find("delete") != std::string::npos;
+    if (deletes && number_of_topic(facts, name, "retention.ms") == -1 &&
+        number_of_topic(facts, name, "retention.bytes") == -1) {
+      endless.push_back(name);
+    }
+  }
+  if (!unclean.empty()) {
+    found.push_back(
+        {.gravity = Gravity::kDanger,
+         .rule = "unclean-election",
+         .where = some_of(unclean),
+         .what = counted(unclean.size(), "topic", "topics") +
+                 " where a replica that lacks records may become leader",
+         .why = "Acknowledged records are lost then, without a word to anybody.",
+         .fix = "moldau config set topic " + unclean[0] + " unclean.leader.election.enable=false"});
+  }
+  if (!endless.empty()) {
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "endless-retention",
+         .where = some_of(endless),
+         .what = counted(endless.size(), "topic keeps", "topics keep") + " records for ever",
+         .why = "Neither a time nor a size limits them: some day the disk is full.",
+         .fix = "moldau config set topic " + endless[0] + " retention.ms=30d"});
+  }
+}
+
+void leaders_astray(const CheckFacts& facts, Findings& found) {
+  std::size_t led = 0;
+  std::size_t astray = 0;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      if (partition.leader == base::kNoBroker || partition.replicas.empty()) continue;
+      ++led;
+      astray += partition.leader == partition.replicas.front() ? 0 : 1;
+    }
+  }
+  if (led == 0 || static_cast<double>(astray) < kStrayLeadersPart * static_cast<double>(led)) {
+    return;
+  }
+  found.push_back({.gravity = Gravity::kNote,
+                   .rule = "stray-leaders",
+                   .what = std::to_string(astray) + " of " + std::to_string(led) +
+                           " partitions are not led by their first replica",
+                   .why = "Some brokers do more of the work than others; it is usual for some "
+                          "minutes after a restart.",
+                   .fix = "kafka-leader-election.sh --election-type preferred "
+                          "--all-topic-partitions"});
+}
+
+using TopicRule = void (*)(const CheckFacts&, Findings&);
+constexpr TopicRule kTopicRules[] = {partitions_without_leader, partitions_short_of_replicas,
+                                     copies_of_topics, odd_topics, leaders_astray};
+
+}  // namespace
+
+Findings check_topics(const CheckFacts& facts) {
+  Findings found;
+  for (const TopicRule rule : kTopicRules) rule(facts, found);
+  return found;
+}
+
+}  // namespace moldau::cmd

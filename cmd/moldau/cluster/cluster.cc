@@ -1,0 +1,208 @@
+// moldau cluster: nodes, disks and health at a glance; features and data directories in full.
+#include <iostream>
+#include <memory>
+
+#include <fmt/core.h>
+
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/cluster/cluster_facts.h"
+#include "cmd/moldau/common/output.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+struct ClusterCommand {
+  ClientOptions client;
+};
+
+struct BrokerLoad {
+  std::size_t replicas = 0;
+  std::size_t leads = 0;
+};
+
+BrokerLoad load_of(base::BrokerId broker, const std::vector<client::TopicInfo>& topics) {
+  BrokerLoad load;
+  for (const client::TopicInfo& topic : topics) {
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      load.replicas += static_cast<std::size_t>(std::ranges::count(partition.replicas, broker));
+      if (partition.leader == broker) ++load.leads;
+    }
+  }
+  return load;
+}
+
+// Of the fullest disk; nothing when the broker does not say.
+std::string free_text(const BrokerFacts& broker) {
+  std::string text;
+  double least = 1;
+  for (const LogDirFacts& dir : broker.dirs) {
+    if (dir.total_bytes <= 0) continue;
+    const double part = static_cast<double>(dir.free_bytes) / static_cast<double>(dir.total_bytes);
+    if (!text.empty() && part >= least) continue;
+    least = part;
+    text =
+        fmt::format("{} ({:.0f} %)", human_bytes(static_cast<double>(dir.free_bytes)), part * 100);
+  }
+  return text;
+}
+
+std::string state_text(const BrokerFacts& broker) {
+  if (broker.fenced) return "away";
+  return broker.unreachable() ? "no answer" : "up";
+}
+
+std::int64_t data_bytes(const BrokerFacts& broker) {
+  std::int64_t bytes = 0;
+  for (const LogDirFacts& dir : broker.dirs) bytes += dir.data_bytes;
+  return bytes;
+}
+
+void print_health(const ClusterFacts& facts) {
+  const PartitionCounts counts = facts.partitions();
+  std::string text;
+  const auto tell = [&](std::size_t count, const char* one, const char* many) {
+    if (count == 0) return;
+    text += (text.empty() ? "" : ", ") + std::to_string(count) + (count == 1 ? one : many);
+  };
+  tell(counts.leaderless, " partition has no leader", " partitions have no leader");
+  tell(counts.short_of_replicas, " partition lacks replicas", " partitions lack replicas");
+  std::size_t away = 0;
+  for (const BrokerFacts& broker : facts.brokers) away += state_text(broker) == "up" ? 0 : 1;
+  tell(away, " broker does not answer", " brokers do not answer");
+  if (text.empty()) {
+    std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` looks closer\n";
+  } else {
+    std::cout << coloured(text, Colour::kRed) << "; `moldau check` says which, and what to do\n";
+  }
+}
+
+void print_overview(const ClusterFacts& facts) {
+  std::cout << "cluster " << facts.id;
+  for (const client::FeatureLevel& feature : facts.features) {
+    if (feature.name != "metadata.version") continue;
+    std::cout << ", metadata.version " << level_text(feature.name, feature.finalized);
+  }
+  std::cout << ", " << facts.topics.size() << " topics, " << facts.partitions().partitions
+            << " partitions\n";
+  Table table({">ID", "ADDRESS", "RACK", "STATE", ">REPLICAS", ">LEADS", ">DATA", ">DISK FREE"});
+  for (const BrokerFacts& broker : facts.brokers) {
+    const BrokerLoad load = load_of(broker.id, facts.topics);
+    table.add({std::to_string(broker.id.value()), broker.address, broker.rack, state_text(broker),
+               std::to_string(load.replicas), std::to_string(load.leads),
+               human_bytes(static_cast<double>(data_bytes(broker))), free_text(broker)});
+  }
+  table.print();
+  print_health(facts);
+}
+
+json::array dirs_document(const BrokerFacts& broker) {
+  json::array dirs;
+  for (const LogDirFacts& dir : broker.dirs) {
+    dirs.push_back(json::object{{"path", dir.path},
+                                {"failed", dir.failed},
+                                {"data_bytes", dir.data_bytes},
+                                {"total_bytes", dir.total_bytes},
+                                {"free_bytes", dir.free_bytes}});
+  }
+  return dirs;
+}
+
+json::object overview_document(const ClusterFacts& facts) {
+  const PartitionCounts counts = facts.partitions();
+  json::array brokers;
+  for (const BrokerFacts& broker : facts.brokers) {
+    const BrokerLoad load = load_of(broker.id, facts.topics);
+    brokers.push_back(json::object{{"id", broker.id.value()},
+                                   {"address", broker.address},
+                                   {"rack", broker.rack},
+                                   {"state", state_text(broker)},
+                                   {"replicas", load.replicas},
+                                   {"leads", load.leads},
+                                   {"dirs", dirs_document(broker)}});
+  }
+  return {{"cluster_id", facts.id},
+          {"topics", facts.topics.size()},
+          {"partitions", counts.partitions},
+          {"partitions_without_leader", counts.leaderless},
+          {"partitions_short_of_replicas", counts.short_of_replicas},
+          {"brokers", std::move(brokers)}};
+}
+
+rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& options) {
+  const auto facts = co_await cluster_facts(cluster);
+  if (!facts) co_return failed(facts.error());
+  options.client.json ? print_json(overview_document(*facts)) : print_overview(*facts);
+  co_return kExitDone;
+}
+
+rt::Task<int> show_features(client::Cluster& cluster, const ClusterCommand& options) {
+  const auto features = co_await client::Admin(cluster).features();
+  if (!features) co_return failed(features.error());
+  Table table({"FEATURE", ">IN FORCE", ">POSSIBLE"});
+  json::array documents;
+  for (const client::FeatureLevel& feature : *features) {
+    table.add({feature.name, level_text(feature.name, feature.finalized),
+               level_text(feature.name, feature.supported_max)});
+    documents.push_back(json::object{{"feature", feature.name},
+                                     {"finalized", feature.finalized},
+                                     {"supported_max", feature.supported_max}});
+  }
+  options.client.json ? print_json(documents) : table.print();
+  co_return kExitDone;
+}
+
+rt::Task<int> show_disks(client::Cluster& cluster, const ClusterCommand& options) {
+  const auto facts = co_await cluster_facts(cluster);
+  if (!facts) co_return failed(facts.error());
+  Table table({">BROKER", "DIRECTORY", "STATE", ">DATA", ">DISK", ">FREE"});
+  json::array documents;
+  const auto size = [](std::int64_t bytes) {
+    return bytes < 0 ? std::string("unknown") : human_bytes(static_cast<double>(bytes));
+  };
+  int code = kExitDone;
+  for (const BrokerFacts& broker : facts->brokers) {
+    documents.push_back(
+        json::object{{"broker", broker.id.value()}, {"dirs", dirs_document(broker)}});
+    if (!broker.problem.empty()) {
+      print_error(broker.problem);
+      code = kExitFailed;
+    }
+    for (const LogDirFacts& dir : broker.dirs) {
+      table.add({std::to_string(broker.id.value()), dir.path, dir.failed ? "failed" : "fine",
+                 size(dir.data_bytes), size(dir.total_bytes), size(dir.free_bytes)});
+    }
+  }
+  options.client.json ? print_json(documents) : table.print();
+  co_return code;
+}
+
+}  // namespace
+
+void add_cluster(CLI::App& app, Action& action) {
+  auto overview = std::make_shared<ClusterCommand>();
+  CLI::App* cluster = add_client_command(app, "cluster", "Nodes, disks, features and health",
+                                         overview, &show_overview, action);
+  overview->client.add_watch_to(*cluster);
+  cluster->require_subcommand(0, 1);
+  cluster->footer(
+      "Examples:\n"
+      "  moldau cluster --watch\n"
+      "  moldau cluster disks\n"
+      "  moldau cluster features --json");
+
+  CLI::App* features =
+      add_client_command(*cluster, "features", "Feature levels: in force, and possible", overview,
+                         &show_features, action);
+  overview->client.add_watch_to(*features);
+  features->footer("Example:\n  moldau cluster features");
+
+  CLI::App* disks =
+      add_client_command(*cluster, "disks", "Data directories, what they hold and what is free",
+                         overview, &show_disks, action);
+  overview->client.add_watch_to(*disks);
+  disks->footer("Example:\n  moldau cluster disks --watch");
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,99 @@
+#include "cmd/moldau/cluster/cluster_facts.h"
+
+#include <algorithm>
+
+#include "metadata/metadata_version.h"
+#include "rt/call_all.h"
+
+namespace moldau::cmd {
+namespace {
+
+LogDirFacts facts_of(const client::Admin::LogDir& said) {
+  LogDirFacts facts{.path = said.log_dir,
+                    .failed = said.error_code != wire::ErrorCode::kNone,
+                    .total_bytes = said.total_bytes,
+                    .free_bytes = said.usable_bytes};
+  for (const auto& topic : said.topics) {
+    for (const auto& partition : topic.partitions) facts.data_bytes += partition.partition_size;
+  }
+  return facts;
+}
+
+// All at the same time: one that is away keeps nobody waiting for the others.
+rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers) {
+  client::Admin admin(cluster);
+  rt::CallAll<client::ClientResult<std::vector<client::Admin::LogDir>>> calls(cluster.loop());
+  std::vector<BrokerFacts*> asked;
+  for (BrokerFacts& broker : brokers) {
+    if (broker.fenced) continue;
+    asked.push_back(&broker);
+    calls.add(cluster.loop(), admin.log_dirs(broker.id));
+  }
+  const auto answers = co_await calls;
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    if (answers[i]) {
+      for (const auto& dir : *answers[i]) asked[i]->dirs.push_back(facts_of(dir));
+    } else {
+      asked[i]->problem = answers[i].error().message;
+      asked[i]->refused = answers[i].error().kind == client::ClientErrorKind::kBroker;
+    }
+  }
+}
+
+}  // namespace
+
+PartitionCounts ClusterFacts::partitions() const {
+  PartitionCounts counts;
+  for (const client::TopicInfo& topic : topics) {
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      ++counts.partitions;
+      if (partition.leader == base::kNoBroker) {
+        ++counts.leaderless;
+      } else if (partition.isr.size() < partition.replicas.size()) {
+        ++counts.short_of_replicas;
+      }
+    }
+  }
+  return counts;
+}
+
+rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster) {
+  client::Admin admin(cluster);
+  ClusterFacts facts;
+  facts.topics = CO_TRY(co_await admin.list_topics());
+  facts.features = CO_TRY(co_await admin.features());
+  const auto said = CO_TRY(co_await admin.cluster());
+  facts.id = said.cluster_id;
+  for (const auto& broker : said.brokers) {
+    const rt::Endpoint endpoint{.host = broker.host,
+                                .port = static_cast<std::uint16_t>(broker.port)};
+    facts.brokers.push_back({.id = broker.broker_id,
+                             .address = endpoint.to_string(),
+                             .rack = broker.rack.value_or(""),
+                             .fenced = broker.is_fenced});
+  }
+  std::ranges::sort(facts.brokers, {}, &BrokerFacts::id);
+  co_await add_dirs(cluster, facts.brokers);
+  co_return facts;
+}
+
+std::optional<base::Duration> time_behind(
+    const wire::DescribeQuorumResponse::PartitionData& quorum,
+    const wire::DescribeQuorumResponse::ReplicaState& replica) {
+  if (replica.replica_id == quorum.leader_id) return base::Duration(0);
+  if (replica.last_caught_up_timestamp < base::Timestamp(0)) return std::nullopt;
+  base::Timestamp now = replica.last_caught_up_timestamp;  // The leader's own is when it answered.
+  for (const auto& voter : quorum.current_voters) {
+    now = std::max(now, voter.last_caught_up_timestamp);
+  }
+  return std::chrono::milliseconds(now - replica.last_caught_up_timestamp);
+}
+
+std::string level_text(const std::string& feature, std::int16_t level) {
+  const auto version = feature == metadata::kMetadataVersionFeature
+                           ? metadata::MetadataVersion::from_level(level)
+                           : std::nullopt;
+  return version ? std::string(version->name()) : std::to_string(level);
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,139 @@
+#include "cmd/moldau/common/text_escape.h"
+
+#include <optional>
+
+#include "base/bytes.h"
+#include "cmd/moldau/common/output.h"
+
+namespace moldau::cmd {
+namespace {
+
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+// The compiler makes a few vector instructions of so many comparisons.
+constexpr std::size_t kStride = 32;
+constexpr unsigned char kDelete = 0x7F;
+// Begins U+0080 to U+00BF, of which those up to U+009F are control characters (C1) that terminals
+// obey as well.
+constexpr unsigned char kLatinLead = 0xC2;
+
+unsigned char byte_of(char letter) { return static_cast<unsigned char>(letter); }
+
+// How many bytes need no closer look. Those above ASCII do when the text is not UTF-8.
+std::size_t plain_prefix(std::string_view text, bool utf8) {
+  const unsigned char high = utf8 ? 0xFF : kDelete;
+  const auto is_plain = [high](char letter) {
+    const unsigned char byte = byte_of(letter);
+    return byte >= ' ' && byte <= high && byte != '"' && byte != '\\' && byte != kDelete &&
+           byte != kLatinLead;
+  };
+  std::size_t at = 0;
+  for (; at + kStride <= text.size(); at += kStride) {
+    bool plain = true;
+    for (std::size_t i = 0; i < kStride; ++i) plain &= is_plain(text[at + i]);
+    if (!plain) break;
+  }
+  while (at < text.size() && is_plain(text[at])) ++at;
+  return at;
+}
+
+// A single byte when the text does not begin with UTF-8.
+std::string_view first_character(std::string_view text) {
+  const unsigned char lead = byte_of(text[0]);
+  const std::size_t size = lead < 0xC0 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
+  const std::string_view character = text.substr(0, size);
+  return is_utf8(base::as_bytes(character)) ? character : text.substr(0, 1);
+}
+
+bool is_control(std::string_view character) {
+  const unsigned char lead = byte_of(character[0]);
+  if (character.size() == 1) return lead < ' ' || lead == kDelete;
+  return character.size() == 2 && lead == kLatinLead && byte_of(character[1]) < 0xA0;
+}
+
+// The letter that stands for it behind a backslash, in C and in JSON.
+std::optional<char> short_escape(char letter) {
+  switch (letter) {
+    case '\n':
+      return 'n';
+    case '\t':
+      return 't';
+    case '\r':
+      return 'r';
+    case '\\':
+      return '\\';
+    default:
+      return std::nullopt;
+  }
+}
+
+void append_hex(std::string_view prefix, char letter, std::string& out) {
+  out += prefix;
+  out += kHexDigits[byte_of(letter) >> 4];
+  out += kHexDigits[byte_of(letter) & 15];
+}
+
+bool needs_escape(std::string_view character, Escape escape) {
+  const char letter = character[0];
+  if (escape == Escape::kTerminal && (letter == '\n' || letter == '\t')) return false;
+  if (escape == Escape::kAll && letter == '\\') return true;
+  const bool foreign = character.size() == 1 && byte_of(letter) > kDelete;
+  return foreign || is_control(character);
+}
+
+}  // namespace
+
+void append_escaped(std::string_view text, Escape escape, std::string& out) {
+  if (escape == Escape::kNone) {
+    out += text;
+    return;
+  }
+  const bool utf8 = is_utf8(base::as_bytes(text));
+  for (;;) {
+    const std::size_t plain = plain_prefix(text, utf8);
+    out += text.substr(0, plain);
+    text.remove_prefix(plain);
+    if (text.empty()) return;
+    const std::string_view character = first_character(text);
+    text.remove_prefix(character.size());
+    if (!needs_escape(character, escape)) {
+      out += character;
+    } else if (const auto letter = short_escape(character[0])) {
+      out += '\\';
+      out += *letter;
+    } else {
+      for (const char byte : character) append_hex("\\x", byte, out);
+    }
+  }
+}
+
+std::string escaped(std::string_view text) {
+  std::string out;
+  append_escaped(text, Escape::kAll, out);
+  return out;
+}
+
+void append_json_string(std::string_view text, std::string& out) {
+  out += '"';
+  for (;;) {
+    const std::size_t plain = plain_prefix(text, true);
+    out += text.substr(0, plain);
+    text.remove_prefix(plain);
+    if (text.empty()) break;
+    const std::string_view character = first_character(text);
+    text.remove_prefix(character.size());
+    if (character == "\"") {
+      out += "\\\"";
+    } else if (const auto letter = short_escape(character[0])) {
+      out += '\\';
+      out += *letter;
+    } else if (is_control(character)) {
+      // The last byte of one above ASCII is its number.
+      append_hex("\\u00", character.back(), out);
+    } else {
+      out += character;
+    }
+  }
+  out += '"';
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,256 @@
+// moldau group list|describe|watch|reset|export|delete.
+#include "cmd/moldau/group/group.h"
+
+#include <iostream>
+#include <memory>
+
+#include "client/group_admin.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/group/group_lag.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/usage/value_checks.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::string_view kNone = "-";
+constexpr std::size_t kPartitionColumns = 6;
+const std::map<std::string, std::int64_t> kSecondsByUnit{
+    {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
+
+rt::Task<int> list_groups(client::Cluster& cluster, const GroupOptions& options) {
+  client::GroupAdmin admin(cluster);
+  auto groups = co_await admin.list();
+  if (!groups) co_return failed(groups.error());
+  json::array documents;
+  Table table({"GROUP", "STATE", "TYPE", ">COORDINATOR"});
+  for (const client::ListedGroup& group : *groups) {
+    if (!options.state.empty() &&
+        !CLI::detail::to_lower(group.state).starts_with(CLI::detail::to_lower(options.state))) {
+      continue;
+    }
+    table.add({escaped(group.id.value()), group.state, group.type,
+               std::to_string(group.coordinator.value())});
+    documents.push_back(json::object{{"group", group.id.value()},
+                                     {"state", group.state},
+                                     {"type", group.type},
+                                     {"protocol_type", group.protocol_type},
+                                     {"coordinator", group.coordinator.value()}});
+  }
+  options.client.json ? print_json(documents) : table.print();
+  co_return kExitDone;
+}
+
+std::string text_of(const std::optional<std::int64_t>& number) {
+  return number ? std::to_string(*number) : std::string(kNone);
+}
+
+std::string text_of(const std::optional<base::Duration>& time) {
+  if (!time) return std::string(kNone);
+  return time->count() == 0 ? "0" : human_duration(*time);
+}
+
+std::optional<base::Duration> behind(const PartitionLag& lag, base::Timestamp now) {
+  if (lag.records() == 0) return base::Duration(0);
+  if (!lag.unread_since) return std::nullopt;
+  return std::chrono::milliseconds(std::max<std::int64_t>(0, now - *lag.unread_since));
+}
+
+void print_group(const GroupLag& lag, base::Timestamp now) {
+  const auto& group = lag.group;
+  std::cout << escaped(group.id.value()) << "  " << group.state;
+  if (!group.assignor.empty()) std::cout << ", " << group.assignor;
+  std::cout << ", " << group.members.size() << (group.members.size() == 1 ? " member" : " members")
+            << "\n";
+  Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">END", ">LAG", ">BEHIND", "MEMBER", "HOST"});
+  for (const PartitionLag& partition : lag.partitions) {
+    const auto time = behind(partition, now);
+    const client::DescribedMember* member =
+        partition.member ? &group.members[*partition.member] : nullptr;
+    table.add(
+        {partition.partition.topic.value(), std::to_string(partition.partition.partition.value()),
+         partition.committed ? std::to_string(partition.committed->value()) : std::string(kNone),
+         partition.offsets ? std::to_string(partition.offsets->latest.value()) : std::string(kNone),
+         text_of(partition.records()), text_of(time),
+         member == nullptr ? std::string(kNone) : escaped(member->client_id),
+         member == nullptr ? std::string(kNone) : member->host});
+  }
+  for (const client::DescribedMember& member : group.members) {
+    if (!member.assigned.empty()) continue;  // One more than there are partitions, or no consumer.
+    std::vector<std::string> row(kPartitionColumns, std::string(kNone));
+    row.push_back(escaped(member.client_id));
+    row.push_back(member.host);
+    table.add(std::move(row));
+  }
+  table.print();
+}
+
+json::object group_document(const GroupLag& lag, base::Timestamp now) {
+  const auto number = [](const std::optional<std::int64_t>& value) {
+    return value ? json::value(*value) : json::value(nullptr);
+  };
+  json::array members;
+  for (const client::DescribedMember& member : lag.group.members) {
+    members.push_back(json::object{{"member_id", member.id},
+                                   {"instance_id", member.instance_id},
+                                   {"client_id", member.client_id},
+                                   {"host", member.host},
+                                   {"partitions", member.assigned.size()}});
+  }
+  json::array partitions;
+  for (const PartitionLag& partition : lag.partitions) {
+    json::object entry{{"topic", partition.partition.topic.value()},
+                       {"partition", partition.partition.partition.value()},
+                       {"committed", nullptr},
+                       {"end", nullptr},
+                       {"lag", number(partition.records())},
+                       {"seconds_behind", nullptr},
+                       {"member_id", nullptr}};
+    if (partition.committed) entry["committed"] = partition.committed->value();
+    if (partition.offsets) entry["end"] = partition.offsets->latest.value();
+    if (const auto time = behind(partition, now)) {
+      entry["seconds_behind"] = std::chrono::duration<double>(*time).count();
+    }
+    if (partition.member) entry["member_id"] = lag.group.members[*partition.member].id;
+    partitions.push_back(std::move(entry));
+  }
+  return {{"group", lag.group.id.value()},
+          {"state", lag.group.state},
+          {"protocol", lag.group.assignor},
+          {"members", std::move(members)},
+          {"partitions", std::move(partitions)}};
+}
+
+rt::Task<int> describe_groups(client::Cluster& cluster, const GroupOptions& options) {
+  json::array documents;
+  bool well = true;
+  for (const std::string& name : options.names) {
+    const auto lag = co_await group_lag(cluster, base::GroupId(name));
+    const base::Timestamp now = cluster.loop().wall_now();
+    if (!lag) {
+      well = false;
+      print_error(lag.error().message);
+      documents.push_back(
+          json::object{{"group", name}, {"error", wire::to_string(lag.error().code)}});
+    } else if (options.client.json) {
+      documents.push_back(group_document(*lag, now));
+    } else {
+      print_group(*lag, now);
+    }
+  }
+  if (options.client.json) print_json(documents);
+  co_return well ? kExitDone : kExitFailed;
+}
+
+void add_reset(CLI::App& group, Action& action) {
+  auto options = std::make_shared<GroupOptions>();
+  CLI::App* command =
+      add_client_command(group, "reset", "Let a stopped group go on from somewhere else", options,
+                         reset_group, action);
+  command->add_option("name", options->names, "Name of the group")->required()->expected(1);
+  command
+      ->add_option("--topic,-t", options->topics,
+                   "Only these, TOPIC or TOPIC:0,2 (default: all that the group committed)")
+      ->allow_extra_args(false)
+      ->type_name("TOPIC[:PARTITIONS]");
+  CLI::Option_group* where = command->add_option_group("Where to");
+  where->add_option(
+      "--to", options->to,
+      "beginning, end, committed, an offset, -N (the last N), @MILLISECONDS or an ISO "
+      "time");
+  where->add_option("--shift", options->shift, "So many records on, or back when negative");
+  where
+      ->add_option("--ago", options->ago_seconds,
+                   "To what was written since, like 90s, 15m, 2h, 1d")
+      ->transform(CLI::AsNumberWithUnit(kSecondsByUnit, CLI::AsNumberWithUnit::UNIT_REQUIRED)
+                      .description(""))
+      ->type_name("TIME");
+  where
+      ->add_option("--file", options->file,
+                   "Lines of TOPIC,PARTITION,OFFSET, as export writes them")
+      ->check(CLI::ExistingFile);
+  where->require_option(1);
+  CLI::Option* execute =
+      command->add_flag("--execute", options->execute, "Do it; without this it is only shown");
+  command->add_flag("--dry-run")
+      ->description("Only show it, as without --execute")
+      ->excludes(execute);
+  command->footer(
+      "Examples:\n"
+      "  moldau group reset billing --to beginning\n"
+      "  moldau group reset billing --topic orders:0,2 --ago 2h --execute");
+}
+
+void add_watch(CLI::App& group, Action& action) {
+  auto options = std::make_shared<GroupOptions>();
+  CLI::App* command = group.add_subcommand(
+      "watch", "Tell what happens in a group: who comes and goes, who gets what, how it keeps up");
+  options->client.add_to(*command);
+  command->add_option("name", options->names, "Name of the group")->required()->expected(1);
+  command->add_option("--interval", options->interval_seconds, "Seconds from one look to the next")
+      ->capture_default_str()
+      ->check(above_zero());
+  command->footer("Example:\n  moldau group watch billing");
+  command->callback(
+      [options, &action] { action = [options] { return with_cluster(*options, &watch_group); }; });
+}
+
+}  // namespace
+
+void add_group(CLI::App& app, Action& action) {
+  CLI::App* group = app.add_subcommand("group", "Consumer groups: lag, members, offsets");
+  group->require_subcommand(1);
+  group->footer(
+      "Examples:\n"
+      "  moldau group list\n"
+      "  moldau group describe billing\n"
+      "  moldau group watch billing\n"
+      "  moldau group reset billing --to 2026-01-31T12:00:00Z --execute");
+
+  auto listed = std::make_shared<GroupOptions>();
+  CLI::App* command =
+      add_client_command(*group, "list", "List groups", listed, list_groups, action);
+  listed->client.add_watch_to(*command);
+  command->add_option("--state", listed->state, "Only groups in this state, for example stable");
+  command->footer("Example:\n  moldau group list --state empty");
+
+  auto told = std::make_shared<GroupOptions>();
+  command =
+      add_client_command(*group, "describe", "Show how far a group is behind, and who reads what",
+                         told, describe_groups, action);
+  told->client.add_watch_to(*command);
+  command->add_option("name", told->names, "Names of the groups")->required();
+  command->footer("Example:\n  moldau group describe billing --json");
+
+  add_watch(*group, action);
+  add_reset(*group, action);
+
+  auto exported = std::make_shared<GroupOptions>();
+  command = add_client_command(*group, "export",
+                               "Print a group's offsets as lines that reset --file reads", exported,
+                               export_group, action);
+  command->add_option("name", exported->names, "Name of the group")->required()->expected(1);
+  command->footer("Example:\n  moldau group export billing >billing.csv");
+
+  auto gone = std::make_shared<GroupOptions>();
+  command =
+      add_client_command(*group, "delete", "Delete groups that have no members, with their offsets",
+                         gone, delete_groups, action);
+  command->add_option("name", gone->names, "Names of the groups")->required();
+  command
+      ->add_option(
+          "--topic,-t", gone->topics,
+          "Only their offsets of these, TOPIC or TOPIC:0,2; members that read other topics "
+          "may stay")
+      ->allow_extra_args(false)
+      ->type_name("TOPIC[:PARTITIONS]");
+  command->footer(
+      "Examples:\n"
+      "  moldau group delete billing\n"
+      "  moldau group delete billing --topic orders");
+}
+
+}  // namespace moldau::cmd

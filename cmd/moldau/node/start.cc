@@ -1,0 +1,215 @@
+// moldau start: runs a node until it is told to stop.
+#include <cstdlib>
+#include <iostream>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "broker/broker.h"
+#include "broker/format_node.h"
+#include "broker/node_admin.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/node/node_options.h"
+#include "console/console.h"
+#include "io/process_stats.h"
+#include "io/runtime.h"
+#include "io/service_manager.h"
+
+namespace moldau::cmd {
+namespace {
+
+const std::map<std::string, io::DiskBackend> kDisks{{"auto", io::DiskBackend::kAuto},
+                                                    {"uring", io::DiskBackend::kUring},
+                                                    {"workers", io::DiskBackend::kWorkers}};
+const std::map<std::string, io::IdlePoll> kIdlePolls{{"auto", io::IdlePoll::kAuto},
+                                                     {"always", io::IdlePoll::kAlways},
+                                                     {"never", io::IdlePoll::kNever}};
+const std::map<std::string, base::LogLevel> kLevels{{"trace", base::LogLevel::kTrace},
+                                                    {"debug", base::LogLevel::kDebug},
+                                                    {"info", base::LogLevel::kInfo},
+                                                    {"warn", base::LogLevel::kWarn},
+                                                    {"error", base::LogLevel::kError}};
+
+template <class T>
+std::vector<std::string> names_of(const std::map<std::string, T>& values) {
+  std::vector<std::string> names;
+  for (const auto& [name, value] : values) names.push_back(name);
+  return names;
+}
+
+struct StartOptions {
+  NodeOptions node;
+  std::size_t cores = 0;
+  std::string disk = "auto";
+  std::string log_level = "info";
+};
+
+rt::Task<bool> format_first_time(rt::Loop& loop, const config::BrokerConfig& config) {
+  const auto formatted = co_await broker::format_first_start(loop, config);
+  if (!formatted) {
+    LOG_ERROR(loop.log(), "server", "{}", formatted.error());
+    co_return false;
+  }
+  for (const std::string& directory : formatted->formatted) {
+    LOG_INFO(loop.log(), "server",
+             "formatted the empty data directory {directory} for the new cluster {cluster_id}",
+             directory, formatted->cluster_id);
+  }
+  co_return true;
+}
+
+// Ends with the first of: a signal, a failure that the node cannot go on with.
+rt::Task<> wait_for_failure(broker::Broker& node, rt::StopToken token, rt::Event& end,
+                            bool& failed) {
+  const std::string why = co_await node.failure(token);
+  if (why.empty()) co_return;
+  LOG_ERROR(node.loop0().log(), "server", "stopping: {error}", why);
+  failed = true;
+  end.set();
+}
+
+// A signal ends a start that is under way as well as a node that serves.
+rt::Task<> wait_for_signal(io::Runtime& runtime, broker::Broker& node, rt::StopToken token,
+                           rt::Event& end) {
+  co_await runtime.wait_for_signal(token);
+  node.abort_start();
+  end.set();
+}
+
+// For systemd, which waits for a unit of Type=notify.
+void tell_service_manager(base::Logger& log, std::string_view state) {
+  const char* socket = std::getenv("NOTIFY_SOCKET");
+  if (socket == nullptr || io::tell_service_manager(socket, state)) return;
+  LOG_WARN(log, "server", "cannot tell {} to the service manager at NOTIFY_SOCKET, {}", state,
+           socket);
+}
+
+// False when something went wrong.
+rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::Scope& scope) {
+  bool failed = false;
+  const auto started = co_await node.start();
+  if (!started && end.is_set()) {
+    LOG_INFO(loop.log(), "server", "stopped while starting");
+    co_return true;
+  }
+  if (!started) {
+    LOG_ERROR(loop.log(), "server", "cannot start: {error}", started.error());
+    co_return false;
+  }
+  scope.spawn(wait_for_failure(node, scope.token(), end, failed));
+  tell_service_manager(loop.log(), "READY=1");
+  co_await end.wait();
+  LOG_INFO(loop.log(), "server", "shutting down");
+  tell_service_manager(loop.log(), "STOPPING=1");
+  co_await scope.stop_and_join();
+  co_return !failed;
+}
+
+// The console is there first: it tells what a long start is at, and a port that is taken is told
+// before there are clients. It is gone before the node's parts are.
+rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
+                                  rt::Scope& scope) {
+  rt::Loop& loop = runtime.loop(0);
+  const auto process = [&runtime] {
+    rt::ProcessStats stats = io::process_stats();
+    stats.idle_poll = runtime.idle_poll_time();
+    return stats;
+  };
+  broker::NodeAdmin admin(node);
+  std::optional<console::Console> console;
+  if (const auto& http = node.config().network.http) {
+    console.emplace(admin, loop,
+                    console::ConsoleOptions{.endpoint = {.host = http->host, .port = http->port},
+                                            .metric_names = node.config().metric_names,
+                                            .process = process});
+    const auto listening = co_await console->start();
+    if (!listening) {
+      LOG_ERROR(loop.log(), "server", "{}", listening.error());
+      co_return false;
+    }
+  }
+  const bool well = co_await serve(node, loop, end, scope);
+  if (console) co_await console->stop();
+  co_return well;
+}
+
+rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded) {
+  rt::Loop& loop = runtime.loop(0);
+  for (const config::Problem& problem : loaded.problems) {
+    LOG_WARN(loop.log(), "config", "{}", problem.message);
+  }
+  if (!co_await format_first_time(loop, loaded.config)) co_return kExitFailed;
+  broker::Broker node(runtime.loops(), loaded.config);
+  rt::Event end(loop);
+  rt::Scope scope(loop);
+  scope.spawn(wait_for_signal(runtime, node, scope.token(), end));
+  const bool well = co_await serve_with_console(node, runtime, end, scope);
+  co_await scope.stop_and_join();
+  co_await node.stop();
+  LOG_INFO(loop.log(), "server", "stopped");
+  co_return well ? kExitDone : kExitFailed;
+}
+
+int start(const StartOptions& options) {
+  const auto loaded = options.node.load();
+  if (!loaded) return loaded.error();
+  io::RuntimeOptions runtime_options;
+  runtime_options.cores =
+      options.cores != 0 ? options.cores : static_cast<std::size_t>(loaded->config.cores);
+  runtime_options.disk = kDisks.at(options.disk);
+  runtime_options.idle_poll = kIdlePolls.at(loaded->config.idle_poll);
+  runtime_options.log_format =
+      loaded->config.json_log ? io::LogFormat::kJson : io::LogFormat::kText;
+  runtime_options.log_level = kLevels.at(options.log_level);
+  runtime_options.send_buffer_bytes = loaded->config.network.send_buffer_bytes;
+  runtime_options.receive_buffer_bytes = loaded->config.network.receive_buffer_bytes;
+  runtime_options.listen_backlog = loaded->config.network.listen_backlog;
+  runtime_options.handle_signals = true;
+  auto runtime = io::Runtime::create(runtime_options);
+  if (!runtime) {
+    std::cerr << io::log_line(
+        runtime_options.log_format, base::LogLevel::kError, "io",
+        {"cannot set up event loops: {error}; try --disk workers", {runtime.error().to_string()}});
+    return kExitFailed;
+  }
+  return (*runtime)->run(run_node(**runtime, *loaded));
+}
+
+// An option that is short for an override.
+void add_setting(CLI::App& command, const std::string& option, std::string key,
+                 std::vector<std::string> values, NodeOptions& node) {
+  command
+      .add_option_function<std::string>(
+          option,
+          [&node, key](const std::string& value) { node.overrides.push_back(key + "=" + value); },
+          "Sets " + key)
+      ->check(CLI::IsMember(std::move(values)));
+}
+
+}  // namespace
+
+void add_start(CLI::App& app, Action& action) {
+  auto options = std::make_shared<StartOptions>();
+  options->node.for_log = true;
+  CLI::App* command = app.add_subcommand("start", "Run a node until SIGTERM");
+  options->node.add_to(*command);
+  command->add_flag("--strict", options->node.strict,
+                    "Do not start when a key is unknown or has no effect");
+  command->add_option("--cores", options->cores,
+                      "Event loops (default: the cores this process may use)");
+  command->add_option("--disk", options->disk, "How files are written: auto, uring or workers")
+      ->check(CLI::IsMember(names_of(kDisks)));
+  add_setting(*command, "--log-format", "moldau.log.format", {"text", "json"}, options->node);
+  add_setting(*command, "--metrics-names", "moldau.metrics.names", {"moldau", "kafka", "both"},
+              options->node);
+  command->add_option("--log-level", options->log_level, "trace, debug, info, warn or error")
+      ->check(CLI::IsMember(names_of(kLevels)));
+  command->footer(
+      "An empty data directory is formatted first, for a new cluster of this one node.\n\n"
+      "Examples:\n"
+      "  moldau start --data-dir /var/lib/moldau\n"
+      "  moldau start --config server.properties --override log.retention.hours=24");
+  command->callback([options, &action] { action = [options] { return start(*options); }; });
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,154 @@
+// moldau consume: records of a topic on standard output.
+#include <memory>
+#include <unistd.h>
+
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/records/consume_run.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/usage/value_checks.h"
+
+namespace moldau::cmd {
+namespace {
+
+// With --json a record is a line of JSON; these are for the other two.
+constexpr std::string_view kPlainFormat = "%s\\n";
+constexpr std::string_view kKeyFormat = "%k\\t%s\\n";
+
+struct ConsumeOptions {
+  ClientOptions client;
+  std::string topic;
+  std::vector<std::int32_t> partitions;
+  std::string group;
+  std::string from = "end";
+  std::string until;
+  std::optional<std::uint64_t> count;
+  std::vector<std::string> keys;
+  std::vector<std::string> headers;
+  std::string format;
+  bool print_keys = false;
+  bool print_headers = false;
+  bool exit = false;
+  bool escape = false;
+  bool raw = false;
+  bool quiet = false;
+};
+
+std::string format_of(const ConsumeOptions& options) {
+  if (!options.format.empty()) return options.format;
+  std::string format(options.print_keys ? kKeyFormat : kPlainFormat);
+  if (options.print_headers) format.insert(0, "%h\\t");
+  return format;
+}
+
+Escape escape_of(const ConsumeOptions& options) {
+  if (options.escape) return Escape::kAll;
+  return is_terminal(STDOUT_FILENO) && !options.raw ? Escape::kTerminal : Escape::kNone;
+}
+
+std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options) {
+  ConsumePlan plan{.topic = base::TopicName(options.topic),
+                   .partitions = {options.partitions.begin(), options.partitions.end()},
+                   .group = options.group};
+  plan.count = options.count;
+  plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
+  plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
+  const auto from = parse_start(options.from);
+  if (!from) return std::unexpected("--from " + options.from + ": " + std::string(kStartForms));
+  plan.from = *from;
+  const std::string& until = options.exit ? "end" : options.until;
+  if (!until.empty()) {
+    plan.until = parse_start(until);
+    if (!plan.until) return std::unexpected("--until " + until + ": " + std::string(kStartForms));
+  }
+  if (!options.client.json)
+    plan.format = TRY(RecordFormat::parse(format_of(options), escape_of(options)));
+  return plan;
+}
+
+rt::Task<int> consume(client::Cluster& cluster, const ConsumeOptions& options,
+                      rt::StopToken interrupted) {
+  auto plan = plan_of(options);
+  if (!plan) {
+    print_error(plan.error());
+    co_return kExitUsage;
+  }
+  ConsumeRun run(cluster, std::move(*plan), interrupted);
+  const auto read = co_await run.run();
+  if (!read) co_return failed(read.error());
+  const std::string unwritten = run.output().failure();
+  if (!unwritten.empty()) print_error(unwritten);
+  co_return run.output().closed() ? kExitFailed : kExitDone;
+}
+
+void add_range(CLI::App& command, ConsumeOptions& options) {
+  command.add_option("topic", options.topic, "Topic to read")->required();
+  CLI::Option* partitions =
+      command
+          .add_option("--partition,-p", options.partitions, "Only these partitions (default: all)")
+          ->allow_extra_args(false)
+          ->check(zero_or_more());
+  command
+      .add_option("--group,-g", options.group,
+                  "Read as a member of this group: on from what it committed, --from where there "
+                  "is nothing; commits what is written")
+      ->excludes(partitions);
+  command
+      .add_option("--from,-f", options.from,
+                  "beginning, end, an offset, -N (the last N of each partition), @MILLISECONDS or "
+                  "an ISO time")
+      ->capture_default_str();
+  CLI::Option* until = command.add_option(
+      "--until,-u", options.until,
+      "Stop before this, written as for --from; end is the one that the topic has at the start");
+  command.add_flag("--exit,-e", options.exit, "The same as --until end")->excludes(until);
+  command.add_option("--count,-n", options.count, "Stop after so many records");
+  command
+      .add_option("--key,-k", options.keys,
+                  "Only records with this key; * stands for anything, \\* for a star")
+      ->allow_extra_args(false)
+      ->type_name("PATTERN");
+  command
+      .add_option("--header,-H", options.headers,
+                  "Only records with this header; with several, all of them")
+      ->allow_extra_args(false)
+      ->type_name("NAME[=PATTERN]");
+}
+
+void add_output(CLI::App& command, ConsumeOptions& options) {
+  command.add_option("--format", options.format,
+                     "Text of a record: %t topic, %p partition, %o offset, %T timestamp, %k key, "
+                     "%s value, %K and %S their sizes, %R the value's in four bytes, %h headers");
+  command.add_flag("--keys", options.print_keys, "Print the key, a tab and the value");
+  command.add_flag("--headers", options.print_headers, "Print the headers before that");
+  CLI::Option* escape = command.add_flag(
+      "--escape", options.escape, "Write control characters, line ends too, as \\n, \\t, \\xHH");
+  command
+      .add_flag("--raw", options.raw, "Send control characters to a terminal, which may obey them")
+      ->excludes(escape);
+  command.add_flag("--quiet,-q", options.quiet, "No progress");
+}
+
+}  // namespace
+
+void add_consume(CLI::App& app, Action& action) {
+  auto options = std::make_shared<ConsumeOptions>();
+  CLI::App* command = app.add_subcommand("consume", "Print the records of a topic");
+  options->client.add_to(*command);
+  add_range(*command, *options);
+  add_output(*command, *options);
+  command->footer(
+      "Examples:\n"
+      "  moldau consume hello --from beginning --exit\n"
+      "  moldau consume orders --from -10 --exit --json\n"
+      "  moldau consume orders -p 0 --from 2026-01-31T12:00:00Z --format '%o %k: %s\\n'\n"
+      "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"
+      "  moldau consume orders --group billing --from beginning >>orders.txt\n"
+      "  moldau consume orders --from beginning --exit --json >orders.json  # a copy of the topic\n"
+      "  moldau produce copy orders.json --json-lines                       # and back");
+  command->callback(
+      [options, &action] { action = [options] { return with_cluster(*options, &consume); }; });
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,213 @@
+#include "cmd/moldau/records/consume_run.h"
+
+#include <utility>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/records/record_json.h"
+
+namespace moldau::cmd {
+namespace {
+
+using client::ClientErrorKind;
+using client::ClientResult;
+using Start = client::StartAt::Kind;
+
+constexpr std::size_t kFlushBytes = std::size_t{256} << 10;
+// How soon a stop, or another member of the group, is noticed.
+constexpr auto kPollTime = std::chrono::milliseconds(200);
+constexpr auto kCommitInterval = std::chrono::seconds(1);
+// How long to try the commit that no other follows.
+constexpr auto kLastCommitTime = std::chrono::seconds(5);
+
+// The member has lost its place: whoever has the partitions now begins at the last commit.
+bool has_lost_place(const client::ClientError& error) {
+  using wire::ErrorCode;
+  return error.code == ErrorCode::kRebalanceInProgress ||
+         error.code == ErrorCode::kIllegalGeneration || error.code == ErrorCode::kUnknownMemberId;
+}
+
+}  // namespace
+
+ConsumeRun::ConsumeRun(client::Cluster& cluster, ConsumePlan plan, rt::StopToken interrupted)
+    : cluster_(&cluster),
+      plan_(std::move(plan)),
+      interrupted_(interrupted),
+      out_(cluster.loop()),
+      progress_(cluster.loop(), plan_.progress) {}
+
+rt::Task<ClientResult<void>> ConsumeRun::run() {
+  Result result = plan_.group.empty() ? co_await read_topic() : co_await read_as_member();
+  co_await out_.finish();
+  progress_.clear();
+  co_return result;
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::read_topic() {
+  client::Consumer consumer(*cluster_, {});
+  Result result = co_await consumer.assign(plan_.topic, plan_.partitions, plan_.from);
+  if (result) result = co_await set_end(consumer);
+  while (result && !over(consumer)) result = co_await step(consumer);
+  // Ends the fetch that waits for more.
+  co_await cluster_->close();
+  co_await consumer.close();
+  co_return result;
+}
+
+// --- In a group ---------------------------------------------------------------------------------
+
+rt::Task<ClientResult<void>> ConsumeRun::read_as_member() {
+  // A group may read a topic that is not there, and would get no partitions and no word about it.
+  CO_TRY(co_await cluster_->topic(plan_.topic));
+  client::GroupMember member(*cluster_,
+                             {.group = base::GroupId(plan_.group), .topics = {plan_.topic}});
+  Result result;
+  while (result && member.must_join() && !enough()) {
+    result = co_await member.join(interrupted_);
+    if (interrupted_.stop_requested()) {
+      result = {};
+      break;
+    }
+    if (result) result = co_await read_assigned(member);
+  }
+  // A coordinator that does not hear it learns it when the session ends.
+  static_cast<void>(co_await member.leave());
+  co_await member.close();
+  co_return result;
+}
+
+// Until the partitions are dealt anew, or there is no more to read.
+rt::Task<ClientResult<void>> ConsumeRun::read_assigned(client::GroupMember& member) {
+  // Of its own: closing it ends a fetch that waits, so that the others need not wait for us.
+  client::Cluster cluster(cluster_->loop(), cluster_->options());
+  client::Consumer consumer(
+      cluster, {.out_of_range = plan_.from.kind == Start::kLatest ? client::OutOfRange::kLatest
+                                                                  : client::OutOfRange::kEarliest});
+  positions_.clear();
+  end_known_ = false;
+  Result result = co_await assign_committed(member, consumer);
+  if (result) result = co_await set_end(consumer);
+  base::Instant commit_at = cluster.loop().now() + kCommitInterval;
+  while (result && !member.must_join() && !over(consumer)) {
+    result = co_await step(consumer);
+    if (!result || cluster.loop().now() < commit_at) continue;
+    const Result committed = co_await commit(member);
+    // The next commit says the same and more.
+    if (!committed && !client::Cluster::worth_retrying(committed.error())) result = committed;
+    commit_at = cluster.loop().now() + kCommitInterval;
+  }
+  const Result committed = co_await commit_last(member);
+  co_await cluster.close();
+  co_await consumer.close();
+  co_return result ? committed : result;
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::assign_committed(client::GroupMember& member,
+                                                          client::Consumer& consumer) {
+  if (member.partitions().empty()) co_return {};
+  for (const client::GroupOffset& said : CO_TRY(co_await member.committed(member.partitions()))) {
+    const bool known = said.offset >= base::Offset(0);
+    const client::StartAt start =
+        known ? client::StartAt{Start::kOffset, said.offset.value()} : plan_.from;
+    CO_TRY(co_await consumer.assign(said.partition.topic, {said.partition.partition}, start));
+    // Committed even if nothing comes: what is written until the next time is not passed over.
+    if (!known) positions_[said.partition] = *consumer.position(said.partition);
+  }
+  co_return {};
+}
+
+// What was printed, once it is written. It stays in `positions_` while another attempt may help.
+rt::Task<ClientResult<void>> ConsumeRun::commit(client::GroupMember& member) {
+  if (positions_.empty()) co_return {};
+  std::vector<client::GroupOffset> offsets;
+  for (const auto& [partition, offset] : positions_) {
+    offsets.push_back({.partition = partition, .offset = offset, .metadata = {}});
+  }
+  co_await out_.finish();
+  if (out_.closed()) co_return {};
+  const Result done = co_await member.commit(std::move(offsets));
+  if (!done && client::Cluster::worth_retrying(done.error())) co_return done;
+  positions_.clear();
+  if (done || has_lost_place(done.error())) co_return {};
+  co_return done;
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::commit_last(client::GroupMember& member) {
+  const base::Instant deadline = cluster_->loop().now() + kLastCommitTime;
+  client::Backoff delays = cluster_->backoff();
+  for (;;) {
+    Result done = co_await commit(member);
+    const bool again = !done && client::Cluster::worth_retrying(done.error());
+    if (again && co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) continue;
+    if (!done) done.error().message += "; what was read since the last commit will come again";
+    co_return done;
+  }
+}
+
+// --- Records ------------------------------------------------------------------------------------
+
+bool ConsumeRun::enough() const {
+  return interrupted_.stop_requested() || out_.closed() ||
+         (plan_.count && printed_ >= *plan_.count);
+}
+
+bool ConsumeRun::over(const client::Consumer& consumer) const {
+  return enough() || (end_known_ && consumer.reached_ends());
+}
+
+// A time to come has no offset yet: the end is looked for when it has come.
+rt::Task<ClientResult<void>> ConsumeRun::set_end(client::Consumer& consumer) {
+  if (!plan_.until || end_known_) co_return {};
+  const bool to_come = plan_.until->kind == Start::kTimestamp &&
+                       cluster_->loop().wall_now() < base::Timestamp(plan_.until->value);
+  if (to_come) co_return {};
+  CO_TRY(co_await consumer.read_until(*plan_.until));
+  end_known_ = true;
+  co_return {};
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
+  rt::Loop& loop = cluster_->loop();
+  CO_TRY(co_await set_end(consumer));
+  auto batch = CO_TRY(co_await consumer.poll(loop.now()));
+  if (!batch) {
+    // Nothing is here: what was made goes out before the wait.
+    co_await out_.flush();
+    batch = CO_TRY(co_await consumer.poll(loop.now() + kPollTime));
+  }
+  if (batch) CO_TRY(print(*batch));
+  if (out_.text().size() >= kFlushBytes) co_await out_.flush();
+  if (progress_.due()) show_progress(consumer);
+  co_return {};
+}
+
+ClientResult<void> ConsumeRun::print(client::ConsumedBatch& batch) {
+  record::RecordView record;
+  base::Offset next = batch.next_offset();
+  std::string& out = out_.text();
+  while (TRY(batch.next(record))) {
+    ++read_.records;
+    read_.bytes +=
+        (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+    if (!plan_.filter.passes(record)) continue;
+    if (plan_.format) {
+      plan_.format->append(batch.partition(), record, out);
+    } else {
+      append_record_json(batch.partition(), record, out);
+      out += '\n';
+    }
+    if (++printed_ != plan_.count) continue;
+    next = record.offset + 1;
+    break;
+  }
+  if (!plan_.group.empty()) positions_[batch.partition()] = next;
+  return {};
+}
+
+void ConsumeRun::show_progress(const client::Consumer& consumer) {
+  progress_.show(
+      read_, end_known_
+                 ? ", " + human_count(static_cast<std::uint64_t>(consumer.remaining())) + " to go"
+                 : std::string());
+}
+
+}  // namespace moldau::cmd

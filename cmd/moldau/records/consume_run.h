@@ -1,0 +1,71 @@
+// What `moldau consume` does once its options are understood: reads a topic, or its share of it as
+// a member of a group, and prints the records that pass the filter.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/consumer.h"
+#include "client/group_member.h"
+#include "cmd/moldau/records/output_stream.h"
+#include "cmd/moldau/common/progress_line.h"
+#include "cmd/moldau/records/record_filter.h"
+#include "cmd/moldau/records/record_format.h"
+#include "rt/stop.h"
+
+namespace moldau::cmd {
+
+struct ConsumePlan {
+  base::TopicName topic;
+  std::vector<base::PartitionIndex> partitions;  // empty: all
+  std::string group;                             // empty: outside of any
+  client::StartAt from;                          // of a group: where it has committed nothing
+  std::optional<client::StartAt> until;
+  std::optional<std::uint64_t> count;
+  RecordFilter filter;
+  std::optional<RecordFormat> format;  // nothing: JSON
+  bool progress = false;
+};
+
+class ConsumeRun {
+ public:
+  // Ends well when `interrupted` stops.
+  ConsumeRun(client::Cluster& cluster, ConsumePlan plan, rt::StopToken interrupted);
+
+  rt::Task<client::ClientResult<void>> run();
+  // False when the output could not be written.
+  [[nodiscard]] const OutputStream& output() const { return out_; }
+
+ private:
+  using Result = client::ClientResult<void>;
+
+  rt::Task<Result> read_topic();
+  rt::Task<Result> read_as_member();
+  rt::Task<Result> read_assigned(client::GroupMember& member);
+  rt::Task<Result> assign_committed(client::GroupMember& member, client::Consumer& consumer);
+  rt::Task<Result> commit(client::GroupMember& member);
+  rt::Task<Result> commit_last(client::GroupMember& member);
+
+  [[nodiscard]] bool over(const client::Consumer& consumer) const;
+  [[nodiscard]] bool enough() const;
+  // Prints the next batch, waiting a little when there is none.
+  rt::Task<Result> step(client::Consumer& consumer);
+  rt::Task<Result> set_end(client::Consumer& consumer);
+  Result print(client::ConsumedBatch& batch);
+  void show_progress(const client::Consumer& consumer);
+
+  client::Cluster* cluster_;
+  ConsumePlan plan_;
+  rt::StopToken interrupted_;
+  OutputStream out_;
+  ProgressLine progress_;
+  bool end_known_ = false;
+  Transferred read_;
+  std::uint64_t printed_ = 0;
+  std::map<base::TopicPartition, base::Offset> positions_;  // of a member: not committed yet
+};
+
+}  // namespace moldau::cmd

@@ -1,0 +1,90 @@
+#include "cmd/moldau/records/line_input.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <unistd.h>
+#include <utility>
+
+#include "rt/work.h"
+
+namespace moldau::cmd {
+
+std::expected<LineInput, std::string> LineInput::open(const std::string& path) {
+  if (path == "-") return LineInput(STDIN_FILENO, "standard input");
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return std::unexpected("cannot read " + path + ": " + std::strerror(errno));
+  return LineInput(descriptor, path);
+}
+
+LineInput::LineInput(LineInput&& other) noexcept
+    : descriptor_(std::exchange(other.descriptor_, -1)), path_(std::move(other.path_)) {}
+
+LineInput::~LineInput() {
+  if (descriptor_ > STDIN_FILENO) ::close(descriptor_);
+}
+
+std::optional<std::string_view> LineInput::next_line() {
+  const std::string_view all(buffer_.get(), end_);
+  const std::size_t end = all.find('\n', scanned_);
+  if (end != std::string_view::npos) {
+    const std::string_view line = all.substr(at_, end - at_);
+    at_ = scanned_ = end + 1;
+    ++lines_;
+    return line;
+  }
+  scanned_ = end_;
+  if (!ended_ || at_ == end_) return std::nullopt;
+  ++lines_;
+  return all.substr(std::exchange(at_, end_));
+}
+
+std::string LineInput::place() const { return path_ + ", line " + std::to_string(lines_); }
+
+// Keeps the line that has begun, and has space for another piece behind it.
+void LineInput::make_room() {
+  const std::size_t begun = end_ - at_;
+  if (begun + kInputPieceBytes > capacity_) {
+    const std::size_t capacity = std::max(2 * capacity_, begun + kInputPieceBytes);
+    auto larger = std::make_unique_for_overwrite<char[]>(capacity);
+    std::copy_n(buffer_.get() + at_, begun, larger.get());
+    buffer_ = std::move(larger);
+    capacity_ = capacity;
+  } else if (at_ > 0) {
+    std::memmove(buffer_.get(), buffer_.get() + at_, begun);
+  }
+  scanned_ -= at_;
+  end_ = begun;
+  at_ = 0;
+}
+
+rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) {
+  if (ended_) co_return false;
+  if (end_ - at_ > kLineBytesMax) {
+    co_return std::unexpected(path_ + " has a line of more than " + std::to_string(kLineBytesMax) +
+                              " bytes; use --file to send a whole file as one record");
+  }
+  make_room();
+  struct Piece {
+    ssize_t bytes = 0;
+    int error = 0;
+  };
+  const Piece piece =
+      co_await rt::run_work(loop, [descriptor = descriptor_, into = buffer_.get() + end_] {
+        Piece read;
+        do {
+          read.bytes = ::read(descriptor, into, kInputPieceBytes);
+        } while (read.bytes < 0 && errno == EINTR);
+        if (read.bytes < 0) read.error = errno;
+        return read;
+      });
+  if (piece.error != 0) {
+    co_return std::unexpected("cannot read " + path_ + ": " + std::strerror(piece.error));
+  }
+  ended_ = piece.bytes == 0;
+  end_ += static_cast<std::size_t>(piece.bytes);
+  co_return !ended_ || at_ < end_;
+}
+
+}  // namespace moldau::cmd

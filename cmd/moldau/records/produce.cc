@@ -1,0 +1,193 @@
+// moldau produce: lines, or whole files, as records of a topic.
+#include <iostream>
+#include <memory>
+
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/codec_option.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/records/produce_run.h"
+#include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/usage/value_checks.h"
+
+namespace moldau::cmd {
+namespace {
+
+constexpr std::size_t kFileBytesMax = std::size_t{1} << 30;
+
+struct ProduceOptions {
+  ClientOptions client;
+  CodecOption codec;
+  ProducePlan plan;
+  std::string topic;
+  std::vector<std::string> headers;
+  std::optional<std::int32_t> partition;
+  std::string timestamp;
+  int acks = -1;
+  bool plain = false;
+  bool quiet = false;
+  double linger_ms = 5;
+  std::size_t batch_bytes = client::ProducerOptions{}.batch_bytes;
+};
+
+client::ProducerOptions producer_options(const ProduceOptions& options) {
+  client::ProducerOptions chosen;
+  chosen.acks = static_cast<std::int16_t>(options.acks);
+  chosen.idempotent = !options.plain;
+  chosen.compression = options.codec.compression();
+  chosen.batch_bytes = options.batch_bytes;
+  chosen.record_bytes_max = kFileBytesMax;
+  chosen.linger = std::chrono::duration_cast<base::Duration>(
+      std::chrono::duration<double, std::milli>(options.linger_ms));
+  chosen.delivery_timeout = std::chrono::duration_cast<base::Duration>(
+      std::chrono::duration<double>(options.client.timeout_seconds));
+  if (!options.plan.files.empty()) chosen.buffer_bytes_max = kFileBytesMax;
+  return chosen;
+}
+
+// Its headers are views of the options.
+std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options) {
+  ProducePlan plan = options.plan;
+  plan.topic = base::TopicName(options.topic);
+  plan.producer = producer_options(options);
+  plan.progress = !options.quiet;
+  if (plan.inputs.empty() && plan.files.empty()) plan.inputs.emplace_back("-");
+  if (options.partition) plan.partition = base::PartitionIndex(*options.partition);
+  for (const std::string& pair : options.headers) {
+    const std::size_t equals = pair.find('=');
+    if (equals == std::string::npos || equals == 0) {
+      return std::unexpected("--header " + pair + ": write it as name=value");
+    }
+    const std::string_view text(pair);
+    plan.headers.push_back(
+        {.key = text.substr(0, equals), .value = base::as_bytes(text.substr(equals + 1))});
+  }
+  if (!options.timestamp.empty()) {
+    const auto at = parse_start(options.timestamp);
+    if (!at || at->kind != client::StartAt::Kind::kTimestamp) {
+      return std::unexpected("--timestamp " + options.timestamp +
+                             ": write @MILLISECONDS or a time like 2026-01-31T12:00:00Z");
+    }
+    plan.timestamp = base::Timestamp(at->value);
+  }
+  return plan;
+}
+
+std::string records(std::uint64_t count) {
+  return human_count(count) + (count == 1 ? " record" : " records");
+}
+
+void report(const ProduceResult& result, const ProduceOptions& options) {
+  if (options.client.json) {
+    print_json(
+        boost::json::object{{"topic", options.topic},
+                            {"delivered", result.delivered},
+                            {"failed", result.failed},
+                            {"bytes", result.sent.bytes},
+                            {"seconds", std::chrono::duration<double>(result.took).count()}});
+    return;
+  }
+  if (options.quiet || result.sent.records == 0) return;
+  std::cerr << records(result.delivered);
+  if (result.delivered == result.sent.records) {
+    std::cerr << " (" << human_bytes(static_cast<double>(result.sent.bytes)) << ")";
+  }
+  std::cerr << " delivered to " << options.topic << " in " << human_duration(result.took) << "\n";
+  if (result.failed > 0) std::cerr << records(result.failed) << " failed\n";
+}
+
+rt::Task<int> produce(client::Cluster& cluster, const ProduceOptions& options) {
+  auto plan = plan_of(options);
+  if (!plan) {
+    print_error(plan.error());
+    co_return kExitUsage;
+  }
+  ProduceRun run(cluster, std::move(*plan));
+  const auto done = co_await run.run();
+  report(run.result(), options);
+  if (done) co_return kExitDone;
+  const int code = failed(done.error());
+  const bool sent = run.result().delivered + run.result().failed > 0;
+  co_return sent ? kExitFailed : code;
+}
+
+void add_input_options(CLI::App& command, ProduceOptions& options) {
+  ProducePlan& plan = options.plan;
+  command.add_option("topic", options.topic, "Topic to write to")->required();
+  CLI::Option* inputs = command.add_option(
+      "input", plan.inputs, "Files whose lines are records (default: - for standard input)");
+  CLI::Option* files =
+      command.add_option("--file,-f", plan.files, "Send this file as one record; may be repeated")
+          ->allow_extra_args(false)
+          ->excludes(inputs);
+  command.add_flag("--file-names", plan.names_are_keys, "The key of each --file is its name")
+      ->needs(files);
+  command
+      .add_flag("--json-lines,-J", plan.json_lines,
+                "Lines are records in JSON, as `consume --json` prints them, and go to the "
+                "partitions that they name")
+      ->excludes(files);
+  command.add_flag("--repartition", plan.partitions_anew,
+                   "With --json-lines: choose partitions anew, by key");
+}
+
+void add_record_options(CLI::App& command, ProduceOptions& options) {
+  ProducePlan& plan = options.plan;
+  CLI::Option* json = command.get_option("--json-lines");
+  command
+      .add_option("--key-separator,-K", plan.key_separator,
+                  "What is before it in a line is the key")
+      ->excludes(json);
+  command.add_option("--key,-k", plan.key, "The key of every record")->excludes(json);
+  command.add_option("--header,-H", options.headers, "A header of every record")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false)
+      ->excludes(json);
+  command
+      .add_option("--timestamp,-T", options.timestamp,
+                  "The time of every record, @MILLISECONDS or an ISO time (default: now)")
+      ->excludes(json);
+  command.add_flag("--null", plan.empty_is_null, "An empty value is null: a tombstone")
+      ->excludes(json);
+  command
+      .add_option("--partition,-p", options.partition, "Partition (default: by key, else in turns)")
+      ->check(zero_or_more());
+}
+
+void add_sending_options(CLI::App& command, ProduceOptions& options) {
+  options.codec.add_to(command);
+  add_acks_option(command, options.acks);
+  command.add_flag("--no-idempotence", options.plain,
+                   "Without producer id: a retry may store a record twice");
+  command.add_option("--rate", options.plan.rate, "Records a second, at most")->check(above_zero());
+  command.add_option("--linger", options.linger_ms, "Milliseconds a batch waits for more records")
+      ->capture_default_str()
+      ->check(zero_or_more());
+  command.add_option("--batch-bytes", options.batch_bytes, "Bytes of a batch, at most")
+      ->capture_default_str()
+      ->check(above_zero());
+  command.add_flag("--quiet,-q", options.quiet, "No progress and no summary");
+}
+
+}  // namespace
+
+void add_produce(CLI::App& app, Action& action) {
+  auto options = std::make_shared<ProduceOptions>();
+  CLI::App* command = app.add_subcommand("produce", "Write records to a topic");
+  options->client.add_to(*command);
+  add_input_options(*command, *options);
+  add_record_options(*command, *options);
+  add_sending_options(*command, *options);
+  command->footer(
+      "Examples:\n"
+      "  echo world | moldau produce hello\n"
+      "  moldau produce orders monday.txt tuesday.txt --key-separator : --codec zstd\n"
+      "  moldau produce images --file photo.jpg --file map.png --file-names --header type=image\n"
+      "  moldau consume orders --from beginning --exit --json | moldau produce copy --json-lines\n"
+      "  echo '{\"key\":\"a\",\"value\":\"1\",\"headers\":{\"type\":\"new\"}}' | "
+      "moldau produce orders -J");
+  command->callback(
+      [options, &action] { action = [options] { return with_cluster(*options, &produce); }; });
+}
+
+}  // namespace moldau::cmd

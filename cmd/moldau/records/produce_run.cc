@@ -1,0 +1,151 @@
+#include "cmd/moldau/records/produce_run.h"
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <unistd.h>
+
+#include "cmd/moldau/common/output.h"
+#include "rt/disk.h"
+#include "rt/sleep.h"
+
+namespace moldau::cmd {
+namespace {
+
+using client::ClientErrorKind;
+using client::ClientResult;
+
+// Asked before anything is sent: whoever corrects a name and starts again sends no record twice.
+ClientResult<void> all_readable(const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    if (path == "-" || ::access(path.c_str(), R_OK) == 0) continue;
+    return client::fail(ClientErrorKind::kUsage,
+                        "cannot read " + path + ": " + std::strerror(errno));
+  }
+  return {};
+}
+
+}  // namespace
+
+ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
+    : loop_(&cluster.loop()),
+      plan_(std::move(plan)),
+      producer_(cluster, plan_.producer,
+                [this](const client::Delivery& delivery) {
+                  (delivery.base_offset ? result_.delivered : result_.failed) +=
+                      delivery.tags.size();
+                }),
+      progress_(*loop_, plan_.progress),
+      began_(loop_->now()) {}
+
+rt::Task<ClientResult<void>> ProduceRun::run() {
+  Result sent = co_await send_all();
+  const Result flushed = co_await producer_.flush();
+  co_await producer_.close();
+  progress_.clear();
+  result_.took = loop_->now() - began_;
+  co_return sent ? flushed : sent;
+}
+
+rt::Task<ClientResult<void>> ProduceRun::send_all() {
+  CO_TRY(all_readable(plan_.inputs));
+  CO_TRY(all_readable(plan_.files));
+  for (const std::string& path : plan_.inputs) CO_TRY(co_await send_lines(path));
+  for (const std::string& path : plan_.files) CO_TRY(co_await send_file(path));
+  co_return {};
+}
+
+rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
+  auto input = LineInput::open(path);
+  if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
+  for (;;) {
+    while (const auto line = input->next_line()) {
+      if (plan_.rate > 0) co_await keep_rate();
+      const auto record = record_of(*line);
+      if (!record) {
+        co_return client::fail(ClientErrorKind::kUsage, input->place() + ": " + record.error());
+      }
+      count(*record);
+      // Most records need no coroutine of their own.
+      if (producer_.try_send(plan_.topic, record->record, record->partition)) continue;
+      CO_TRY(co_await producer_.send(plan_.topic, record->record, record->partition));
+      look_at_clock();
+    }
+    show_progress();
+    const auto more = co_await input->read_more(*loop_);
+    look_at_clock();
+    if (!more) co_return client::fail(ClientErrorKind::kUsage, more.error());
+    if (!*more) co_return {};
+  }
+}
+
+rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
+  if (plan_.rate > 0) co_await keep_rate();
+  look_at_clock();
+  const auto content = co_await rt::read_file(loop_->disk(), path, plan_.producer.record_bytes_max);
+  if (!content) {
+    co_return client::fail(ClientErrorKind::kUsage,
+                           "cannot read " + path + ": " + content.error().to_string());
+  }
+  const std::string name = std::filesystem::path(path).filename();
+  InputRecord record{.record = {.timestamp = now_, .value = content->span()},
+                     .partition = plan_.partition};
+  if (plan_.key) record.record.key = base::as_bytes(*plan_.key);
+  if (plan_.names_are_keys) record.record.key = base::as_bytes(name);
+  record.record.headers = plan_.headers;
+  if (plan_.empty_is_null && content->empty()) record.record.value.reset();
+  count(record);
+  CO_TRY(co_await producer_.send(plan_.topic, record.record, record.partition));
+  show_progress();
+  co_return {};
+}
+
+std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view line) {
+  if (plan_.json_lines) {
+    InputRecord read = TRY(json_.parse(line));
+    if (plan_.partition || plan_.partitions_anew) read.partition = plan_.partition;
+    if (read.record.timestamp == base::kNoTimestamp) read.record.timestamp = now_;
+    return read;
+  }
+  InputRecord result{.record = {.timestamp = now_, .value = base::as_bytes(line)},
+                     .partition = plan_.partition};
+  record::NewRecord& record = result.record;
+  record.headers = plan_.headers;
+  if (plan_.key) record.key = base::as_bytes(*plan_.key);
+  if (!plan_.key_separator.empty()) {
+    const std::size_t at = line.find(plan_.key_separator);
+    if (at != std::string_view::npos) {
+      record.key = base::as_bytes(line.substr(0, at));
+      record.value = base::as_bytes(line.substr(at + plan_.key_separator.size()));
+    }
+  }
+  if (plan_.empty_is_null && record.value->empty()) record.value.reset();
+  return result;
+}
+
+void ProduceRun::count(const InputRecord& record) {
+  const auto size = [](const auto& bytes) { return bytes ? bytes->size() : 0; };
+  ++result_.sent.records;
+  result_.sent.bytes += size(record.record.key) + size(record.record.value);
+}
+
+void ProduceRun::look_at_clock() {
+  now_ = plan_.timestamp == base::kNoTimestamp ? loop_->wall_now() : plan_.timestamp;
+}
+
+// The n-th record leaves n / rate seconds after the start.
+rt::Task<> ProduceRun::keep_rate() {
+  const auto due = std::chrono::duration_cast<base::Duration>(
+      std::chrono::duration<double>(static_cast<double>(result_.sent.records) / plan_.rate));
+  if (loop_->now() >= began_ + due) co_return;
+  show_progress();
+  co_await rt::sleep_until(*loop_, began_ + due);
+  look_at_clock();
+}
+
+void ProduceRun::show_progress() {
+  if (!progress_.due()) return;
+  progress_.show(result_.sent, ", " + human_count(result_.delivered) + " delivered");
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,202 @@
+#include "cmd/moldau/records/record_json.h"
+
+#include <array>
+#include <limits>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::string_view kBase64 = "_base64";
+
+// "name":"text", "name_base64":"..." or "name":null.
+void append_member(std::string_view name, const std::optional<base::Bytes>& bytes,
+                   std::string& out) {
+  out += '"';
+  out += name;
+  if (!bytes) {
+    out += "\":null";
+  } else if (is_utf8(*bytes)) {
+    out += "\":";
+    append_json_string(base::as_text(*bytes), out);
+  } else {
+    out += kBase64;
+    out += "\":\"";
+    out += base64(*bytes);
+    out += '"';
+  }
+}
+
+void append_number(std::string_view member, std::int64_t number, std::string& out) {
+  out += member;
+  out += std::to_string(number);
+}
+
+int digit_of(char letter) {
+  if (letter >= 'A' && letter <= 'Z') return letter - 'A';
+  if (letter >= 'a' && letter <= 'z') return letter - 'a' + 26;
+  if (letter >= '0' && letter <= '9') return letter - '0' + 52;
+  return letter == '+' ? 62 : letter == '/' ? 63 : -1;
+}
+
+std::optional<std::vector<std::byte>> from_base64(std::string_view text) {
+  while (text.ends_with('=')) text.remove_suffix(1);
+  std::vector<std::byte> bytes;
+  bytes.reserve(text.size() * 3 / 4);
+  std::uint32_t group = 0;
+  int bits = 0;
+  for (const char letter : text) {
+    const int digit = digit_of(letter);
+    if (digit < 0) return std::nullopt;
+    group = group << 6 | static_cast<std::uint32_t>(digit);
+    bits += 6;
+    if (bits < 8) continue;
+    bits -= 8;
+    bytes.push_back(static_cast<std::byte>(group >> bits));
+  }
+  return bytes;
+}
+
+// Nothing unless it is a whole number that the type holds.
+template <class Number>
+std::optional<Number> whole_number(const json::value& value) {
+  const std::int64_t* number = value.if_int64();
+  if (number == nullptr || *number < 0 || *number > std::numeric_limits<Number>::max()) {
+    return std::nullopt;
+  }
+  return static_cast<Number>(*number);
+}
+
+std::string wrong(std::string_view name, std::string_view wanted) {
+  return "\"" + std::string(name) + "\" must be " + std::string(wanted);
+}
+
+}  // namespace
+
+void append_record_json(const base::TopicPartition& partition, const record::RecordView& record,
+                        std::string& out) {
+  out += "{\"topic\":";
+  append_json_string(partition.topic.view(), out);
+  append_number(",\"partition\":", partition.partition.value(), out);
+  append_number(",\"offset\":", record.offset.value(), out);
+  append_number(",\"timestamp\":", record.timestamp.value(), out);
+  out += ',';
+  append_member("key", record.key, out);
+  out += ',';
+  append_member("value", record.value, out);
+  out += ",\"headers\":[";
+  const char* before = "{";
+  if (record.header_count > 0) {
+    for (const record::HeaderView& header : record.headers()) {
+      out += before;
+      append_member("name", base::as_bytes(header.key), out);
+      out += ',';
+      append_member("value", header.value, out);
+      out += '}';
+      before = ",{";
+    }
+  }
+  out += "]}";
+}
+
+std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view line) {
+  document_.reset();
+  memory_.release();
+  decoded_.clear();
+  headers_.clear();
+  parser_.reset(&memory_);
+  boost::system::error_code error;
+  parser_.write(line, error);
+  if (error) return std::unexpected("not JSON: " + error.message());
+  document_.emplace(parser_.release());
+  const json::object* members = document_->if_object();
+  if (members == nullptr) return std::unexpected("not a JSON object");
+  InputRecord result;
+  for (const auto& member : *members) {
+    if (auto failure = take(member.key(), member.value(), result)) {
+      return std::unexpected(std::move(*failure));
+    }
+  }
+  result.record.headers = headers_;
+  return result;
+}
+
+JsonRecordReader::Failure JsonRecordReader::take(std::string_view name, const json::value& value,
+                                                 InputRecord& into) {
+  if (name == "topic" || name == "offset") return std::nullopt;
+  if (name.starts_with("key")) return take_bytes(name, value, into.record.key);
+  if (name.starts_with("value")) return take_bytes(name, value, into.record.value);
+  if (name == "headers") return take_headers(value);
+  if (name == "timestamp") {
+    const auto time = whole_number<std::int64_t>(value);
+    // A record can be without one: then it gets the time of now.
+    if (!time && value != -1) return wrong(name, "milliseconds since 1970");
+    into.record.timestamp = base::Timestamp(time.value_or(base::kNoTimestamp.value()));
+    return std::nullopt;
+  }
+  if (name == "partition") {
+    const auto index = whole_number<std::int32_t>(value);
+    if (!index) return wrong(name, "the number of a partition");
+    into.partition = base::PartitionIndex(*index);
+    return std::nullopt;
+  }
+  return "\"" + std::string(name) +
+         "\" is not known; there are key, value, headers, timestamp and partition";
+}
+
+JsonRecordReader::Failure JsonRecordReader::take_bytes(std::string_view name,
+                                                       const json::value& value, MaybeBytes& into) {
+  const bool encoded = name.ends_with(kBase64);
+  const std::string_view plain = name.substr(0, name.size() - (encoded ? kBase64.size() : 0));
+  if (plain != "key" && plain != "value" && plain != "name") {
+    return "\"" + std::string(name) + "\" is not known; write key, value or value_base64";
+  }
+  const json::string* text = value.if_string();
+  if (text == nullptr) {
+    into.reset();
+    return value.is_null() ? std::nullopt : Failure(wrong(name, "a string or null"));
+  }
+  into = base::as_bytes(*text);
+  if (!encoded) return std::nullopt;
+  auto bytes = from_base64(*text);
+  if (!bytes) return wrong(name, "base64");
+  into = decoded_.emplace_back(std::move(*bytes));
+  return std::nullopt;
+}
+
+JsonRecordReader::Failure JsonRecordReader::take_headers(const json::value& value) {
+  if (const json::object* by_name = value.if_object()) {
+    for (const auto& member : *by_name) {
+      record::NewHeader& header = headers_.emplace_back();
+      header.key = member.key();
+      if (auto failure = take_bytes("value", member.value(), header.value)) return failure;
+    }
+    return std::nullopt;
+  }
+  const json::array* list = value.if_array();
+  if (list == nullptr) return wrong("headers", "a list of {\"name\": ..., \"value\": ...}");
+  for (const json::value& entry : *list) {
+    const json::object* header = entry.if_object();
+    if (header == nullptr) return wrong("headers", "a list of {\"name\": ..., \"value\": ...}");
+    if (auto failure = take_header(*header)) return failure;
+  }
+  return std::nullopt;
+}
+
+JsonRecordReader::Failure JsonRecordReader::take_header(const json::object& header) {
+  MaybeBytes name;
+  MaybeBytes value;
+  for (const auto& member : header) {
+    MaybeBytes& into = member.key().starts_with("name") ? name : value;
+    if (auto failure = take_bytes(member.key(), member.value(), into)) return failure;
+  }
+  if (!name) return "a header has no name";
+  headers_.push_back({.key = base::as_text(*name), .value = value});
+  return std::nullopt;
+}
+
+}  // namespace moldau::cmd
