@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/format_node.h"
+#include "node/format_node.h"
 #include "sim/runtime/run_task.h"
 
 namespace moldau::sim {

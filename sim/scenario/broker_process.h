@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/broker.h"
+#include "node/broker.h"
 #include "config/broker_config.h"
 #include "rt/scope.h"
 #include "sim/runtime/node.h"

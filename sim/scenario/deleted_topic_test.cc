@@ -2,7 +2,7 @@
 // whichever step of the deletion the crash fell into.
 #include <gtest/gtest.h>
 
-#include "broker/server_properties_test.h"
+#include "node/server_properties_test.h"
 #include "client/admin.h"
 #include "client/cluster.h"
 #include "client/producer.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/broker.h"
+#include "node/broker.h"
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/producer.h"

@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/server_properties_test.h"
+#include "node/server_properties_test.h"
 #include "client/channel.h"
 #include "client/cluster.h"
 #include "config/broker_config.h"

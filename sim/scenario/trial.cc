@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/trace.h"
-#include "broker/broker.h"
+#include "node/broker.h"
 #include "record/batch.h"
 #include "sim/scenario/plan.h"
 

@@ -1,7 +1,7 @@
 // Console is the node's HTTP side: /metrics in Prometheus' text form (with ?names=kafka under the
 // names that dashboards for Kafka know), /healthz (the process
 // answers), /readyz (clients are served; if not, what the node is at). It is there before the node
-// and ends before it, and knows it only through broker/admin.h. A request is small: one over
+// and ends before it, and knows it only through node/admin.h. A request is small: one over
 // kRequestBytesMax is refused, one that takes longer than kRequestTimeMax is cut off, and at most
 // kConnectionsMax connections are open. stop() waits for no peer. Loop 0.
 #pragma once
@@ -14,7 +14,7 @@
 #include <string>
 
 #include "base/time.h"
-#include "broker/admin.h"
+#include "node/admin.h"
 #include "console/recent_load.h"
 #include "rt/loop.h"
 #include "rt/net.h"

@@ -1,7 +1,7 @@
 // A node as the tests of the console want it.
 #pragma once
 
-#include "broker/admin.h"
+#include "node/admin.h"
 
 namespace moldau::console {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/admin.h"
+#include "node/admin.h"
 #include "console/recent_load.h"
 #include "rt/process_stats.h"
 

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "base/time.h"
-#include "broker/admin.h"
+#include "node/admin.h"
 
 namespace moldau::console {
 

@@ -13,7 +13,7 @@ std::optional<std::int64_t> lag_of(std::int64_t committed, std::int64_t earliest
   return lag.records();
 }
 
-// The same rule as of /metrics: src/broker/groups/group_lag_test.cc.
+// The same rule as of /metrics: src/node/group_lag_test.cc.
 TEST(GroupLagRecords, AreThoseThatCanStillBeRead) {
   EXPECT_EQ(lag_of(2, 0, 5), 3);
   EXPECT_EQ(lag_of(5, 0, 5), 0);

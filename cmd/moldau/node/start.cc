@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
-#include "broker/broker.h"
-#include "broker/format_node.h"
-#include "broker/node_admin.h"
+#include "node/broker.h"
+#include "node/format_node.h"
+#include "node/node_admin.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/node/node_options.h"
 #include "console/console.h"

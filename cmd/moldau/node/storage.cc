@@ -2,7 +2,7 @@
 #include <iostream>
 #include <memory>
 
-#include "broker/format_node.h"
+#include "node/format_node.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/node/node_options.h"
 #include "cmd/moldau/common/output.h"

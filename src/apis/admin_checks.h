@@ -1,0 +1,80 @@
+// Admin requests that the controller executes: what the principal may change is asked name by name,
+// in Kafka's order, before the core sees the request; what is refused is taken out of it and
+// answered beside the rest. Names that appear twice stay, since that error comes first. Runs on the
+// loop of the connection. Source: core/.../server/ControllerApis.scala (4.4).
+#pragma once
+
+#include "node/broker.h"
+#include "controller_server/controller_answers.h"
+#include "server/request_context.h"
+#include "node/shard.h"
+#include "rt/call.h"
+
+namespace moldau::broker {
+
+// Takes what is not allowed out of the request, and yields the answers for it.
+wire::CreateTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+                                        wire::CreateTopicsRequest& request);
+wire::DeleteTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+                                        wire::DeleteTopicsRequest& request);
+wire::CreatePartitionsResponse take_refused(const Shard& shard, const RequestContext& context,
+                                            wire::CreatePartitionsRequest& request);
+wire::IncrementalAlterConfigsResponse take_refused(const Shard& shard,
+                                                   const RequestContext& context,
+                                                   wire::IncrementalAlterConfigsRequest& request);
+wire::AlterConfigsResponse take_refused(const Shard& shard, const RequestContext& context,
+                                        wire::AlterConfigsRequest& request);
+
+// Puts the core's answer together with that, and hides what the principal may not read.
+void add_refused(const Shard& shard, const RequestContext& context,
+                 wire::CreateTopicsResponse& response, wire::CreateTopicsResponse refused);
+void add_refused(const Shard& shard, const RequestContext& context,
+                 wire::DeleteTopicsResponse& response, wire::DeleteTopicsResponse refused);
+void add_refused(const Shard& shard, const RequestContext& context,
+                 wire::CreatePartitionsResponse& response, wire::CreatePartitionsResponse refused);
+void add_refused(const Shard& shard, const RequestContext& context,
+                 wire::IncrementalAlterConfigsResponse& response,
+                 wire::IncrementalAlterConfigsResponse refused);
+void add_refused(const Shard& shard, const RequestContext& context,
+                 wire::AlterConfigsResponse& response, wire::AlterConfigsResponse refused);
+
+// From which version on a client whose quota of changed partitions is used up is refused; an older
+// one is served, and then it pauses.
+template <class Request>
+inline constexpr std::int16_t kStrictQuotaSince = -1;  // changes no partitions
+template <>
+inline constexpr std::int16_t kStrictQuotaSince<wire::CreateTopicsRequest> = 6;
+template <>
+inline constexpr std::int16_t kStrictQuotaSince<wire::DeleteTopicsRequest> = 5;
+template <>
+inline constexpr std::int16_t kStrictQuotaSince<wire::CreatePartitionsRequest> = 3;
+
+// On loop 0, where the controller lives. The log tells what has changed.
+template <class Request>
+rt::Task<ResponseOf<Request>> decide(Broker& broker, RequestContext context, Request request) {
+  AdminChanges changes;
+  ResponseOf<Request> response;
+  if constexpr (kStrictQuotaSince<Request> < 0) {
+    response = co_await broker.controller().template serve<Request>(std::move(request), nullptr,
+                                                                    &changes, context.forwarded);
+  } else {
+    const bool strict = context.api_version >= kStrictQuotaSince<Request>;
+    Quotas::Mutations quota(broker.shard(0).quotas(), context, strict);
+    response = co_await broker.controller().template serve<Request>(std::move(request), &quota,
+                                                                    &changes, context.forwarded);
+    response.throttle_time_ms = quota.pause();
+  }
+  tell(broker.shard(0).admin_log(), context, changes);
+  co_return response;
+}
+
+template <class Request>
+rt::Task<ResponseOf<Request>> handle_admin(Shard& shard, RequestContext context, Request request) {
+  ResponseOf<Request> refused = take_refused(shard, context, request);
+  auto response = co_await rt::call(shard.loop(), shard.broker().loop0(),
+                                    decide<Request>(shard.broker(), context, std::move(request)));
+  add_refused(shard, context, response, std::move(refused));
+  co_return response;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,167 @@
+// The table of served APIs: versions as advertised, handlers by kind of listener.
+#include <algorithm>
+#include <array>
+
+#include "apis/admin_checks.h"
+#include "apis/controller.h"
+#include "apis/forward.h"
+#include "apis/handlers.h"
+#include "wire/produce_request.h"
+
+namespace moldau::broker {
+namespace {
+
+using wire::ApiKey;
+
+template <class Request>
+constexpr Api row(Serve on_broker, Serve on_controller) {
+  return {.key = Request::kApiKey,
+          .min_version = Request::kMinVersion,
+          .max_version = Request::kStableVersion,
+          .on_broker = on_broker,
+          .on_controller = on_controller,
+          .pipelined = false};
+}
+
+template <class Request, Operation kOperation>
+constexpr Serve by_controller() {
+  return &serve_forwarded<Request, ResponseOf<Request>, &handle_by_controller<Request, kOperation>>;
+}
+
+template <class Request, class Response,
+          rt::Task<Response> (RaftDriver::*kMethod)(Request, RaftRequestInfo),
+          Operation kOperation = Operation::kClusterAction>
+constexpr Serve by_raft() {
+  return &serve<Request, Response, &handle_by_raft<Request, Response, kMethod, kOperation>>;
+}
+
+// Forwarded by brokers, executed by the controller.
+template <class Request, Operation kOperation>
+constexpr Api forwarded() {
+  return row<Request>(&forward<Request>, by_controller<Request, kOperation>());
+}
+// The same, with rights that are asked name by name.
+template <class Request>
+constexpr Api admin() {
+  return row<Request>(&forward<Request>,
+                      &serve_forwarded<Request, ResponseOf<Request>, &handle_admin<Request>>);
+}
+template <class Request>
+constexpr Api controller_only(Serve serve) {
+  return row<Request>(nullptr, serve);
+}
+
+constexpr Serve kDescribeCluster =
+    &serve<wire::DescribeClusterRequest, wire::DescribeClusterResponse, &handle_describe_cluster>;
+constexpr Serve kRaftFetch = by_raft<wire::FetchRequest, wire::FetchResponse, &RaftDriver::fetch>();
+constexpr Serve kDescribeQuorum =
+    &serve_forwarded<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
+                     &handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
+                                     &RaftDriver::describe_quorum, Operation::kDescribe>>;
+
+template <class Request, class Response,
+          rt::Task<Response> (*kHandle)(Shard&, RequestContext, Request)>
+constexpr Api by_broker() {
+  return row<Request>(&serve<Request, Response, kHandle>, nullptr);
+}
+
+constexpr auto kRows = std::to_array<Api>({
+    {.key = ApiKey::kProduce,
+     .min_version = wire::ProduceRequest::kMinVersion,
+     .max_version = wire::ProduceRequest::kStableVersion,
+     .on_broker = &serve_produce,
+     .on_controller = nullptr,
+     .pipelined = true},
+    row<wire::FetchRequest>(&serve_fetch, kRaftFetch),
+    by_broker<wire::ListOffsetsRequest, wire::ListOffsetsResponse, &handle_list_offsets>(),
+    by_broker<wire::MetadataRequest, wire::MetadataResponse, &handle_metadata>(),
+    by_broker<wire::OffsetCommitRequest, wire::OffsetCommitResponse, &handle_offset_commit>(),
+    by_broker<wire::OffsetFetchRequest, wire::OffsetFetchResponse, &handle_offset_fetch>(),
+    by_broker<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse,
+              &handle_find_coordinator>(),
+    by_broker<wire::JoinGroupRequest, wire::JoinGroupResponse, &handle_join_group>(),
+    by_broker<wire::HeartbeatRequest, wire::HeartbeatResponse, &handle_heartbeat>(),
+    by_broker<wire::LeaveGroupRequest, wire::LeaveGroupResponse, &handle_leave_group>(),
+    by_broker<wire::SyncGroupRequest, wire::SyncGroupResponse, &handle_sync_group>(),
+    by_broker<wire::DescribeGroupsRequest, wire::DescribeGroupsResponse, &handle_describe_groups>(),
+    by_broker<wire::ListGroupsRequest, wire::ListGroupsResponse, &handle_list_groups>(),
+    row<wire::ApiVersionsRequest>(&serve_api_versions, &serve_api_versions),
+    admin<wire::CreateTopicsRequest>(),
+    admin<wire::DeleteTopicsRequest>(),
+    by_broker<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse, &handle_delete_records>(),
+    by_broker<wire::InitProducerIdRequest, wire::InitProducerIdResponse,
+              &handle_init_producer_id>(),
+    by_broker<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse,
+              &handle_offset_for_leader_epoch>(),
+    row<wire::DescribeConfigsRequest>(&serve_describe_configs, &serve_describe_configs),
+    row<wire::AlterConfigsRequest>(&serve_alter_configs,
+                                   admin<wire::AlterConfigsRequest>().on_controller),
+    by_broker<wire::AlterReplicaLogDirsRequest, wire::AlterReplicaLogDirsResponse,
+              &handle_alter_replica_log_dirs>(),
+    by_broker<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse,
+              &handle_describe_log_dirs>(),
+    admin<wire::CreatePartitionsRequest>(),
+    by_broker<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse, &handle_delete_groups>(),
+    row<wire::ElectLeadersRequest>(
+        &forward<wire::ElectLeadersRequest>,
+        &serve_forwarded<wire::ElectLeadersRequest, wire::ElectLeadersResponse,
+                         &handle_elect_leaders>),
+    row<wire::IncrementalAlterConfigsRequest>(
+        &serve_incremental_alter_configs,
+        &serve_forwarded<wire::IncrementalAlterConfigsRequest,
+                         wire::IncrementalAlterConfigsResponse, &handle_controllers_alter_configs>),
+    forwarded<wire::ListPartitionReassignmentsRequest, Operation::kDescribe>(),
+    by_broker<wire::OffsetDeleteRequest, wire::OffsetDeleteResponse, &handle_offset_delete>(),
+    by_broker<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse,
+              &handle_describe_client_quotas>(),
+    forwarded<wire::AlterClientQuotasRequest, Operation::kAlterConfigs>(),
+    by_broker<wire::DescribeUserScramCredentialsRequest, wire::DescribeUserScramCredentialsResponse,
+              &handle_describe_scram_credentials>(),
+    controller_only<wire::VoteRequest>(
+        by_raft<wire::VoteRequest, wire::VoteResponse, &RaftDriver::vote>()),
+    controller_only<wire::BeginQuorumEpochRequest>(
+        by_raft<wire::BeginQuorumEpochRequest, wire::BeginQuorumEpochResponse,
+                &RaftDriver::begin_quorum_epoch>()),
+    controller_only<wire::EndQuorumEpochRequest>(
+        by_raft<wire::EndQuorumEpochRequest, wire::EndQuorumEpochResponse,
+                &RaftDriver::end_quorum_epoch>()),
+    row<wire::DescribeQuorumRequest>(&forward<wire::DescribeQuorumRequest>, kDescribeQuorum),
+    controller_only<wire::AlterPartitionRequest>(
+        by_controller<wire::AlterPartitionRequest, Operation::kClusterAction>()),
+    forwarded<wire::UpdateFeaturesRequest, Operation::kAlter>(),
+    {.key = ApiKey::kEnvelope,
+     .min_version = 0,
+     .max_version = 0,
+     .on_broker = nullptr,
+     .on_controller = &serve_envelope,
+     .pipelined = false},
+    controller_only<wire::FetchSnapshotRequest>(
+        by_raft<wire::FetchSnapshotRequest, wire::FetchSnapshotResponse,
+                &RaftDriver::fetch_snapshot>()),
+    row<wire::DescribeClusterRequest>(kDescribeCluster, kDescribeCluster),
+    by_broker<wire::DescribeProducersRequest, wire::DescribeProducersResponse,
+              &handle_describe_producers>(),
+    controller_only<wire::BrokerRegistrationRequest>(
+        by_controller<wire::BrokerRegistrationRequest, Operation::kClusterAction>()),
+    controller_only<wire::BrokerHeartbeatRequest>(
+        by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>()),
+    forwarded<wire::UnregisterBrokerRequest, Operation::kAlter>(),
+    controller_only<wire::AllocateProducerIdsRequest>(
+        by_controller<wire::AllocateProducerIdsRequest, Operation::kClusterAction>()),
+    controller_only<wire::ControllerRegistrationRequest>(
+        by_controller<wire::ControllerRegistrationRequest, Operation::kClusterAction>()),
+    controller_only<wire::AssignReplicasToDirsRequest>(
+        by_controller<wire::AssignReplicasToDirsRequest, Operation::kClusterAction>()),
+    by_broker<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse,
+              &handle_list_config_resources>(),
+    by_broker<wire::DescribeTopicPartitionsRequest, wire::DescribeTopicPartitionsResponse,
+              &handle_describe_topic_partitions>(),
+});
+
+static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));
+
+}  // namespace
+
+std::span<const Api> apis() { return kRows; }
+
+}  // namespace moldau::broker

@@ -1,0 +1,27 @@
+#include "apis/ask_coordinator.h"
+
+#include "node/broker.h"
+#include "replication/topic_lookup.h"
+#include "coord/group_partition.h"
+
+namespace moldau::broker {
+
+std::expected<Located, wire::ErrorCode> locate_coordinator(Shard& asking,
+                                                           const base::GroupId& group) {
+  const ImagePtr image = asking.image();
+  const metadata::Topic* topic = image->topic(kOffsetsTopic);
+  if (topic == nullptr) return std::unexpected(wire::ErrorCode::kNotCoordinator);
+  const auto partitions = static_cast<std::int32_t>(topic->partitions.size());
+  const auto place = locate(asking, topic, wire::ErrorCode::kNotCoordinator,
+                            coord::partition_of_group(group, partitions));
+  if (!place) return std::unexpected(wire::ErrorCode::kNotCoordinator);
+  return *place;
+}
+
+GroupCaller caller_of(const RequestContext& context) {
+  return {.version = context.api_version,
+          .client_id = context.client_id,
+          .client_host = "/" + context.peer.host};
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,94 @@
+// Asking many partitions for one request: each loop gets the questions for its partitions in one
+// call and asks several side by side, since a log may have to be opened first. One after the other,
+// with a call for each, 10,000 partitions take a third of a second.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "apis/on_partition.h"
+#include "node/shard.h"
+#include "rt/call.h"
+#include "rt/scope.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+template <class Answer, class Terms>
+struct PartitionQuestion {
+  Located at;
+  Terms terms;
+  // Where in the response the answer belongs.
+  std::size_t topic = 0;
+  std::size_t partition = 0;
+  Answer answer;
+};
+
+// Asks one partition, on its loop.
+template <class Answer, class Terms>
+using AskPartition = rt::Task<Answer> (*)(Shard&, base::TopicIdPartition, Terms);
+
+namespace internal {
+
+constexpr std::size_t kAskedAtOnceMax = 64;
+
+template <class Answer, class Terms>
+rt::Task<> ask_next(std::vector<PartitionQuestion<Answer, Terms>>& questions, std::size_t& next,
+                    AskPartition<Answer, Terms> ask) {
+  while (next < questions.size()) {
+    auto& question = questions[next++];
+    question.answer = co_await ask(*question.at.shard, question.at.id, question.terms);
+  }
+}
+
+// On the loop of the partitions.
+template <class Answer, class Terms>
+rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
+    Shard& shard, std::vector<PartitionQuestion<Answer, Terms>> questions,
+    AskPartition<Answer, Terms> ask) {
+  std::size_t next = 0;
+  rt::Scope asking(shard.loop());
+  for (std::size_t i = 0; i < std::min(kAskedAtOnceMax, questions.size()); ++i) {
+    asking.spawn(ask_next(questions, next, ask));
+  }
+  co_await asking.join();
+  co_return std::move(questions);
+}
+
+template <class Answer, class Terms>
+rt::Task<> ask_shard(Shard& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
+                     AskPartition<Answer, Terms> ask,
+                     std::vector<PartitionQuestion<Answer, Terms>>& answered) {
+  Shard& shard = *questions.front().at.shard;
+  auto answers =
+      co_await rt::call(asking.loop(), shard.loop(), ask_here(shard, std::move(questions), ask));
+  std::ranges::move(answers, std::back_inserter(answered));
+}
+
+}  // namespace internal
+
+// The questions with their answers, in any order.
+template <class Answer, class Terms>
+rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_partitions(
+    Shard& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
+    AskPartition<Answer, Terms> ask) {
+  using Questions = std::vector<PartitionQuestion<Answer, Terms>>;
+  std::vector<Questions> by_shard;
+  for (auto& question : questions) {
+    auto own = std::ranges::find_if(
+        by_shard, [&](const Questions& one) { return one.front().at.shard == question.at.shard; });
+    if (own == by_shard.end()) own = by_shard.emplace(by_shard.end());
+    own->push_back(std::move(question));
+  }
+  questions.clear();
+  rt::Scope calls(asking.loop());
+  for (Questions& own : by_shard) {
+    calls.spawn(internal::ask_shard(asking, std::move(own), ask, questions));
+  }
+  co_await calls.join();
+  co_return std::move(questions);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,115 @@
+// DeleteRecords: moves the log starts of partitions up, each on its own loop, all at the same time.
+// Answered when the new start is durable, so that what was deleted stays away after a crash. Order
+// of checks as in KafkaApis.scala, ReplicaManager.scala and Partition.scala (4.4).
+#include <map>
+#include <string>
+
+#include "controller_server/admin_changes.h"
+#include "node/broker.h"
+#include "apis/handlers.h"
+#include "apis/may.h"
+#include "apis/on_partition.h"
+#include "replication/topic_lookup.h"
+#include "rt/call_all.h"
+
+namespace moldau::broker {
+namespace {
+
+// In place of an offset: everything that consumers may read.
+constexpr base::Offset kToHighWatermark{-1};
+
+using Deleted = wire::DeleteRecordsResponse::DeleteRecordsPartitionResult;
+
+Deleted deleted_none(base::PartitionIndex partition, wire::ErrorCode error) {
+  Deleted deleted;
+  deleted.partition_index = partition;
+  deleted.low_watermark = base::kNoOffset;
+  deleted.error_code = error;
+  return deleted;
+}
+
+struct Deletion {
+  Deleted answer;
+  bool start_moved = false;
+};
+
+rt::Task<Deletion> delete_here(Shard& shard, base::TopicIdPartition id, base::Offset offset) {
+  const auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch);
+  if (!ready) co_return Deletion{.answer = deleted_none(id.partition, ready.error())};
+  Partition& partition = **ready;
+  const Partition::Use use(partition);
+  if (partition.config().cleanup_compact && !partition.config().cleanup_delete) {
+    co_return Deletion{.answer = deleted_none(id.partition, wire::ErrorCode::kPolicyViolation)};
+  }
+  if (offset == kToHighWatermark) offset = partition.replica()->high_watermark();
+  const base::Offset before = partition.log()->log_start_offset();
+  const auto start = co_await partition.log()->delete_records_to(offset);
+  if (!start) co_return Deletion{.answer = deleted_none(id.partition, error_of(start.error()))};
+  Deletion deletion{.answer = {}, .start_moved = *start > before};
+  deletion.answer.partition_index = id.partition;
+  deletion.answer.low_watermark = *start;
+  co_return deletion;
+}
+
+std::string deletion_text(const base::TopicName& topic, const Deleted& deleted) {
+  return "deleted the records of " + topic.value() + "-" +
+         std::to_string(deleted.partition_index.value()) + " below offset " +
+         std::to_string(deleted.low_watermark.value());
+}
+
+// Each partition once, with the offset that was named last.
+using Wanted = std::map<base::TopicName, std::map<base::PartitionIndex, base::Offset>>;
+
+Wanted wanted_of(const wire::DeleteRecordsRequest& request) {
+  Wanted wanted;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      wanted[topic.name][partition.partition_index] = partition.offset;
+    }
+  }
+  return wanted;
+}
+
+}  // namespace
+
+rt::Task<wire::DeleteRecordsResponse> handle_delete_records(Shard& shard, RequestContext context,
+                                                            wire::DeleteRecordsRequest request) {
+  const Wanted wanted = wanted_of(request);
+  const ImagePtr image = shard.image();
+  wire::DeleteRecordsResponse response;
+  rt::CallAll<Deletion> calls(shard.loop());
+  for (const auto& [name, partitions] : wanted) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = name;
+    const bool allowed = may(shard, context, Operation::kDelete, name);
+    const FoundTopic found = find_topic(*image, name, {}, false);
+    for (const auto& [index, offset] : partitions) {
+      const auto located = locate(shard, found.topic, found.error, index);
+      wire::ErrorCode error = located ? wire::ErrorCode::kNone : located.error();
+      if (!allowed) {
+        error = wire::ErrorCode::kTopicAuthorizationFailed;
+      } else if (error != wire::ErrorCode::kUnknownTopicOrPartition &&
+                 is_internal_topic(name.view())) {
+        error = wire::ErrorCode::kInvalidTopicException;
+      }
+      answered.partitions.push_back(deleted_none(index, error));
+      if (error != wire::ErrorCode::kNone) continue;
+      calls.add(located->shard->loop(), delete_here(*located->shard, located->id, offset));
+    }
+  }
+  auto deletions = co_await calls;
+  auto next = deletions.begin();
+  AdminChanges changes;
+  for (auto& topic : response.topics) {
+    for (Deleted& partition : topic.partitions) {
+      if (partition.error_code != wire::ErrorCode::kNone) continue;  // not asked
+      partition = std::move(next->answer);
+      if (next->start_moved) changes.add(deletion_text(topic.name, partition));
+      ++next;
+    }
+  }
+  tell(shard.purge_log(), context, changes);
+  co_return response;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,98 @@
+#include "apis/forward.h"
+
+#include <algorithm>
+#include <array>
+
+#include "node/broker.h"
+#include "apis/handlers.h"
+#include "node/shard.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
+#include "wire/default_principal_data.h"
+#include "wire/envelope_response.h"
+
+namespace moldau::broker {
+namespace {
+
+base::SharedBytes encode_principal(const Principal& principal) {
+  wire::Writer out;
+  out.i16(kPrincipalVersion);
+  encode(wire::DefaultPrincipalData{.type = principal.type, .name = principal.name},
+         kPrincipalVersion, out);
+  auto bytes = out.finish();
+  ASSERT(bytes.has_value());
+  return bytes->flatten();
+}
+
+// The address as the Envelope has it: 4 or 16 raw bytes.
+base::SharedBytes address_bytes(const rt::Endpoint& peer) {
+  std::array<std::byte, 16> raw{};
+  if (const auto size = rt::parse_address(peer.host, raw)) {
+    return base::SharedBytes::copy_of(base::Bytes(raw).first(*size));
+  }
+  // Connections come from numeric addresses; only a simulated peer may have a name.
+  return base::SharedBytes::copy_of(base::Bytes(raw).first(4));
+}
+
+using Enveloped = client::ClientResult<wire::EnvelopeResponse>;
+
+constexpr base::Duration kRetryPause = std::chrono::milliseconds(50);
+
+bool nobody_answered(const Enveloped& answer) {
+  return !answer || answer->error_code == wire::ErrorCode::kNotController;
+}
+
+// While the quorum changes its leader there is nobody to ask, or the wrong one: again, until the
+// client would not wait any longer.
+bool ask_again(const Broker& broker, const Enveloped& answer, base::Instant deadline) {
+  return nobody_answered(answer) && broker.serving() &&
+         broker.loop0().now() + kRetryPause < deadline;
+}
+
+rt::Task<Enveloped> ask_until_answered(Broker& broker, wire::EnvelopeRequest request,
+                                       base::Instant deadline) {
+  deadline = std::min(deadline, broker.loop0().now() + broker.config().network.request_timeout);
+  for (;;) {
+    auto answer = co_await broker.controller_channel().call<wire::EnvelopeResponse>(request);
+    if (ask_again(broker, answer, deadline)) {
+      co_await broker.controller_channel().close();
+      co_await rt::sleep_for(broker.loop0(), kRetryPause);
+      continue;
+    }
+    // A client that has created a topic finds it here at once.
+    co_await broker.publisher().wait_applied();
+    co_return answer;
+  }
+}
+
+}  // namespace
+
+wire::EnvelopeRequest envelope_of(const RequestContext& context, base::SharedBytes frame) {
+  wire::EnvelopeRequest envelope;
+  envelope.request_data = std::move(frame);
+  envelope.request_principal = encode_principal(context.principal);
+  envelope.client_host_address = address_bytes(context.peer);
+  return envelope;
+}
+
+rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(Shard& shard,
+                                                                           RequestContext context,
+                                                                           base::SharedBytes frame,
+                                                                           base::Instant deadline) {
+  Enveloped answer = co_await rt::call(
+      shard.loop(), shard.broker().loop0(),
+      ask_until_answered(shard.broker(), envelope_of(context, std::move(frame)), deadline));
+  if (answer && answer->error_code == wire::ErrorCode::kNone && answer->response_data) {
+    co_return std::move(*answer->response_data);
+  }
+  LOG_WARN(shard.loop().log(), "forward",
+           "the controller did not answer the request of {peer}, api key {api_key} version "
+           "{api_version}: {error}",
+           context.peer.to_string(), static_cast<std::int16_t>(context.api_key),
+           context.api_version,
+           answer ? name(answer->error_code) : std::string_view(answer.error().message));
+  co_return std::unexpected(nobody_answered(answer) ? wire::ErrorCode::kRequestTimedOut
+                                                    : wire::ErrorCode::kUnknownServerError);
+}
+
+}  // namespace moldau::broker

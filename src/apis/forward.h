@@ -1,0 +1,78 @@
+// Forwarding (KIP-590): a request for the controller travels as it came, in an Envelope that names
+// the client's principal and address; the controller's answer comes back as the client will see it.
+// It is read here first, so that a malformed one ends where its connection is, and quotas are asked
+// here: controllers slow nobody down. On the loop of the connection.
+#pragma once
+
+#include <algorithm>
+#include <expected>
+
+#include "apis/api.h"
+#include "node/broker.h"
+#include "controller_server/controller_answers.h"
+#include "server/request_context.h"
+#include "controller_server/request_deadline.h"
+#include "node/shard.h"
+#include "rt/task.h"
+#include "wire/envelope_request.h"
+#include "wire/frame.h"
+
+namespace moldau::broker {
+
+// A frame, header and body, as the controller gets it from this client.
+[[nodiscard]] wire::EnvelopeRequest envelope_of(const RequestContext& context,
+                                                base::SharedBytes frame);
+
+// The controller's answer to a frame, header and body, or why there is none, which the log tells:
+// kRequestTimedOut when no controller was found until the deadline or within request.timeout.ms,
+// kUnknownServerError when it did not take the Envelope.
+rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(Shard& shard,
+                                                                           RequestContext context,
+                                                                           base::SharedBytes frame,
+                                                                           base::Instant deadline);
+
+// What the client is told then. A node that stops closes the connection instead, and the client
+// looks for the cluster again.
+template <class RequestType>
+Answer refuse_forwarded(Shard& shard, const RequestContext& context, const RequestType& message,
+                        wire::ErrorCode error) {
+  if (!shard.broker().serving()) return {.frame = std::nullopt, .close = true};
+  auto response = refuse_all(message, error);
+  fit_to_version(response, context.api_version);
+  return answer(shard, context, response);
+}
+
+// The controller's answer, with the longer of its pause and ours: the connection is here, and so
+// are its errors counted. One that we cannot read goes to the client as it is.
+template <class Response>
+Answer throttled_frame(Shard& shard, const RequestContext& context, base::SharedBytes frame,
+                       base::Milliseconds32 throttle) {
+  wire::Reader in(frame);
+  Response response;
+  if (wire::decode_response_header(context.api_key, context.api_version, in) &&
+      decode(response, context.api_version, in)) {
+    if constexpr (requires { response.throttle_time_ms; }) {
+      throttle = std::max(response.throttle_time_ms, throttle);
+    }
+    return throttled_answer(shard, context, response, throttle);
+  }
+  Answer answered{.frame = base::ByteChain(std::move(frame))};
+  answered.throttle = throttle;
+  return answered;
+}
+
+// The `serve` of a row whose requests the controller executes.
+template <class RequestType>
+rt::Task<Answer> forward(Shard& shard, Request request) {
+  RequestType message;
+  if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
+  auto frame = co_await ask_controller(shard, request.context, request.frame,
+                                       deadline_of(message, shard.loop().now()));
+  if (!frame) co_return refuse_forwarded(shard, request.context, message, frame.error());
+  base::Milliseconds32 throttle(0);
+  if (has_quotas(shard)) throttle = co_await pause_after_request(shard, request.context);
+  co_return throttled_frame<ResponseOf<RequestType>>(shard, request.context, std::move(*frame),
+                                                     throttle);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,158 @@
+// ListGroups, DescribeGroups and DeleteGroups: all coordinators of this broker, or those of the
+// groups named. Order of checks as in KafkaApis.scala (4.4).
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "controller_server/admin_changes.h"
+#include "node/broker.h"
+#include "apis/allowed_operations.h"
+#include "apis/append.h"
+#include "apis/ask_coordinator.h"
+#include "apis/handlers.h"
+#include "rt/call_all.h"
+
+namespace moldau::broker {
+namespace {
+
+using wire::ErrorCode;
+
+// Older clients do not know this error.
+constexpr std::int16_t kDeletionFailedVersion = 3;
+
+rt::Task<wire::ListGroupsResponse> list_here(Shard& shard, wire::ListGroupsRequest request) {
+  wire::ListGroupsResponse all;
+  shard.groups().for_each([&](const GroupDriver& driver) {
+    wire::ListGroupsResponse listed = driver.list(request);
+    // Groups that others lead are others' to list; those that are being loaded are missed.
+    if (listed.error_code == ErrorCode::kNotCoordinator) return;
+    if (listed.error_code != ErrorCode::kNone) all.error_code = listed.error_code;
+    append(all.groups, std::move(listed.groups));
+  });
+  co_return all;
+}
+
+rt::Task<wire::DescribeGroupsResponse> describe_here(Shard& shard, base::TopicIdPartition id,
+                                                     std::int16_t version,
+                                                     wire::DescribeGroupsRequest request) {
+  const GroupDriver* driver = shard.groups().find(id);
+  co_return driver == nullptr ? coord::refusal(request, version, ErrorCode::kNotCoordinator)
+                              : driver->describe(request, version);
+}
+
+// The groups of a request that one partition keeps.
+struct Part {
+  Shard* shard = nullptr;
+  std::vector<base::GroupId> groups;
+};
+
+// Tells `refuse` of groups that may not be used, or whose coordinator is elsewhere.
+template <class Refuse>
+std::map<base::TopicIdPartition, Part> by_partition(Shard& shard, const RequestContext& context,
+                                                    Operation operation,
+                                                    const std::vector<base::GroupId>& groups,
+                                                    const Refuse& refuse) {
+  std::map<base::TopicIdPartition, Part> parts;
+  for (const base::GroupId& group : groups) {
+    if (!may(shard, context, operation, group)) {
+      refuse(group, ErrorCode::kGroupAuthorizationFailed);
+    } else if (const auto place = locate_coordinator(shard, group); !place) {
+      refuse(group, place.error());
+    } else {
+      Part& part = parts[place->id];
+      part.shard = place->shard;
+      part.groups.push_back(group);
+    }
+  }
+  return parts;
+}
+
+wire::DescribeGroupsRequest describe_of(std::vector<base::GroupId> groups) {
+  wire::DescribeGroupsRequest request;
+  request.groups = std::move(groups);
+  return request;
+}
+
+wire::DeleteGroupsRequest delete_of(std::vector<base::GroupId> groups) {
+  wire::DeleteGroupsRequest request;
+  request.groups_names = std::move(groups);
+  return request;
+}
+
+}  // namespace
+
+rt::Task<wire::ListGroupsResponse> handle_list_groups(Shard& shard, RequestContext context,
+                                                      wire::ListGroupsRequest request) {
+  rt::CallAll<wire::ListGroupsResponse> calls(shard.loop());
+  for (std::size_t i = 0; i < shard.broker().shard_count(); ++i) {
+    Shard& there = shard.broker().shard(i);
+    calls.add(there.loop(), list_here(there, request));
+  }
+  wire::ListGroupsResponse all;
+  for (wire::ListGroupsResponse& listed : co_await calls) {
+    if (listed.error_code != ErrorCode::kNone) all.error_code = listed.error_code;
+    append(all.groups, std::move(listed.groups));
+  }
+  if (all.error_code != ErrorCode::kNone) all.groups.clear();
+  const bool sees_all = shard.authorizer().authorize(context, Operation::kDescribe,
+                                                     ResourceType::kCluster, kClusterResource);
+  std::erase_if(all.groups, [&](const auto& group) {
+    return !sees_all && !may(shard, context, Operation::kDescribe, group.group_id);
+  });
+  co_return all;
+}
+
+rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(Shard& shard, RequestContext context,
+                                                              wire::DescribeGroupsRequest request) {
+  wire::DescribeGroupsResponse response;
+  const auto refuse = [&](const base::GroupId& group, ErrorCode error) {
+    append(response.groups,
+           coord::refusal(describe_of({group}), context.api_version, error).groups);
+  };
+  rt::CallAll<wire::DescribeGroupsResponse> calls(shard.loop());
+  for (auto& [id, part] :
+       by_partition(shard, context, Operation::kDescribe, request.groups, refuse)) {
+    calls.add(part.shard->loop(), describe_here(*part.shard, id, context.api_version,
+                                                describe_of(std::move(part.groups))));
+  }
+  for (auto& described : co_await calls) append(response.groups, std::move(described.groups));
+  for (auto& group : response.groups) {
+    if (!request.include_authorized_operations || group.error_code != ErrorCode::kNone) continue;
+    group.authorized_operations = allowed_operations(shard, context, ResourceType::kGroup,
+                                                     group.group_id.view(), kGroupOperations);
+  }
+  co_return response;
+}
+
+rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(Shard& shard, RequestContext context,
+                                                          wire::DeleteGroupsRequest request) {
+  wire::DeleteGroupsResponse response;
+  const auto refuse = [&](const base::GroupId& group, ErrorCode error) {
+    append(response.results,
+           coord::refusal(delete_of({group}), context.api_version, error).results);
+  };
+  std::ranges::sort(request.groups_names);
+  const auto twice = std::ranges::unique(request.groups_names);
+  request.groups_names.erase(twice.begin(), twice.end());
+  rt::CallAll<wire::DeleteGroupsResponse> calls(shard.loop());
+  for (auto& [id, part] :
+       by_partition(shard, context, Operation::kDelete, request.groups_names, refuse)) {
+    calls.add(part.shard->loop(),
+              serve_group(*part.shard, id, caller_of(context), delete_of(std::move(part.groups))));
+  }
+  for (auto& deleted : co_await calls) append(response.results, std::move(deleted.results));
+  AdminChanges changes;
+  for (auto& result : response.results) {
+    if (result.error_code == ErrorCode::kNone) {
+      changes.add("deleted group " + result.group_id.value());
+    }
+    const bool unknown = context.api_version < kDeletionFailedVersion &&
+                         result.error_code == ErrorCode::kGroupDeletionFailed;
+    if (unknown) result.error_code = ErrorCode::kUnknownServerError;
+  }
+  tell(shard.admin_log(), context, changes);
+  co_return response;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,263 @@
+// OffsetCommit, OffsetFetch and OffsetDelete: topics that do not exist or may not be used are
+// answered here, the coordinator hears of the others. Order of checks as in KafkaApis.scala (4.4).
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "controller_server/admin_changes.h"
+#include "apis/append.h"
+#include "apis/ask_coordinator.h"
+#include "apis/handlers.h"
+#include "membership/metadata_publisher.h"
+#include "replication/topic_lookup.h"
+#include "coord/offset_fetch_forms.h"
+#include "rt/call_all.h"
+
+namespace moldau::broker {
+namespace {
+
+using wire::ErrorCode;
+
+// OffsetCommit and OffsetFetch name topics by id from here on.
+constexpr std::int16_t kOffsetsByIdVersion = 10;
+
+// Takes the partitions that do not exist out of a topic of the request, all of them when nothing
+// was found, and answers them with the error.
+template <class Answered, class Topic>
+void take_refused(Topic& topic, const metadata::Topic* found, ErrorCode error,
+                  std::vector<Answered>& refused) {
+  Answered answered;
+  answered.name = topic.name;
+  if constexpr (requires { answered.topic_id; }) answered.topic_id = topic.topic_id;
+  std::erase_if(topic.partitions, [&](const auto& partition) {
+    if (found != nullptr && found->partitions.find(partition.partition_index) != nullptr) {
+      return false;
+    }
+    auto& one = answered.partitions.emplace_back();
+    one.partition_index = partition.partition_index;
+    one.error_code = error;
+    return true;
+  });
+  if (!answered.partitions.empty()) refused.push_back(std::move(answered));
+}
+
+template <class Topic>
+std::pair<base::TopicId, base::TopicName> identity_of(const Topic& topic) {
+  if constexpr (requires { topic.topic_id; }) return {topic.topic_id, topic.name};
+  return {{}, topic.name};
+}
+
+// Puts the answers for one topic together, as the client sent it.
+template <class Topic>
+void merge(std::vector<Topic>& into, std::vector<Topic> from) {
+  std::map<std::pair<base::TopicId, base::TopicName>, std::size_t> places;
+  for (std::size_t i = 0; i < into.size(); ++i) places.try_emplace(identity_of(into[i]), i);
+  for (Topic& topic : from) {
+    const auto [place, first] = places.try_emplace(identity_of(topic), into.size());
+    if (first) {
+      into.push_back(std::move(topic));
+    } else {
+      append(into[place->second].partitions, std::move(topic.partitions));
+    }
+  }
+}
+
+using CommittedTopic = wire::OffsetCommitResponse::OffsetCommitResponseTopic;
+
+// Leaves the coordinator topics that exist and may be read, each with its name and id.
+std::vector<CommittedTopic> take_refused(const Shard& shard, const RequestContext& context,
+                                         wire::OffsetCommitRequest& request) {
+  std::vector<CommittedTopic> refused;
+  const ImagePtr image = shard.image();
+  const bool by_id = context.api_version >= kOffsetsByIdVersion;
+  for (auto& topic : std::exchange(request.topics, {})) {
+    auto [found, error] = find_topic(*image, topic.name, topic.topic_id, by_id);
+    if (found != nullptr) {
+      topic.name = found->name;
+      topic.topic_id = found->id;
+    }
+    const bool named = found != nullptr || !by_id;
+    if (named && !may(shard, context, Operation::kRead, topic.name)) {
+      found = nullptr;
+      error = ErrorCode::kTopicAuthorizationFailed;
+    }
+    if (error == ErrorCode::kNone) error = ErrorCode::kUnknownTopicOrPartition;
+    take_refused(topic, found, error, refused);
+    if (!topic.partitions.empty()) request.topics.push_back(std::move(topic));
+  }
+  return refused;
+}
+
+using FetchedTopic = wire::OffsetFetchResponse::OffsetFetchResponseTopics;
+
+FetchedTopic refuse(const wire::OffsetFetchRequest::OffsetFetchRequestTopics& topic,
+                    ErrorCode error) {
+  FetchedTopic refused;
+  refused.name = topic.name;
+  refused.topic_id = topic.topic_id;
+  for (const base::PartitionIndex index : topic.partition_indexes) {
+    refused.partitions.push_back(coord::no_offset(index, error));
+  }
+  return refused;
+}
+
+std::vector<FetchedTopic> take_refused(const Shard& shard, const RequestContext& context,
+                                       coord::OffsetFetchRequestGroup& group) {
+  std::vector<FetchedTopic> refused;
+  const ImagePtr image = shard.image();
+  const bool by_id = context.api_version >= kOffsetsByIdVersion;
+  auto asked = std::exchange(*group.topics, {});
+  for (auto& topic : asked) {
+    const metadata::Topic* found = by_id ? image->topic(topic.topic_id) : nullptr;
+    if (found != nullptr) topic.name = found->name;
+    if (by_id && found == nullptr) {
+      refused.push_back(refuse(topic, ErrorCode::kUnknownTopicId));
+    } else if (!may(shard, context, Operation::kDescribe, topic.name)) {
+      refused.push_back(refuse(topic, ErrorCode::kTopicAuthorizationFailed));
+    } else {
+      group.topics->push_back(std::move(topic));
+    }
+  }
+  return refused;
+}
+
+// Of a fetch for all topics: those that the client may see, and that its version can name.
+std::vector<FetchedTopic> visible(const Shard& shard, const RequestContext& context,
+                                  std::vector<FetchedTopic> topics) {
+  std::vector<FetchedTopic> seen;
+  const ImagePtr image = shard.image();
+  for (FetchedTopic& topic : topics) {
+    if (!may(shard, context, Operation::kDescribe, topic.name)) continue;
+    const metadata::Topic* found = image->topic(topic.name.view());
+    if (topic.topic_id.is_zero() && found != nullptr) topic.topic_id = found->id;
+    if (context.api_version >= kOffsetsByIdVersion && topic.topic_id.is_zero()) continue;
+    seen.push_back(std::move(topic));
+  }
+  return seen;
+}
+
+rt::Task<coord::OffsetFetchResponseGroup> fetch_group(Shard& shard, RequestContext context,
+                                                      coord::OffsetFetchRequestGroup group,
+                                                      bool require_stable) {
+  if (!may(shard, context, Operation::kDescribe, group.group_id)) {
+    co_return coord::refusal(group, context.api_version, ErrorCode::kGroupAuthorizationFailed);
+  }
+  const bool all_topics = !group.topics;
+  std::vector<FetchedTopic> refused;
+  if (!all_topics) refused = take_refused(shard, context, group);
+  auto response = co_await ask_coordinator(shard, context, std::move(group), require_stable);
+  if (response.error_code != ErrorCode::kNone) co_return response;
+  if (all_topics) response.topics = visible(shard, context, std::move(response.topics));
+  append(response.topics, std::move(refused));
+  co_return response;
+}
+
+using CommittedPlaces = std::set<base::TopicPartition>;
+
+// Where the group has committed something, of what the request names.
+std::expected<CommittedPlaces, ErrorCode> committed_of(
+    const coord::OffsetFetchResponseGroup& fetched) {
+  if (fetched.error_code != ErrorCode::kNone) return std::unexpected(fetched.error_code);
+  CommittedPlaces committed;
+  for (const auto& topic : fetched.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.committed_offset == base::kNoOffset) continue;
+      committed.insert({.topic = topic.name, .partition = partition.partition_index});
+    }
+  }
+  return committed;
+}
+
+coord::OffsetFetchRequestGroup fetch_of(const wire::OffsetDeleteRequest& request) {
+  coord::OffsetFetchRequestGroup group;
+  group.group_id = request.group_id;
+  for (const auto& topic : request.topics) {
+    auto& asked = group.topics->emplace_back();
+    asked.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      asked.partition_indexes.push_back(partition.partition_index);
+    }
+  }
+  return group;
+}
+
+AdminChanges deleted_offsets(const base::GroupId& group, CommittedPlaces committed,
+                             const wire::OffsetDeleteResponse& response) {
+  AdminChanges changes;
+  for (const auto& topic : response.topics) {
+    std::size_t count = 0;
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != ErrorCode::kNone) continue;
+      count += committed.erase({.topic = topic.name, .partition = partition.partition_index});
+    }
+    if (count == 0) continue;
+    changes.add("deleted what group " + group.value() + " had committed for " +
+                std::to_string(count) + (count == 1 ? " partition of " : " partitions of ") +
+                topic.name.value());
+  }
+  return changes;
+}
+
+// The log shall tell of offsets that were there, which the answer does not say.
+rt::Task<wire::OffsetDeleteResponse> delete_offsets(Shard& shard, RequestContext context,
+                                                    wire::OffsetDeleteRequest request) {
+  RequestContext fetching = context;
+  fetching.api_version = wire::OffsetFetchRequest::kStableVersion;
+  const auto committed =
+      committed_of(co_await ask_coordinator(shard, std::move(fetching), fetch_of(request), true));
+  if (!committed) co_return coord::refusal(request, context.api_version, committed.error());
+  const base::GroupId group = request.group_id;
+  auto response = co_await ask_coordinator(shard, context, std::move(request));
+  tell(shard.admin_log(), context, deleted_offsets(group, *committed, response));
+  co_return response;
+}
+
+}  // namespace
+
+rt::Task<wire::OffsetCommitResponse> handle_offset_commit(Shard& shard, RequestContext context,
+                                                          wire::OffsetCommitRequest request) {
+  if (!may(shard, context, Operation::kRead, request.group_id)) {
+    co_return coord::refusal(request, context.api_version, ErrorCode::kGroupAuthorizationFailed);
+  }
+  std::vector<CommittedTopic> refused = take_refused(shard, context, request);
+  wire::OffsetCommitResponse response;
+  if (!request.topics.empty()) {
+    response = co_await ask_coordinator(shard, context, std::move(request));
+  }
+  merge(response.topics, std::move(refused));
+  co_return response;
+}
+
+rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(Shard& shard, RequestContext context,
+                                                        wire::OffsetFetchRequest request) {
+  const bool require_stable = request.require_stable;
+  rt::CallAll<coord::OffsetFetchResponseGroup> calls(shard.loop());
+  for (auto& group : coord::groups_of(std::move(request), context.api_version)) {
+    calls.add(shard.loop(), fetch_group(shard, context, std::move(group), require_stable));
+  }
+  co_return coord::response_of(co_await calls, context.api_version);
+}
+
+rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(Shard& shard, RequestContext context,
+                                                          wire::OffsetDeleteRequest request) {
+  if (!may(shard, context, Operation::kDelete, request.group_id)) {
+    co_return coord::refusal(request, context.api_version, ErrorCode::kGroupAuthorizationFailed);
+  }
+  std::vector<wire::OffsetDeleteResponse::OffsetDeleteResponseTopic> refused;
+  const ImagePtr image = shard.image();
+  for (auto& topic : std::exchange(request.topics, {})) {
+    const bool allowed = may(shard, context, Operation::kRead, topic.name);
+    take_refused(
+        topic, allowed ? image->topic(topic.name.view()) : nullptr,
+        allowed ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kTopicAuthorizationFailed,
+        refused);
+    if (!topic.partitions.empty()) request.topics.push_back(std::move(topic));
+  }
+  auto response = co_await delete_offsets(shard, std::move(context), std::move(request));
+  if (response.error_code == ErrorCode::kNone) merge(response.topics, std::move(refused));
+  co_return response;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,49 @@
+// JoinGroup, SyncGroup, Heartbeat and LeaveGroup: the life of a member. Order of checks as in
+// KafkaApis.scala (4.4).
+#include "apis/ask_coordinator.h"
+#include "apis/handlers.h"
+
+namespace moldau::broker {
+namespace {
+
+// From here on a SyncGroup names the protocol that the member believes in.
+constexpr std::int16_t kProtocolVersion = 5;
+
+template <class Request>
+rt::Task<GroupResponse<Request>> serve_member(Shard& shard, RequestContext context,
+                                              Request request) {
+  if (!may(shard, context, Operation::kRead, request.group_id)) {
+    co_return coord::refusal(request, context.api_version,
+                             wire::ErrorCode::kGroupAuthorizationFailed);
+  }
+  co_return co_await ask_coordinator(shard, std::move(context), std::move(request));
+}
+
+}  // namespace
+
+rt::Task<wire::JoinGroupResponse> handle_join_group(Shard& shard, RequestContext context,
+                                                    wire::JoinGroupRequest request) {
+  co_return co_await serve_member(shard, std::move(context), std::move(request));
+}
+
+rt::Task<wire::SyncGroupResponse> handle_sync_group(Shard& shard, RequestContext context,
+                                                    wire::SyncGroupRequest request) {
+  const bool has_protocol = request.protocol_type && request.protocol_name;
+  if (context.api_version >= kProtocolVersion && !has_protocol) {
+    co_return coord::refusal(request, context.api_version,
+                             wire::ErrorCode::kInconsistentGroupProtocol);
+  }
+  co_return co_await serve_member(shard, std::move(context), std::move(request));
+}
+
+rt::Task<wire::HeartbeatResponse> handle_heartbeat(Shard& shard, RequestContext context,
+                                                   wire::HeartbeatRequest request) {
+  co_return co_await serve_member(shard, std::move(context), std::move(request));
+}
+
+rt::Task<wire::LeaveGroupResponse> handle_leave_group(Shard& shard, RequestContext context,
+                                                      wire::LeaveGroupRequest request) {
+  co_return co_await serve_member(shard, std::move(context), std::move(request));
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,53 @@
+// DescribeUserScramCredentials: which users have credentials in the metadata, never what they are.
+// kafka-configs asks for them whenever it describes a user. Messages as in ScramImage.java (4.4).
+#include <map>
+#include <string>
+
+#include "node/broker.h"
+#include "apis/handlers.h"
+#include "node/shard.h"
+
+namespace moldau::broker {
+
+rt::Task<wire::DescribeUserScramCredentialsResponse> handle_describe_scram_credentials(
+    Shard& shard, RequestContext context, wire::DescribeUserScramCredentialsRequest request) {
+  using Response = wire::DescribeUserScramCredentialsResponse;
+  Response response;
+  if (!shard.authorizer().authorize(context, Operation::kDescribe, ResourceType::kCluster,
+                                    kClusterResource)) {
+    response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+    response.error_message = std::nullopt;
+    co_return response;
+  }
+  const ImagePtr image = shard.image();
+  std::map<std::string, std::vector<Response::CredentialInfo>> known;
+  for (const auto& [key, credential] : image->scram()) {
+    known[key.user].push_back(
+        {.mechanism = key.mechanism, .iterations = credential.iterations, .unknown_tags = {}});
+  }
+  std::map<std::string, int> asked;
+  if (request.users) {
+    for (const auto& user : *request.users) ++asked[user.name];
+  }
+  if (asked.empty()) {
+    for (const auto& [user, infos] : known) asked[user] = 1;
+  }
+  for (const auto& [user, times] : asked) {
+    auto& result = response.results.emplace_back();
+    result.user = user;
+    const auto found = known.find(user);
+    if (times > 1) {
+      result.error_code = wire::ErrorCode::kDuplicateResource;
+      result.error_message =
+          "Cannot describe SCRAM credentials for the same user twice in a single request: " + user;
+    } else if (found == known.end()) {
+      result.error_code = wire::ErrorCode::kResourceNotFound;
+      result.error_message = "Attempt to describe a user credential that does not exist: " + user;
+    } else {
+      result.credential_infos = found->second;
+    }
+  }
+  co_return response;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,165 @@
+#include "controller_server/admin_changes.h"
+
+#include <utility>
+#include <variant>
+
+#include "base/trace.h"
+#include "apis/config_resources.h"
+
+namespace moldau::broker {
+namespace {
+
+std::string created(const metadata::Topic& topic) {
+  const std::size_t count = topic.partitions.size();
+  return "created topic " + topic.name.value() + " with " + std::to_string(count) +
+         (count == 1 ? " partition" : " partitions");
+}
+
+std::string owner_of(const wire::ConfigRecord& record) {
+  const std::string& name = record.resource_name;
+  switch (static_cast<ConfigType>(record.resource_type)) {
+    case ConfigType::kTopic:
+      return "topic " + name;
+    case ConfigType::kBroker:
+      return name.empty() ? "all brokers" : "broker " + name;
+    case ConfigType::kGroup:
+      return "group " + name;
+    case ConfigType::kClientMetrics:
+      return "client metrics " + name;
+    case ConfigType::kUnknown:
+    case ConfigType::kBrokerLogger:
+      break;
+  }
+  return "resource " + name;
+}
+
+constexpr std::size_t kValueCharactersMax = 200;
+
+std::string new_value(const std::string& name, const std::string* value) {
+  if (value == nullptr) return name + " removed";
+  const bool whole = value->size() <= kValueCharactersMax;
+  return name + "=" + value->substr(0, kValueCharactersMax) + (whole ? "" : "...");
+}
+
+// What brokers are told and do not act on each of them says by itself, also at its next start.
+std::string effect_of(ConfigType type, const config::Key* key) {
+  if (type == ConfigType::kBroker || key == nullptr || key->honoured()) return "";
+  return " (without effect: " + std::string(key->no_effect) + ")";
+}
+
+std::string owner_of(const wire::ClientQuotaRecord& record) {
+  std::string owner;
+  for (const auto& part : record.entity) {
+    owner += (owner.empty() ? "" : ", ") + part.entity_type + " " +
+             part.entity_name.value_or("(default)");
+  }
+  return owner;
+}
+
+// Records about the same thing follow each other, and make one change.
+class ChangeReader {
+ public:
+  ChangeReader(const metadata::Image& before, const metadata::Image& after)
+      : before_(&before), after_(&after) {}
+
+  void read(const wire::TopicRecord& record) { add(created(*after_->topic(record.topic_id))); }
+  void read(const wire::PartitionRecord& record) {
+    if (before_->topic(record.topic_id) == nullptr) return;  // told with the topic
+    const metadata::Topic& topic = *after_->topic(record.topic_id);
+    add("gave topic " + topic.name.value() + " more partitions: it has " +
+        std::to_string(topic.partitions.size()));
+  }
+  void read(const wire::RemoveTopicRecord& record) {
+    add("deleted topic " + before_->topic(record.topic_id)->name.value());
+  }
+  void read(const wire::ConfigRecord& record) {
+    static const std::string kHidden = "[hidden]";
+    const auto type = static_cast<ConfigType>(record.resource_type);
+    const config::Key* key = find_config_key(type, record.name);
+    const bool hidden = key == nullptr || key->sensitive();
+    const std::string* value = record.value ? hidden ? &kHidden : &*record.value : nullptr;
+    const bool of_new_topic =
+        type == ConfigType::kTopic && before_->topic(record.resource_name) == nullptr;
+    add(of_new_topic ? created(*after_->topic(record.resource_name))
+                     : "changed the settings of " + owner_of(record),
+        new_value(record.name, value) + (record.value ? effect_of(type, key) : ""));
+  }
+  void read(const wire::ClientQuotaRecord& record) {
+    const std::string value = base::format_line("{}", {record.value});
+    add("changed the quotas of " + owner_of(record),
+        new_value(record.key, record.remove ? nullptr : &value));
+  }
+  void read(const wire::FeatureLevelRecord& record) {
+    add("set feature " + record.name + " to level " + std::to_string(record.feature_level));
+  }
+  void read(const wire::UnregisterBrokerRecord& record) {
+    add("unregistered broker " + std::to_string(record.broker_id.value()));
+  }
+  void read(const auto&) {}
+
+  AdminChanges finish() {
+    if (!change_.empty()) changes_.add(change_ + details_);
+    return std::move(changes_);
+  }
+
+ private:
+  void add(std::string change, const std::string& detail = {}) {
+    if (change != change_) {
+      if (!change_.empty()) changes_.add(change_ + details_);
+      change_ = std::move(change);
+      details_.clear();
+    }
+    if (!detail.empty()) details_ += (details_.empty() ? ": " : ", ") + detail;
+  }
+
+  const metadata::Image* before_;
+  const metadata::Image* after_;
+  AdminChanges changes_;
+  std::string change_;
+  std::string details_;
+};
+
+}  // namespace
+
+void AdminChanges::add(std::string change) {
+  if (told.size() < kToldMax) {
+    told.push_back(std::move(change));
+  } else {
+    ++others;
+  }
+}
+
+AdminChanges changes_of(std::span<const metadata::Record> records, const metadata::Image& before,
+                        const metadata::Image& after) {
+  ChangeReader reader(before, after);
+  for (const metadata::Record& record : records) {
+    std::visit([&](const auto& typed) { reader.read(typed); }, record.record);
+  }
+  return reader.finish();
+}
+
+AdminChanges changes_of(const wire::ElectLeadersResponse& response, std::int8_t election_type) {
+  const std::string type = election_type == 0 ? "a preferred" : "an unclean";
+  AdminChanges changes;
+  for (const auto& topic : response.replica_election_results) {
+    for (const auto& result : topic.partition_result) {
+      if (result.error_code != wire::ErrorCode::kNone) continue;
+      changes.add("had " + type + " election of the leader of " + topic.topic.value() + "-" +
+                  std::to_string(result.partition_id.value()));
+    }
+  }
+  return changes;
+}
+
+void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes) {
+  for (const std::string& change : changes.told) {
+    log.write(base::LogLevel::kInfo, "client \"{client}\" at {peer} {change}",
+              {context.client_id, context.peer.host, change});
+  }
+  if (changes.others == 0) return;
+  log.write(base::LogLevel::kInfo,
+            "client \"{client}\" at {peer} changed {changes} more things with the same request",
+            {context.client_id, context.peer.host, changes.others});
+}
+
+}  // namespace moldau::broker

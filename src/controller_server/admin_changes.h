@@ -1,0 +1,42 @@
+// What an admin request has changed, for the log: "created topic orders with 3 partitions". The
+// lines are written where the request was executed, and nowhere when the metadata log is read. Of a
+// request with many changes the first ones are told, and how many there were besides. Pure, but for
+// tell(); any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "server/paced_log.h"
+#include "server/request_context.h"
+#include "metadata/image.h"
+#include "metadata/record.h"
+#include "wire/elect_leaders_response.h"
+
+namespace moldau::broker {
+
+struct AdminChanges {
+  static constexpr std::size_t kToldMax = 10;
+
+  void add(std::string change);
+
+  std::vector<std::string> told;
+  std::size_t others = 0;
+};
+
+// By records that led from one image to the other. Values that may be secrets are left out. What
+// nodes report of themselves and each other is no change of this kind.
+[[nodiscard]] AdminChanges changes_of(std::span<const metadata::Record> records,
+                                      const metadata::Image& before, const metadata::Image& after);
+
+// By the answer to ElectLeaders, and the type of election that was asked for.
+[[nodiscard]] AdminChanges changes_of(const wire::ElectLeadersResponse& response,
+                                      std::int8_t election_type);
+
+// One line a change, with who asked for it.
+void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes);
+
+}  // namespace moldau::broker

@@ -1,0 +1,82 @@
+#include "coordinator/group_host.h"
+
+#include <algorithm>
+
+#include "node/broker.h"
+#include "replication/partition.h"
+#include "node/shard.h"
+
+namespace moldau::broker {
+namespace {
+
+// Each holds a buffer of offsets.load.buffer.size.
+constexpr std::size_t kLoadsMax = 4;
+// Lines in half a minute about what groups do: ten thousand may come at once.
+constexpr std::uint32_t kNotesMax = 50;
+
+base::Milliseconds32 short_of(base::Milliseconds64 time) {
+  return base::Milliseconds32(static_cast<std::int32_t>(time.count()));
+}
+
+coord::GroupSettings settings_of(const config::BrokerConfig& config) {
+  const config::GroupSettings& groups = config.groups;
+  const config::OffsetsSettings& offsets = config.offsets;
+  return {.session_timeout_min = short_of(groups.session_timeout_min),
+          .session_timeout_max = short_of(groups.session_timeout_max),
+          .initial_rebalance_delay = short_of(groups.initial_rebalance_delay),
+          .group_size_max = groups.members_max,
+          .offset_metadata_max = offsets.metadata_bytes_max,
+          .offsets_retention = offsets.retention,
+          .retention_check_interval = offsets.retention_check_interval,
+          .commit_timeout = short_of(offsets.commit_timeout)};
+}
+
+}  // namespace
+
+GroupHost::GroupHost(Shard& shard, const config::BrokerConfig& config)
+    : shard_(&shard),
+      settings_(settings_of(config)),
+      compression_{.codec = static_cast<record::Codec>(config.offsets.topic_codec), .level = {}},
+      load_bytes_(static_cast<std::size_t>(config.offsets.load_bytes)),
+      loads_(shard.loop(), kLoadsMax),
+      notes_log_(shard.loop(), "groups", kNotesMax),
+      full_log_(shard.loop(), "groups", 1) {}
+
+GroupCount& GroupHost::count() const { return shard_->broker().group_count(); }
+
+void GroupHost::tell_full() {
+  full_log_.write(base::LogLevel::kWarn,
+                  "a new consumer group is refused: this node has {}, and moldau.groups.max is {}; "
+                  "delete groups that nobody needs, or raise it and restart the node",
+                  {count().count(), count().count_max()});
+}
+
+void GroupHost::hold(Partition& partition) {
+  drivers_.push_back(std::make_unique<GroupDriver>(*this, *shard_, partition));
+}
+
+rt::Task<> GroupHost::release(Partition& partition) {
+  GroupDriver* driver = partition.groups();
+  if (driver == nullptr) co_return;
+  co_await driver->stop();
+  std::erase_if(drivers_, [&](const auto& each) { return each.get() == driver; });
+}
+
+GroupDriver* GroupHost::find(const base::TopicIdPartition& id) const {
+  const Partition* partition = shard_->partitions().find(id);
+  return partition == nullptr ? nullptr : partition->groups();
+}
+
+void GroupHost::for_each(const std::function<void(GroupDriver&)>& visit) const {
+  for (const auto& driver : drivers_) visit(*driver);
+}
+
+void GroupHost::topics_deleted(std::span<const coord::DeletedTopic> topics) {
+  for (const auto& driver : drivers_) driver->topics_deleted(topics);
+}
+
+rt::Task<> GroupHost::stop() {
+  for (const auto& driver : drivers_) co_await driver->stop();
+}
+
+}  // namespace moldau::broker

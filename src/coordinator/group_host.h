@@ -1,0 +1,63 @@
+// GroupHost has the group coordinators of one loop, one for each partition of __consumer_offsets
+// that this broker holds there, and what they share. One loop.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "base/ids.h"
+#include "coordinator/group_count.h"
+#include "coordinator/group_driver.h"
+#include "server/paced_log.h"
+#include "config/broker_config.h"
+#include "coord/group_coordinator.h"
+#include "record/compression.h"
+#include "rt/sync.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+class Partition;
+class Shard;
+
+class GroupHost {
+ public:
+  GroupHost(Shard& shard, const config::BrokerConfig& config);
+
+  // The partition has come to this loop; release() comes before its end.
+  void hold(Partition& partition);
+  rt::Task<> release(Partition& partition);
+  // Null when this loop does not hold the partition.
+  [[nodiscard]] GroupDriver* find(const base::TopicIdPartition& id) const;
+  // In the order in which their partitions came.
+  void for_each(const std::function<void(GroupDriver&)>& visit) const;
+  void topics_deleted(std::span<const coord::DeletedTopic> topics);
+  rt::Task<> stop();
+
+  // For the drivers.
+  [[nodiscard]] const coord::GroupSettings& settings() const { return settings_; }
+  [[nodiscard]] record::Compression compression() const { return compression_; }
+  [[nodiscard]] std::size_t load_bytes() const { return load_bytes_; }
+  [[nodiscard]] PacedLog& notes_log() { return notes_log_; }
+  // Of all loops.
+  [[nodiscard]] GroupCount& count() const;
+  // For the log, when a group was refused because of count().
+  void tell_full();
+  // So many partitions are read at one time.
+  [[nodiscard]] rt::Semaphore& loads() { return loads_; }
+
+ private:
+  Shard* shard_;
+  coord::GroupSettings settings_;
+  record::Compression compression_;
+  std::size_t load_bytes_;
+  rt::Semaphore loads_;
+  PacedLog notes_log_;
+  PacedLog full_log_;  // its own, so that the notes do not hide it
+  std::vector<std::unique_ptr<GroupDriver>> drivers_;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,91 @@
+#include "coordinator/load_groups.h"
+
+#include <cstdint>
+
+#include "base/result.h"
+#include "node/shard.h"
+#include "record/control.h"
+#include "record/reader.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// Records that are replayed before others have their turn: about a millisecond.
+constexpr std::int32_t kRecordsInTurnMax = 1'000;
+
+using Replayed = std::expected<void, std::string>;
+
+std::unexpected<std::string> unreadable(const record::BatchView& batch, const std::string& why) {
+  return std::unexpected("the batch at offset " +
+                         std::to_string(batch.header().base_offset.value()) +
+                         " cannot be read: " + why);
+}
+
+Replayed replay_marker(const record::BatchView& batch, base::Offset high_watermark,
+                       coord::GroupCoordinator& core) {
+  const auto marker = record::read_end_txn(batch.header(), batch.body());
+  if (!marker) return unreadable(batch, marker.error().message);
+  if (!*marker) return {};
+  core.replay_marker((*marker)->producer_id, (*marker)->committed,
+                     batch.header().last_offset() < high_watermark);
+  return {};
+}
+
+Replayed replay(const record::BatchView& batch, base::Offset from, base::Offset high_watermark,
+                record::CodecContexts& contexts, coord::GroupCoordinator& core) {
+  if (batch.header().attributes.control()) return replay_marker(batch, high_watermark, core);
+  auto reader = record::RecordReader::open(batch, contexts);
+  if (!reader) return unreadable(batch, reader.error().message);
+  record::RecordView view;
+  for (;;) {
+    const auto more = reader->next(view);
+    if (!more) return unreadable(batch, more.error().message);
+    if (!*more) return {};
+    if (view.offset < from) continue;
+    if (!view.key) return unreadable(batch, "a record has no key");
+    coord::LoadedRecord loaded{.record = {.key = reader->share(*view.key), .value = {}},
+                               .producer_id = batch.header().producer_id,
+                               .committed = view.offset < high_watermark};
+    if (view.value) loaded.record.value = reader->share(*view.value);
+    if (auto replayed = core.replay(loaded); !replayed) {
+      return unreadable(batch, replayed.error());
+    }
+  }
+}
+
+}  // namespace
+
+rt::Task<std::expected<base::Offset, std::string>> load_groups(Shard& shard, Partition& partition,
+                                                               coord::GroupCoordinator& core,
+                                                               std::size_t bytes_max) {
+  storage::Log& log = *partition.log();
+  const auto prepared = co_await log.prepare();
+  if (!prepared) co_return std::unexpected(prepared.error().message);
+  const base::Offset end = partition.replica()->log_end();
+  base::Offset at = log.log_start_offset();
+  std::int32_t in_turn = 0;
+  while (at < end && partition.is_leader()) {
+    const auto read = co_await log.read({.from = at, .upto = end, .bytes_max = bytes_max});
+    if (!read) co_return std::unexpected(read.error().message);
+    record::BatchIterator batches(read->batches.flatten());
+    for (;;) {
+      const auto batch = batches.next();
+      if (!batch) co_return std::unexpected(batch.error().message);
+      if (!*batch) break;
+      CO_TRY(
+          replay(**batch, at, partition.replica()->high_watermark(), shard.codec_contexts(), core));
+      in_turn += (*batch)->header().record_count;
+      if (in_turn < kRecordsInTurnMax) continue;
+      in_turn = 0;
+      co_await rt::sleep_for(shard.loop(), base::Duration(0));
+    }
+    if (read->next_offset <= at) {
+      co_return std::unexpected("there is nothing at offset " + std::to_string(at.value()));
+    }
+    at = read->next_offset;
+  }
+  co_return end;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,151 @@
+// Admin is what a node shows of itself to its HTTP console: a snapshot of its state and totals,
+// taken loop by loop. It changes nothing. Called on loop 0, from before the node starts until
+// before it stops: what is not there yet is left empty.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "server/request_stats.h"
+#include "rt/loop_stats.h"
+#include "rt/task.h"
+#include "storage/data_directory.h"
+#include "storage/log_store.h"
+
+namespace moldau::broker {
+
+// Committed offsets whose lag one look tells: 2 MB of metrics.
+inline constexpr std::size_t kGroupLagsMax = 10'000;
+
+// Of the coordinators that are on this loop; totals are theirs since they were elected.
+struct GroupsSnapshot {
+  std::uint64_t groups = 0;
+  std::uint64_t empty = 0;  // this and the next three add up to them
+  std::uint64_t preparing_rebalance = 0;
+  std::uint64_t completing_rebalance = 0;
+  std::uint64_t stable = 0;
+  std::uint64_t members = 0;
+  std::uint64_t offsets = 0;
+  std::uint64_t rebalances = 0;
+  std::uint64_t offset_commits = 0;
+  std::uint64_t memory_bytes = 0;
+};
+
+// How much of a limit is taken.
+struct LimitUse {
+  std::string_view name;  // the key that sets it, if there is one
+  std::size_t used = 0;
+  std::size_t max = 0;
+};
+
+struct ShardSnapshot {
+  RequestStats requests;
+  storage::LogStoreStats storage;
+  rt::LoopStats loop;
+  std::size_t partitions = 0;
+  std::size_t partitions_opening = 0;
+  std::size_t partitions_waiting = 0;  // of these: for space, or for files that may be opened
+  // Of those that the node had before its start: opened since, and all.
+  std::size_t partitions_recovered = 0;
+  std::size_t partitions_to_recover = 0;
+  std::size_t connections = 0;
+  std::uint64_t connections_accepted = 0;
+  std::size_t requests_running = 0;
+  std::size_t requests_parked = 0;  // of these: they may wait for what others do
+  std::size_t frame_bytes = 0;
+  std::size_t answer_bytes = 0;
+  std::size_t fetch_sessions = 0;
+  std::size_t fetch_session_bytes = 0;
+  GroupsSnapshot groups;
+  std::vector<LimitUse> limits;
+};
+
+struct NodeSnapshot {
+  base::BrokerId node_id{-1};
+  std::string cluster_id;
+  std::string_view lifecycle;
+  base::BrokerEpoch broker_epoch{-1};
+  base::BrokerId quorum_leader{-1};
+  base::LeaderEpoch quorum_epoch{-1};
+  base::Offset metadata_offset{-1};
+  base::Offset metadata_high_watermark{-1};
+  base::Offset metadata_end{-1};  // of the log: what is not committed yet included
+  std::size_t topics = 0;
+  std::size_t partitions = 0;  // of the cluster
+  std::size_t metadata_bytes = 0;
+  std::vector<storage::DirectorySpace> directories;
+  std::vector<ShardSnapshot> shards;
+  std::vector<LimitUse> limits;  // of the node and of the cluster
+};
+
+struct PartitionSnapshot {
+  base::PartitionIndex partition{0};
+  bool leads = false;
+  bool leader_is_preferred = false;  // whoever leads: it is the first replica
+  std::size_t replicas = 0;
+  std::size_t in_sync = 0;
+  std::size_t in_sync_min = 0;  // that acks=all needs
+  base::Offset log_start{0};
+  base::Offset log_end{0};
+  std::uint64_t bytes = 0;  // on disk
+};
+
+// A topic as far as this node holds it.
+struct TopicSnapshot {
+  base::TopicName topic;
+  Traffic traffic;
+  std::vector<PartitionSnapshot> partitions;
+};
+
+// What the active controller sees of its cluster.
+struct ControllerSnapshot {
+  std::size_t brokers_active = 0;
+  std::size_t brokers_fenced = 0;
+  std::size_t partitions_offline = 0;        // without a leader
+  std::size_t partitions_not_preferred = 0;  // led by another replica than the first
+};
+
+struct TopicsSnapshot {
+  std::vector<TopicSnapshot> topics;  // by name
+  std::optional<ControllerSnapshot> controller;
+};
+
+// How far a consumer group is behind in a partition.
+struct GroupLag {
+  base::GroupId group;
+  base::TopicPartition partition;
+  base::Offset committed{0};
+  std::int64_t records = 0;  // not read and still there
+  // Of the oldest record that it has not read and that is still there; 0 when there is none, and
+  // nothing when records have no time.
+  std::optional<base::Duration> age;
+};
+
+struct GroupLags {
+  std::vector<GroupLag> lags;
+  std::size_t left_out = 0;  // beyond kGroupLagsMax
+};
+
+class Admin {
+ public:
+  virtual ~Admin() = default;
+  [[nodiscard]] virtual rt::Task<NodeSnapshot> snapshot() = 0;
+  // Nothing until the node serves. Looks at logs that nobody has used yet on the disk, once.
+  [[nodiscard]] virtual rt::Task<TopicsSnapshot> topics() = 0;
+  // Of the groups that this node coordinates, in partitions that it leads.
+  [[nodiscard]] virtual rt::Task<GroupLags> group_lags() = 0;
+  // Clients are served; a node without a broker takes part in its quorum.
+  [[nodiscard]] virtual bool ready() const = 0;
+  // What the node is at until then: "opening the data directories".
+  [[nodiscard]] virtual std::string_view stage() const = 0;
+  // Name of an API for a label; empty when there is none with that key. From any thread.
+  [[nodiscard]] virtual std::string_view api_name(std::int16_t key) const = 0;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,161 @@
+// Broker is one node: broker, controller, or both in one process. It is an object without globals,
+// so that a simulator runs several. start() takes it through Kafka's start-up (data directories,
+// metadata log, quorum, registration, logs, unfencing, clients) and returns when clients are
+// served; stop() leaves the cluster in order and closes the logs. Both run on loop 0 and report
+// what went wrong as one sentence for the operator. Everything it is made of lives on loop 0 but
+// the shards, which live each on its own loop. Source:
+// core/.../{KafkaRaftServer,SharedServer,BrokerServer}.scala (4.4).
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/authorizer.h"
+#include "peers/controller_channel.h"
+#include "controller_server/controller_driver.h"
+#include "coordinator/group_count.h"
+#include "apis/offsets_topic.h"
+#include "membership/lifecycle.h"
+#include "membership/metadata_publisher.h"
+#include "server/admissions.h"
+#include "server/listeners.h"
+#include "membership/producer_ids.h"
+#include "quorum/raft_driver.h"
+#include "membership/replica_directories.h"
+#include "node/shard.h"
+#include "config/broker_config.h"
+#include "rt/loop.h"
+#include "rt/scope.h"
+#include "storage/storage.h"
+
+namespace moldau::broker {
+
+template <class T>
+using StartResult = std::expected<T, std::string>;
+
+// Who may do what. Outlives the broker; called from all loops.
+struct Guards {
+  const Authorizer* authorizer = nullptr;  // null: every client may do everything
+};
+
+class Broker {
+ public:
+  // `store`: sizes that no key of the configuration sets; the simulator makes them small.
+  Broker(rt::Loops loops, config::BrokerConfig config, Guards guards = {},
+         storage::LogStoreOptions store = {});
+  Broker(const Broker&) = delete;
+  Broker& operator=(const Broker&) = delete;
+  ~Broker();
+
+  [[nodiscard]] rt::Task<StartResult<void>> start();
+  // Ends a start() that is under way, with an error.
+  void abort_start() { scope_.stop(); }
+  // After start(), also one that failed.
+  [[nodiscard]] rt::Task<> stop();
+  // Ends when something happened that the node cannot go on with; says what.
+  [[nodiscard]] rt::Task<std::string> failure(rt::StopToken token);
+
+  [[nodiscard]] const config::BrokerConfig& config() const { return config_; }
+  [[nodiscard]] rt::Loop& loop0() const { return *loops_.front(); }
+  [[nodiscard]] rt::Loops loops() const { return loops_; }
+  [[nodiscard]] std::size_t shard_count() const { return shards_.size(); }
+  [[nodiscard]] Shard& shard(std::size_t index) const { return *shards_[index]; }
+  [[nodiscard]] const Authorizer& authorizer() const { return *guards_.authorizer; }
+  [[nodiscard]] base::BrokerId node_id() const { return config_.node_id; }
+  // Constant once storage is open.
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+
+  // Any loop.
+  [[nodiscard]] ImagePtr image() const { return publisher_->image(); }
+  [[nodiscard]] base::Offset image_offset() const { return publisher_->image_offset(); }
+  // Finalized kraft.version; it is a control record, not part of the image.
+  [[nodiscard]] std::int16_t kraft_level() const {
+    return kraft_level_.load(std::memory_order_acquire);
+  }
+  [[nodiscard]] GroupCount& group_count() { return group_count_; }
+  [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
+  [[nodiscard]] bool serving() const { return serving_.load(std::memory_order_acquire); }
+
+  // What start() is at, as a clause after "the node is"; loop 0.
+  [[nodiscard]] std::string_view stage() const { return stage_; }
+  // Which of the parts below are there already; loop 0, where they come and stay.
+  [[nodiscard]] bool has_storage() const { return storage_ != nullptr; }
+  [[nodiscard]] bool has_quorum() const { return raft_ != nullptr; }
+  [[nodiscard]] const Lifecycle* maybe_lifecycle() const { return lifecycle_.get(); }
+
+  // Loop 0.
+  [[nodiscard]] storage::Storage& storage() const { return *storage_; }
+  [[nodiscard]] RaftDriver& raft() const { return *raft_; }
+  [[nodiscard]] ControllerDriver& controller() const { return *controller_; }
+  [[nodiscard]] ControllerChannel& controller_channel() { return *controller_channel_; }
+  [[nodiscard]] MetadataPublisher& publisher() const { return *publisher_; }
+  [[nodiscard]] Lifecycle& lifecycle() const { return *lifecycle_; }
+  [[nodiscard]] ProducerIds& producer_ids() { return *producer_ids_; }
+  [[nodiscard]] ReplicaDirectories& replica_directories() { return *replica_directories_; }
+  [[nodiscard]] OffsetsTopic& offsets_topic() { return *offsets_topic_; }
+  // Where a listener was bound: tests and tools ask for port 0.
+  [[nodiscard]] const ListenerInfo* listener(std::string_view name) const {
+    return listeners_.find(name);
+  }
+
+  // Connections of the node's broker listeners; until the broker stops.
+  [[nodiscard]] Admissions& admissions() { return admissions_; }
+  [[nodiscard]] const Admissions& admissions() const { return admissions_; }
+  [[nodiscard]] rt::StopToken token() { return scope_.token(); }
+
+ private:
+  rt::Task<StartResult<void>> open_storage();
+  rt::Task<StartResult<void>> open_quorum();
+  rt::Task<StartResult<void>> bring_up();
+  rt::Task<StartResult<void>> start_broker();
+  rt::Task<StartResult<void>> register_controller();
+  // Partitions are served one by one as their logs are recovered: the log says how far that is.
+  rt::Task<> tell_recovery();
+  void follow_configs(const config::Layers& layers);
+  void follow_cordons(const std::vector<std::string>& paths);
+  // Opens and closes ports as wanted_network_ says, once clients are served.
+  void follow_listeners();
+  rt::Task<> change_listeners();
+  // Why the node cannot go on; nothing while it can.
+  [[nodiscard]] std::optional<std::string> failed() const;
+  [[nodiscard]] std::vector<base::DirectoryId> offline_directories() const;
+  [[nodiscard]] std::optional<std::vector<base::DirectoryId>> cordoned_directories() const;
+  [[nodiscard]] wire::BrokerRegistrationRequest registration() const;
+  [[nodiscard]] base::BrokerEpoch previous_broker_epoch() const;
+
+  rt::Loops loops_;
+  config::BrokerConfig config_;
+  std::string cluster_id_;
+  std::string_view stage_ = "reading its settings";
+  base::Uuid incarnation_;
+  AllowAll allow_all_;
+  Guards guards_;
+  storage::LogStoreOptions store_options_;
+  Admissions admissions_;   // before the servers, whose connections wait in it
+  GroupCount group_count_;  // before the shards, whose coordinators count in it
+  std::unique_ptr<storage::Storage> storage_;
+  std::vector<std::unique_ptr<Shard>> shards_;
+  std::unique_ptr<RaftDriver> raft_;
+  std::unique_ptr<ControllerDriver> controller_;
+  std::unique_ptr<MetadataPublisher> publisher_;
+  std::unique_ptr<ControllerChannel> controller_channel_;
+  std::unique_ptr<ProducerIds> producer_ids_;
+  std::unique_ptr<ReplicaDirectories> replica_directories_;
+  std::unique_ptr<OffsetsTopic> offsets_topic_;
+  std::unique_ptr<Lifecycle> lifecycle_;
+  Listeners listeners_;
+  std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
+  bool changing_listeners_ = false;
+  std::atomic<bool> serving_ = false;
+  std::atomic<std::int16_t> kraft_level_ = 0;
+  bool storage_usable_ = false;  // recovered: may be closed with a clean marker
+  rt::Scope scope_;
+};
+
+}  // namespace moldau::broker

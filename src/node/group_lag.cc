@@ -1,0 +1,153 @@
+#include "node/group_lag.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <optional>
+
+#include "node/broker.h"
+#include "coordinator/group_host.h"
+#include "apis/on_partition.h"
+#include "node/shard.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// Partitions that are looked at before others have their turn on the loop: some 100 us.
+constexpr std::size_t kLagsInTurnMax = 500;
+
+struct ListedOffsets {
+  std::vector<coord::ListedOffset> offsets;
+  std::size_t left_out = 0;
+};
+
+// How a group stands in a partition; its record's time may be known from the last time.
+struct Standing {
+  std::size_t number = 0;  // of the listed offset
+  base::TopicIdPartition id;
+  base::Offset committed;
+  std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
+  std::optional<base::Timestamp> time;
+  base::Offset end = base::kNoOffset;  // -1: the partition does not serve
+};
+
+rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
+  ListedOffsets listed;
+  shard.groups().for_each([&](const GroupDriver& driver) {
+    const std::uint64_t count = driver.offset_count();
+    auto offsets = driver.list_offsets(count_max - listed.offsets.size());
+    listed.left_out += count - std::min<std::uint64_t>(count, offsets.size());
+    std::ranges::move(offsets, std::back_inserter(listed.offsets));
+  });
+  co_return listed;
+}
+
+rt::Task<> look(Partition& partition, Standing& standing) {
+  const Partition::Use use(partition);
+  storage::Log& log = *partition.log();
+  standing.end = partition.readable_end(false);
+  // Retention, or DeleteRecords, may have passed the group by; and a log that was cut may end
+  // before what the group has read.
+  const base::Offset oldest = std::max(standing.committed, log.log_start_offset());
+  // Compaction may take the record that the group stands before.
+  const bool known = standing.oldest == oldest && !partition.config().cleanup_compact;
+  standing.oldest.reset();
+  if (oldest >= standing.end) co_return;
+  standing.oldest = oldest;
+  if (known) co_return;
+  // A log that cannot be read says so where it is served.
+  standing.time = (co_await log.time_at(oldest)).value_or(std::nullopt);
+}
+
+rt::Task<std::vector<Standing>> look_here(Shard& shard, std::vector<Standing> standings) {
+  std::size_t in_turn = 0;
+  for (Standing& standing : standings) {
+    Partition* partition = shard.partitions().find(standing.id);
+    const bool serves = partition != nullptr && !partition->opening() &&
+                        partition->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
+    if (serves) co_await look(*partition, standing);
+    if (++in_turn % kLagsInTurnMax == 0) co_await rt::sleep_for(shard.loop(), base::Duration(0));
+  }
+  co_return std::move(standings);
+}
+
+// What can still be read, as `moldau group` counts. What retention has taken is lost to the group:
+// it cannot catch up on it.
+std::int64_t records_of(const Standing& standing) {
+  return standing.oldest ? standing.end - *standing.oldest : 0;
+}
+
+std::optional<base::Duration> age_of(const Standing& standing, base::Timestamp now) {
+  if (!standing.oldest) return base::Duration(0);
+  if (!standing.time) return std::nullopt;
+  return std::chrono::milliseconds(std::max<std::int64_t>(now - *standing.time, 0));
+}
+
+// All offsets of a group are on one loop, so each loop may bring as many as there may be.
+rt::Task<ListedOffsets> list_all(Broker& broker) {
+  rt::CallAll<ListedOffsets> calls(broker.loop0());
+  for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+    calls.add(broker.shard(i).loop(), list_here(broker.shard(i), kGroupLagsMax));
+  }
+  ListedOffsets all;
+  for (ListedOffsets& listed : co_await calls) {
+    all.left_out += listed.left_out;
+    const std::size_t taken = std::min(listed.offsets.size(), kGroupLagsMax - all.offsets.size());
+    all.left_out += listed.offsets.size() - taken;
+    std::move(listed.offsets.begin(), listed.offsets.begin() + static_cast<std::ptrdiff_t>(taken),
+              std::back_inserter(all.offsets));
+  }
+  co_return all;
+}
+
+}  // namespace
+
+rt::Task<GroupLags> GroupLagReader::read() {
+  if (!broker_->serving()) co_return GroupLags{};
+  const ListedOffsets listed = co_await list_all(*broker_);
+  // By the loop of the partition.
+  std::vector<std::vector<Standing>> asked(broker_->shard_count());
+  const ImagePtr image = broker_->image();
+  for (std::size_t i = 0; i < listed.offsets.size(); ++i) {
+    const coord::ListedOffset& one = listed.offsets[i];
+    const metadata::Topic* topic = image->topic(one.partition.topic.view());
+    const auto place = locate(broker_->shard(0), topic, wire::ErrorCode::kUnknownTopicOrPartition,
+                              one.partition.partition);
+    // The topic is gone, or another one has its name.
+    if (!place || (!one.topic_id.is_zero() && one.topic_id != topic->id)) continue;
+    Standing standing{.number = i, .id = place->id, .committed = one.offset};
+    const auto known = known_.find({one.group, one.partition});
+    if (known != known_.end() && known->second.topic_id == topic->id) {
+      standing.oldest = known->second.offset;
+      standing.time = known->second.time;
+    }
+    asked[place->shard->loop().index()].push_back(standing);
+  }
+  rt::CallAll<std::vector<Standing>> looks(broker_->loop0());
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    looks.add(broker_->shard(i).loop(), look_here(broker_->shard(i), std::move(asked[i])));
+  }
+  GroupLags result{.lags = {}, .left_out = listed.left_out};
+  std::map<Key, Oldest> known;
+  const base::Timestamp now = broker_->loop0().wall_now();
+  for (const std::vector<Standing>& standings : co_await looks) {
+    for (const Standing& standing : standings) {
+      if (standing.end == base::kNoOffset) continue;
+      const coord::ListedOffset& one = listed.offsets[standing.number];
+      result.lags.push_back({.group = one.group,
+                             .partition = one.partition,
+                             .committed = standing.committed,
+                             .records = records_of(standing),
+                             .age = age_of(standing, now)});
+      if (!standing.oldest || !standing.time) continue;
+      known[{one.group, one.partition}] = {
+          .topic_id = standing.id.topic_id, .offset = *standing.oldest, .time = *standing.time};
+    }
+  }
+  known_ = std::move(known);
+  co_return result;
+}
+
+}  // namespace moldau::broker

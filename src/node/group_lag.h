@@ -1,0 +1,43 @@
+// GroupLagReader tells how far the groups of this node are behind: it lists their committed offsets
+// on the loops of the coordinators, and asks the loops of the partitions for their ends and for the
+// time of the first record that was not read. A group that is at the end, or has not moved since
+// the last time, costs no look into a log; one that keeps up is answered from the tail cache; one
+// that is far behind costs one read of batch headers. At most kGroupLagsMax offsets. Lives on loop
+// 0.
+#pragma once
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "node/admin.h"
+#include "coord/group_coordinator.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+class Broker;
+
+class GroupLagReader {
+ public:
+  explicit GroupLagReader(Broker& broker) : broker_(&broker) {}
+
+  rt::Task<GroupLags> read();
+
+ private:
+  using Key = std::pair<base::GroupId, base::TopicPartition>;
+  // The first record that a group has not read, and its time: neither changes while the group does
+  // not move, unless the topic is compacted.
+  struct Oldest {
+    base::TopicId topic_id;
+    base::Offset offset;
+    base::Timestamp time;
+  };
+
+  Broker* broker_;
+  std::map<Key, Oldest> known_;  // of the last time
+};
+
+}  // namespace moldau::broker

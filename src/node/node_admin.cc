@@ -1,0 +1,143 @@
+#include "node/node_admin.h"
+
+#include <limits>
+#include <optional>
+
+#include "node/read_topics.h"
+#include "rt/call_all.h"
+#include "wire/registry.h"
+
+namespace moldau::broker {
+namespace {
+
+GroupsSnapshot groups_of(Shard& shard) {
+  GroupsSnapshot groups;
+  shard.groups().for_each([&](const GroupDriver& driver) {
+    const auto metrics = driver.metrics();
+    if (!metrics) return;
+    groups.groups += metrics->groups;
+    groups.empty += metrics->groups_empty;
+    groups.preparing_rebalance += metrics->groups_preparing_rebalance;
+    groups.completing_rebalance += metrics->groups_completing_rebalance;
+    groups.stable += metrics->groups_stable;
+    groups.members += metrics->members;
+    groups.offsets += metrics->offsets;
+    groups.rebalances += metrics->rebalances_completed;
+    groups.offset_commits += metrics->offset_commits;
+    groups.memory_bytes += metrics->memory_bytes;
+  });
+  return groups;
+}
+
+rt::Task<ShardSnapshot> snapshot_here(Shard& shard) {
+  ShardSnapshot snapshot;
+  snapshot.requests = shard.stats();
+  if (shard.broker().has_storage()) snapshot.storage = shard.log_store().stats();
+  snapshot.loop = shard.loop().stats();
+  snapshot.partitions = shard.partitions().size();
+  snapshot.partitions_opening = shard.partitions().opening();
+  snapshot.partitions_waiting = shard.partitions().waiting();
+  snapshot.partitions_recovered = shard.partitions().recovery().done;
+  snapshot.partitions_to_recover = shard.partitions().recovery().total;
+  snapshot.connections = shard.connections();
+  snapshot.connections_accepted = shard.connections_accepted();
+  snapshot.requests_running = shard.requests_running();
+  snapshot.requests_parked = shard.requests_parked();
+  snapshot.frame_bytes = shard.frame_budget().used();
+  snapshot.answer_bytes = shard.answer_budget().used();
+  snapshot.fetch_sessions = shard.fetch_sessions().size();
+  snapshot.fetch_session_bytes = shard.fetch_sessions().memory_bytes();
+  snapshot.groups = groups_of(shard);
+  snapshot.limits = {{.name = "queued.max.request.bytes",
+                      .used = shard.frame_budget().used(),
+                      .max = shard.frame_budget().bytes_max()},
+                     {.name = "moldau.answer.bytes",
+                      .used = shard.answer_budget().used(),
+                      .max = shard.answer_budget().bytes_max()},
+                     {.name = "moldau.parked.requests.max",
+                      .used = shard.requests_parked(),
+                      .max = shard.limits().parked_max}};
+  co_return snapshot;
+}
+
+// Of the address that is nearest to its limit. Nothing when addresses have none: then there may be
+// as many as connections, and nobody needs to look at them.
+std::optional<LimitUse> use_by_address(const Admissions& admissions) {
+  const config::ConnectionLimits& limits = admissions.limits();
+  if (limits.per_address_max == std::numeric_limits<std::int32_t>::max() &&
+      limits.per_address_overrides.empty()) {
+    return std::nullopt;
+  }
+  std::int64_t used = 0;
+  std::int64_t max = limits.per_address_max;
+  for (const auto& [address, count] : admissions.by_address()) {
+    const auto own = limits.per_address_overrides.find(address);
+    const std::int64_t of_it =
+        own == limits.per_address_overrides.end() ? limits.per_address_max : own->second;
+    if (used > 0 && count * max <= used * of_it) continue;
+    used = count;
+    max = of_it;
+  }
+  return LimitUse{.name = "max.connections.per.ip",
+                  .used = static_cast<std::size_t>(used),
+                  .max = static_cast<std::size_t>(max)};
+}
+
+std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) {
+  const auto size = [](std::int32_t value) { return static_cast<std::size_t>(value); };
+  std::vector<LimitUse> limits = {{.name = "max.connections",
+                                   .used = size(broker.admissions().count()),
+                                   .max = size(broker.admissions().count_max())},
+                                  {.name = "moldau.partitions.max",
+                                   .used = node.partitions,
+                                   .max = size(broker.config().topics.partitions_in_cluster_max)},
+                                  {.name = "moldau.groups.max",
+                                   .used = broker.group_count().count(),
+                                   .max = broker.group_count().count_max()}};
+  if (const auto use = use_by_address(broker.admissions())) limits.push_back(*use);
+  return limits;
+}
+
+}  // namespace
+
+rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
+  NodeSnapshot node;
+  node.node_id = broker_->node_id();
+  node.cluster_id = broker_->cluster_id();
+  node.lifecycle = broker_->config().is_broker ? "starting" : "controller";
+  if (const Lifecycle* lifecycle = broker_->maybe_lifecycle()) {
+    node.lifecycle = to_string(lifecycle->state());
+    node.broker_epoch = lifecycle->broker_epoch();
+  }
+  if (broker_->has_quorum()) {
+    const auto leader = broker_->raft().leader_and_epoch();
+    node.quorum_leader = leader.leader.value_or(base::kNoBroker);
+    node.quorum_epoch = leader.epoch;
+    node.metadata_high_watermark = broker_->raft().high_watermark().value_or(base::kNoOffset);
+    node.metadata_end = broker_->raft().next_offset();
+  }
+  node.metadata_offset = broker_->image_offset();
+  const ImagePtr image = broker_->image();
+  node.topics = image->topics().size();
+  node.partitions = image->partition_count();
+  node.metadata_bytes = image->memory_bytes();
+  if (broker_->has_storage()) node.directories = broker_->storage().space();
+  rt::CallAll<ShardSnapshot> calls(broker_->loop0());
+  for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
+    calls.add(broker_->shard(i).loop(), snapshot_here(broker_->shard(i)));
+  }
+  node.shards = co_await calls;
+  node.limits = limits_of(*broker_, node);
+  co_return node;
+}
+
+rt::Task<TopicsSnapshot> NodeAdmin::topics() { co_return co_await read_topics(*broker_); }
+
+rt::Task<GroupLags> NodeAdmin::group_lags() { co_return co_await group_lag_.read(); }
+
+std::string_view NodeAdmin::api_name(std::int16_t key) const {
+  const wire::ApiInfo* info = wire::find_api(key);
+  return info == nullptr ? std::string_view() : info->name;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,26 @@
+// NodeAdmin answers Admin's questions about a Broker. Loop 0.
+#pragma once
+
+#include "node/admin.h"
+#include "node/broker.h"
+#include "node/group_lag.h"
+
+namespace moldau::broker {
+
+class NodeAdmin final : public Admin {
+ public:
+  explicit NodeAdmin(Broker& broker) : broker_(&broker), group_lag_(broker) {}
+
+  [[nodiscard]] rt::Task<NodeSnapshot> snapshot() override;
+  [[nodiscard]] rt::Task<TopicsSnapshot> topics() override;
+  [[nodiscard]] rt::Task<GroupLags> group_lags() override;
+  [[nodiscard]] bool ready() const override { return broker_->serving(); }
+  [[nodiscard]] std::string_view stage() const override { return broker_->stage(); }
+  [[nodiscard]] std::string_view api_name(std::int16_t key) const override;
+
+ private:
+  Broker* broker_;
+  GroupLagReader group_lag_;
+};
+
+}  // namespace moldau::broker

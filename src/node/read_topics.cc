@@ -1,0 +1,134 @@
+#include "node/read_topics.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+
+#include "node/shard.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// Partitions that are looked at before others have their turn on the loop: some 100 us.
+constexpr std::size_t kPartitionsInTurnMax = 500;
+
+using ByName = std::map<base::TopicName, TopicSnapshot>;
+
+void add_registration(const metadata::Partition& registered, const config::TopicConfig& config,
+                      PartitionSnapshot& seen) {
+  seen.leader_is_preferred = registered.has_preferred_leader();
+  seen.replicas = registered.replicas.size();
+  seen.in_sync = registered.isr.size();
+  const auto wanted = static_cast<std::size_t>(config.min_insync_replicas);
+  seen.in_sync_min = std::min(wanted, seen.replicas);
+}
+
+// One that rests: nobody has ever written to it.
+void add_resting(Shard& shard, const base::TopicIdPartition& id, ByName& topics) {
+  const ImagePtr image = shard.image();
+  const metadata::Topic* topic = image->topic(id.topic_id);
+  const metadata::Partition* registered = image->partition(id);
+  const config::TopicConfig* config = shard.partitions().config_at_rest(id.topic_id);
+  if (registered == nullptr || config == nullptr) return;  // removed meanwhile
+  PartitionSnapshot& seen = topics[topic->name].partitions.emplace_back();
+  seen.partition = id.partition;
+  seen.leads = registered->leader == shard.node_id();
+  add_registration(*registered, *config, seen);
+}
+
+rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
+  const Partition::Use use(partition);
+  seen.leads = partition.is_leader();
+  storage::Log* log = partition.log();
+  if (log == nullptr) co_return;
+  seen.log_start = log->log_start_offset();
+  seen.log_end = log->end_offset();
+  seen.bytes = log->prepared() ? log->size_bytes() : co_await log->bytes_on_disk();
+}
+
+// Says when a walk over partitions has to let others in.
+class Turn {
+ public:
+  [[nodiscard]] bool is_over_after(std::size_t partitions) {
+    seen_ += partitions;
+    if (seen_ < kPartitionsInTurnMax) return false;
+    seen_ = 0;
+    return true;
+  }
+
+ private:
+  std::size_t seen_ = 0;
+};
+
+rt::Task<ByName> topics_here(Shard& shard) {
+  ByName topics;
+  Turn turn;
+  for (const base::TopicIdPartition& id : shard.partitions().ids()) {
+    if (Partition* partition = shard.partitions().find_awake(id); partition != nullptr) {
+      TopicSnapshot& topic = topics[partition->topic()];
+      topic.traffic += partition->traffic();
+      PartitionSnapshot& seen = topic.partitions.emplace_back();
+      seen.partition = id.partition;
+      const ImagePtr image = shard.image();
+      const metadata::Partition* registered = image->partition(id);
+      if (registered != nullptr) add_registration(*registered, partition->config(), seen);
+      co_await look(*partition, seen);
+    } else if (shard.partitions().holds(id)) {
+      add_resting(shard, id, topics);
+    }
+    if (turn.is_over_after(1)) co_await rt::sleep_for(shard.loop(), {});
+  }
+  co_return topics;
+}
+
+rt::Task<ControllerSnapshot> look_at_cluster(rt::Loop& loop, ImagePtr image) {
+  ControllerSnapshot seen;
+  for (const auto& [id, broker] : image->brokers()) {
+    ++(broker.fenced ? seen.brokers_fenced : seen.brokers_active);
+  }
+  Turn turn;
+  for (const auto& [id, topic] : image->topics()) {
+    for (const auto& [index, partition] : topic->partitions) {
+      if (!partition.has_leader()) ++seen.partitions_offline;
+      if (!partition.has_preferred_leader()) ++seen.partitions_not_preferred;
+      if (turn.is_over_after(1)) co_await rt::sleep_for(loop, {});
+    }
+  }
+  co_return seen;
+}
+
+}  // namespace
+
+rt::Task<TopicsSnapshot> read_topics(Broker& broker) {
+  TopicsSnapshot all;
+  if (!broker.serving()) co_return all;
+  rt::CallAll<ByName> calls(broker.loop0());
+  for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+    calls.add(broker.shard(i).loop(), topics_here(broker.shard(i)));
+  }
+  ByName topics;
+  Turn turn;
+  for (ByName& part : co_await calls) {
+    for (auto& [name, found] : part) {
+      TopicSnapshot& topic = topics[name];
+      topic.topic = name;
+      topic.traffic += found.traffic;
+      std::ranges::move(found.partitions, std::back_inserter(topic.partitions));
+      if (turn.is_over_after(found.partitions.size())) co_await rt::sleep_for(broker.loop0(), {});
+    }
+  }
+  for (auto& [name, topic] : topics) {
+    std::ranges::sort(topic.partitions, {}, &PartitionSnapshot::partition);
+    const std::size_t partitions = topic.partitions.size();
+    all.topics.push_back(std::move(topic));
+    if (turn.is_over_after(partitions)) co_await rt::sleep_for(broker.loop0(), {});
+  }
+  if (broker.has_quorum() && broker.raft().leader_and_epoch().leader == broker.node_id()) {
+    all.controller = co_await look_at_cluster(broker.loop0(), broker.image());
+  }
+  co_return all;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,263 @@
+#include "replication/partition_host.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "node/broker.h"
+#include "node/shard.h"
+#include "replication/topic_lookup.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+
+namespace {
+
+// A log that could not be opened for want of space or files is tried again after so long, and twice
+// as long each time.
+constexpr base::Duration kOpenPauseMin = std::chrono::seconds(1);
+constexpr base::Duration kOpenPauseMax = std::chrono::seconds(30);
+
+}  // namespace
+
+PartitionHost::PartitionHost(Shard& shard)
+    : shard_(&shard), removed_(shard.loop()), changing_(shard.loop()) {}
+PartitionHost::~PartitionHost() = default;
+
+Partition* PartitionHost::find(const base::TopicIdPartition& id) {
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end()) return nullptr;
+  if (found->second == nullptr) wake(id, found->second);
+  return found->second.get();
+}
+
+Partition* PartitionHost::find_awake(const base::TopicIdPartition& id) const {
+  const auto found = partitions_.find(id);
+  return found == partitions_.end() ? nullptr : found->second.get();
+}
+
+const config::TopicConfig* PartitionHost::config_at_rest(const base::TopicId& topic) const {
+  const auto found = resting_.find(topic);
+  return found == resting_.end() ? nullptr : found->second.config.get();
+}
+
+std::vector<base::TopicIdPartition> PartitionHost::ids() const {
+  std::vector<base::TopicIdPartition> ids;
+  ids.reserve(partitions_.size());
+  for (const auto& [id, partition] : partitions_) ids.push_back(id);
+  return ids;
+}
+
+void PartitionHost::for_each(const std::function<void(Partition&)>& visit) const {
+  std::vector<Partition*> ordered;
+  ordered.reserve(partitions_.size());
+  for (const auto& [id, partition] : partitions_) {
+    if (partition != nullptr) ordered.push_back(partition.get());
+  }
+  std::ranges::sort(ordered, {}, [](const Partition* partition) { return partition->id(); });
+  for (Partition* partition : ordered) visit(*partition);
+}
+
+void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex index,
+                           std::shared_ptr<const config::TopicConfig> config, bool at_start) {
+  const base::TopicIdPartition id{.topic_id = topic.id, .partition = index};
+  const metadata::Partition* registration = topic.partitions.find(index);
+  ASSERT(registration != nullptr);
+  const auto [at, is_new] = partitions_.try_emplace(id);
+  std::unique_ptr<Partition>& slot = at->second;
+  if (slot != nullptr) {
+    follow(*slot, *registration);
+  } else if (may_rest(topic, index, *registration)) {
+    RestingTopic& resting = resting_[topic.id];
+    resting.config = std::move(config);
+    if (is_new) ++resting.partitions;
+  } else if (is_new) {
+    begin(slot, topic, index, std::move(config), !at_start);
+  } else {
+    wake(id, slot);
+  }
+}
+
+// Without files there is nothing to open; without other replicas nobody to follow, or to be
+// followed by; and with one data directory, which the controller knows of, nothing to tell.
+bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex index,
+                             const metadata::Partition& registration) const {
+  const Broker& broker = shard_->broker();
+  if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
+  if (is_internal_topic(topic.name.view())) return false;
+  const storage::DataDirectory* directory =
+      broker.storage().find_directory(registration.directory_of(shard_->node_id()));
+  return directory != nullptr &&
+         !directory->partitions().contains({.topic = topic.name, .partition = index});
+}
+
+// It goes on resting when the topic is gone, of which this loop is about to hear, or the loop
+// stops.
+void PartitionHost::wake(const base::TopicIdPartition& id, std::unique_ptr<Partition>& slot) {
+  const auto image = shard_->image();
+  const metadata::Topic* topic = image->topic(id.topic_id);
+  if (topic == nullptr || changing_.stop_requested()) return;
+  begin(slot, *topic, id.partition, resting_.at(id.topic_id).config, true);
+  rests_no_more(id.topic_id);
+}
+
+void PartitionHost::rests_no_more(const base::TopicId& topic) {
+  const auto found = resting_.find(topic);
+  if (--found->second.partitions == 0) resting_.erase(found);
+}
+
+void PartitionHost::begin(std::unique_ptr<Partition>& slot, const metadata::Topic& topic,
+                          base::PartitionIndex index,
+                          std::shared_ptr<const config::TopicConfig> config, bool is_new) {
+  const base::TopicIdPartition id{.topic_id = topic.id, .partition = index};
+  slot = std::make_unique<Partition>(*shard_, id, topic.name, std::move(config));
+  if (topic.name.view() == kOffsetsTopic) shard_->groups().hold(*slot);
+  if (!is_new) ++recovery_.total;
+  changing_.spawn(open(slot.get(), is_new));
+}
+
+void PartitionHost::follow(Partition& partition, const metadata::Partition& registration) {
+  partition.set_registration(registration);
+  const storage::Log* log = partition.log();
+  if (log == nullptr || registration.directory_of(shard_->node_id()) == log->directory_id()) return;
+  shard_->tell_directory(partition.id(), log->directory_id());
+}
+
+// The controller takes a replica for well whose directory it does not know.
+void PartitionHost::tell_offline(const Partition& partition) {
+  const auto image = shard_->image();
+  const metadata::Partition* registration = image->partition(partition.id());
+  const metadata::BrokerRegistration* self = image->broker(shard_->node_id());
+  if (registration == nullptr || self == nullptr) return;
+  if (!self->has_online_dir(registration->directory_of(self->id))) return;
+  shard_->tell_directory(partition.id(), base::kDirectoryLost);
+}
+
+void PartitionHost::remove(const base::TopicIdPartition& id) {
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end()) return;
+  if (found->second == nullptr) {
+    rests_no_more(id.topic_id);
+    partitions_.erase(found);
+    return;
+  }
+  const std::uint64_t removal = ++removals_;
+  Partition* partition = found->second.get();
+  leaving_.emplace(removal, std::move(found->second));
+  partitions_.erase(found);
+  partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);
+  if (const auto at = waiting_.find(partition); at != waiting_.end()) at->second.request_stop();
+  changing_.spawn(close_and_delete(removal, partition));
+}
+
+rt::Task<> PartitionHost::removed() {
+  const std::uint64_t upto = removals_;
+  while (!leaving_.empty() && leaving_.begin()->first <= upto) co_await removed_.wait();
+}
+
+void PartitionHost::set_configs(const Configs& configs) {
+  for (auto& [topic, resting] : resting_) {
+    const auto found = configs.find(topic);
+    if (found != configs.end()) resting.config = found->second;
+  }
+  for_each([&](Partition& partition) {
+    const auto found = configs.find(partition.id().topic_id);
+    if (found != configs.end()) partition.set_config(found->second);
+  });
+}
+
+rt::Task<> PartitionHost::stop() {
+  std::vector<Partition*> partitions;
+  for_each([&](Partition& partition) { partitions.push_back(&partition); });
+  for (Partition* partition : partitions) {
+    partition->stop(wire::ErrorCode::kNotLeaderOrFollower);
+  }
+  for (auto& [partition, waiting] : waiting_) waiting.request_stop();
+  co_await changing_.stop_and_join();
+  for (Partition* partition : partitions) {
+    co_await partition->idle();
+    partition->detach();
+  }
+}
+
+rt::Task<storage::Result<storage::Log*>> PartitionHost::open_log(Partition& partition,
+                                                                 bool is_new) {
+  co_return co_await shard_->open_log(partition.topic(), partition.id(), is_new, partition.config(),
+                                      partition);
+}
+
+// The image may have moved on while the log was opened, and the partition may even be gone: it is
+// then deleted by the task that its removal has started, which waits for the end of this one.
+rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
+  const Partition::Use use(*partition);
+  auto opened = co_await open_log(*partition, is_new);
+  if (!is_new) ++recovery_.done;
+  if (!opened && storage::passes(opened.error())) {
+    opened = co_await open_later(*partition, is_new, opened.error());
+    if (!opened && storage::passes(opened.error())) co_return;  // It is about to go.
+  }
+  if (!opened) {
+    if (opened.error().offline) {
+      tell_offline(*partition);
+    } else {
+      LOG_ERROR(shard_->loop().log(), "partition",
+                "cannot open the log of {topic}-{partition}: {error}", partition->topic(),
+                partition->id().partition, opened.error().message);
+    }
+    partition->failed_to_open();
+    co_return;
+  }
+  partition->opened(**opened);
+  // They may have changed while the log was opened, which takes as long as its recovery.
+  (*opened)->set_options(shard_->log_options(partition->config()));
+  const auto image = shard_->image();
+  const metadata::Partition* registration = image->partition(partition->id());
+  if (registration != nullptr) follow(*partition, *registration);
+  partition->opening_done();
+}
+
+// Clients are told to try again meanwhile.
+rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& partition,
+                                                                   bool is_new,
+                                                                   storage::Error cause) {
+  LOG_WARN(shard_->loop().log(), "partition",
+           "cannot open the log of {topic}-{partition} yet: {error}; that is tried again until it "
+           "works",
+           partition.topic(), partition.id().partition, cause.message);
+  shard_->loop().mark("partition waits to be opened");
+  partition.failed_to_open();
+  storage::Result<storage::Log*> opened = std::unexpected(std::move(cause));
+  rt::StopSource& stop = waiting_[&partition];
+  if (changing_.stop_requested()) stop.request_stop();
+  base::Duration pause = kOpenPauseMin;
+  while (!opened && storage::passes(opened.error()) &&
+         co_await rt::sleep_for(shard_->loop(), pause, rt::StopToken(stop))) {
+    opened = co_await open_log(partition, is_new);
+    pause = std::min(2 * pause, kOpenPauseMax);
+  }
+  waiting_.erase(&partition);
+  if (opened) {
+    LOG_INFO(shard_->loop().log(), "partition", "{topic}-{partition} is served now",
+             partition.topic(), partition.id().partition);
+  }
+  co_return std::move(opened);
+}
+
+rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition) {
+  co_await shard_->groups().release(*partition);
+  co_await partition->idle();
+  partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);
+  if (storage::Log* log = partition->log(); log != nullptr) {
+    partition->detach();
+    const auto deleted = co_await shard_->log_store().remove(*log);
+    if (!deleted && !deleted.error().offline) {
+      LOG_ERROR(shard_->loop().log(), "partition",
+                "cannot delete the log of {topic}-{partition}: {error}", partition->topic(),
+                partition->id().partition, deleted.error().message);
+    }
+  }
+  leaving_.erase(removal);
+  removed_.notify_all();
+}
+
+}  // namespace moldau::broker

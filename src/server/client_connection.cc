@@ -1,0 +1,319 @@
+#include "server/client_connection.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <vector>
+
+#include "base/endian.h"
+#include "server/request_trace.h"
+#include "node/shard.h"
+#include "rt/sleep.h"
+#include "wire/frame.h"
+#include "wire/request_header.h"
+
+namespace moldau::broker {
+namespace {
+
+// Answers that are ready together leave in one send, up to this many, in pieces: one that was taken
+// is progress that look() sees, so they are small where that may decide.
+constexpr std::size_t kAnswersPerSendMax = 16;
+constexpr std::size_t kSendPieceBytes = std::size_t{128} << 10;
+
+std::size_t piece_bytes(const AnswerBudget& budget) {
+  return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
+}
+
+using FrameSize = std::array<std::byte, sizeof(std::int32_t)>;
+
+}  // namespace
+
+ClientConnection::ClientConnection(Shard& shard, const ListenerInfo& listener,
+                                   rt::ConnectionPtr connection)
+    : shard_(&shard),
+      listener_(&listener),
+      connection_(std::move(connection)),
+      frames_(*connection_, shard.frame_budget(), shard.limits().request_bytes_max),
+      changed_(shard.loop()),
+      moved_at_(shard.loop().now()),
+      progress_at_(moved_at_),
+      within_budget_at_(moved_at_),
+      scope_(shard.loop()) {}
+
+ClientConnection::~ClientConnection() { shard_->answer_budget().give_back(unsent_bytes_); }
+
+ClientConnection::Look ClientConnection::look(base::Instant now) {
+  const std::uint64_t moved = frames_.received_bytes() + sent_bytes_;
+  // An answer that waits for the one before it is not the peer's fault.
+  const bool holds_memory = frames_.waits_for_peer() || sending_;
+  if (moved != moved_bytes_) {
+    moved_bytes_ = moved;
+    moved_at_ = now;
+  }
+  if (!holds_memory || moved - progress_bytes_ >= kProgressBytesMin) {
+    progress_bytes_ = moved;
+    progress_at_ = now;
+  }
+  if (!frames_.over_budget() || !shard_->frame_budget().contended()) within_budget_at_ = now;
+  const bool stalls = now - progress_at_ > kStallMax;
+  const bool keeps_others = now - within_budget_at_ > kOverBudgetMax;
+  return {.idle = now - moved_at_,
+          .stalls_in_frame = frames_.waits_for_peer() && (stalls || keeps_others),
+          .stalls_in_answer = sending_ && stalls};
+}
+
+void ClientConnection::close() {
+  if (closing_) return;
+  closing_ = true;
+  connection_->close();
+  scope_.stop();
+  changed_.notify_all();
+}
+
+rt::Task<> ClientConnection::run() {
+  scope_.spawn(write_answers());
+  co_await read_requests();
+  // What was accepted is served to its end: its answers may still reach a half-closed peer.
+  while (!slots_.empty() && !closing_) co_await changed_.wait();
+  close();
+  co_await scope_.join();
+  // Whoever gave up waiting for an answer had good reason to: that request counts, too.
+  const base::Instant now = shard_->loop().now();
+  for (const Slot& slot : slots_) {
+    if (slot.ready) shard_->count_request(slot.request, slot.request.phases(now, now), peer());
+  }
+}
+
+rt::Task<> ClientConnection::read_requests() {
+  while (!closing_) {
+    if (alone_ && !co_await request_alone_ends()) co_return;
+    const bool may_pause = shard_->quotas().enabled() || muted_until_ > shard_->loop().now();
+    if (may_pause && !co_await pause_ends()) co_return;
+    if (is_full()) co_await wait_for_room();
+    if (closing_) co_return;
+    auto frame = co_await frames_.next(scope_.token());
+    if (!frame) {
+      if (frame.error() == FrameError::kNegative || frame.error() == FrameError::kOversized) {
+        refuse("a frame may have 0.." + std::to_string(shard_->limits().request_bytes_max) +
+                   " bytes (socket.request.max.bytes), not",
+               frames_.refused_size());
+      }
+      co_return;
+    }
+    if (!co_await dispatch(std::move(*frame))) co_return;
+  }
+}
+
+bool ClientConnection::is_full() const {
+  return slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax ||
+         shard_->answer_budget().full();
+}
+
+rt::Task<> ClientConnection::wait_for_room() {
+  while (!closing_ && (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax)) {
+    co_await changed_.wait();
+  }
+  // The node's own channel to its controller never waits for clients.
+  if (listener_->kind == ListenerKind::kController) co_return;
+  while (!closing_ && shard_->answer_budget().full()) {
+    co_await shard_->answer_budget().returned(scope_.token());
+  }
+}
+
+rt::Task<bool> ClientConnection::request_alone_ends() {
+  const auto begun = co_await frames_.begin();
+  // The client has closed its side: it may still read the answer, but it waits for nothing more.
+  if (!begun) scope_.stop();
+  while (begun && alone_ && !closing_) co_await changed_.wait();
+  co_return begun && !closing_;
+}
+
+// Only begun: a whole frame would hold memory that others wait for. What is whole already when an
+// answer brings the pause is served, and the pause begins behind it.
+rt::Task<bool> ClientConnection::pause_ends() {
+  const auto begun = co_await frames_.begin();
+  while (begun && !closing_ && muted_until_ > shard_->loop().now()) {
+    co_await rt::sleep_until(shard_->loop(), muted_until_, scope_.token());
+  }
+  co_return begun && !closing_;
+}
+
+rt::Task<bool> ClientConnection::dispatch(Frame frame) {
+  const base::Instant arrived = shard_->loop().now();
+  Request request{.context = {}, .frame = frame.bytes};
+  wire::Reader in(frame.bytes);
+  if (frame.bytes.size() < 2 * sizeof(std::int16_t)) {
+    refuse("the frame is too short for a request header, bytes",
+           static_cast<std::int64_t>(frame.bytes.size()));
+    co_return false;
+  }
+  const auto key = base::load_be<std::int16_t>(frame.bytes.data());
+  const auto version = base::load_be<std::int16_t>(frame.bytes.data() + sizeof(std::int16_t));
+  const Api* api = find_api(key, listener_->kind);
+  if (api == nullptr) {
+    refuse("this listener does not serve api key", key);
+    co_return false;
+  }
+  wire::RequestHeader header;
+  if (!wire::decode_request_header(header, in)) {
+    refuse("unreadable request header of api key", key);
+    co_return false;
+  }
+  const bool served = version >= api->min_version && version <= api->max_version;
+  if (!served && api->key != wire::ApiKey::kApiVersions) {
+    refuse("unsupported version of the api key; version", version);
+    co_return false;
+  }
+  request.body_from = in.position();
+  request.context = {.listener = listener_,
+                     .principal = {},
+                     .peer = connection_->peer(),
+                     .server_name = {},
+                     .client_id = header.client_id.value_or(""),
+                     .api_key = api->key,
+                     .api_version = version,
+                     .correlation_id = header.correlation_id,
+                     .peer_gone = scope_.token()};
+  if (!api->pipelined) {
+    while (running_ > 0 && !closing_) co_await changed_.wait();
+  }
+  Slot& slot = slots_.emplace_back(std::move(frame.share));
+  slot.request = {.api_key = api->key,
+                  .api_version = version,
+                  .correlation_id = header.correlation_id,
+                  .client_id = std::move(header.client_id).value_or(""),
+                  .arrived = arrived,
+                  .began = arrived,
+                  .ready = arrived};
+  request.share = &slot.share;
+  ++running_;
+  shard_->request_began(may_wait_for_others(api->key));
+  if (!api->pipelined) {
+    alone_ = true;
+    scope_.spawn(serve_alone(*api, std::move(request), slot));
+    co_return true;
+  }
+  scope_.spawn(serve(*api, std::move(request), slot));
+  co_return true;
+}
+
+rt::Task<> ClientConnection::serve_alone(const Api& api, Request request, Slot& slot) {
+  co_await serve(api, std::move(request), slot);
+  alone_ = false;
+}
+
+rt::Task<> ClientConnection::serve(const Api& api, Request request, Slot& slot) {
+  slot.request.began = shard_->loop().now();
+  base::Logger& log = shard_->loop().log();
+  if (log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
+    trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
+  }
+  const Serve handler = api.on(listener_->kind);
+  Quotas& quotas = shard_->quotas();
+  if (auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt) {
+    slot.answer =
+        co_await Quotas::FirstRun(quotas, std::move(*owner), handler(*shard_, std::move(request)));
+  } else {
+    slot.answer = co_await handler(*shard_, std::move(request));
+  }
+  if (slot.answer.frame && log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
+    trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
+  }
+  slot.ready = true;
+  slot.request.ready = shard_->loop().now();
+  slot.request.committing = slot.answer.committing;
+  slot.request.waiting = api.waits_for_others(listener_->kind)
+                             ? slot.request.ready - slot.request.began
+                             : slot.answer.waiting;
+  --running_;
+  shard_->request_ended(may_wait_for_others(api.key));
+  slot.share.release();
+  if (!slot.answer.errors.empty()) shard_->stats().of(api.key).errors += slot.answer.errors;
+  if (slot.answer.throttle.count() > 0) {
+    shard_->stats().of(api.key).count_throttled(slot.answer.throttle);
+    muted_until_ = std::max(muted_until_, shard_->loop().now() + slot.answer.throttle);
+  }
+  unsent_bytes_ += slot.answer_bytes();
+  shard_->answer_budget().add(slot.answer_bytes());
+  changed_.notify_all();
+}
+
+rt::Task<> ClientConnection::write_answers() {
+  while (!closing_) {
+    if (slots_.empty() || !slots_.front().ready) {
+      co_await changed_.wait();
+      continue;
+    }
+    if (!co_await send_ready()) co_return close();
+  }
+}
+
+rt::Task<bool> ClientConnection::send_ready() {
+  std::array<FrameSize, kAnswersPerSendMax> sizes;
+  std::vector<base::Bytes> slices;
+  std::size_t count = 0;
+  std::size_t total = 0;
+  bool hang_up = false;
+  const base::Instant sending = shard_->loop().now();
+  for (const Slot& slot : slots_) {
+    if (!slot.ready || count == kAnswersPerSendMax || hang_up) break;
+    hang_up = slot.answer.close;
+    if (slot.answer.frame) {
+      base::store_be(sizes[count].data(), static_cast<std::int32_t>(slot.answer.frame->size()));
+      slices.emplace_back(sizes[count]);
+      for (const auto& part : slot.answer.frame->parts()) slices.push_back(part.span());
+      total += sizes[count].size() + slot.answer.frame->size();
+    }
+    ++count;
+  }
+  sending_ = true;
+  if (total > piece_bytes(shard_->answer_budget())) {
+    if (!co_await send_in_pieces(slices)) co_return false;
+  } else if (!slices.empty()) {
+    if (!co_await connection_->send(slices)) co_return false;
+    sent_bytes_ += total;
+  }
+  sending_ = false;
+  const base::Instant sent = shard_->loop().now();
+  for (std::size_t i = 0; i < count; ++i) {
+    const ServedRequest& request = slots_.front().request;
+    shard_->count_request(request, request.phases(sending, sent), peer());
+    const std::size_t bytes = slots_.front().answer_bytes();
+    unsent_bytes_ -= bytes;
+    shard_->answer_budget().give_back(bytes);
+    slots_.pop_front();
+  }
+  changed_.notify_all();
+  co_return !hang_up;
+}
+
+rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> slices) {
+  std::vector<base::Bytes> piece;
+  std::size_t sent_of_first = 0;
+  while (!slices.empty()) {
+    const std::size_t most = piece_bytes(shard_->answer_budget());
+    std::size_t room = most;
+    piece.clear();
+    while (!slices.empty() && room > 0) {
+      const base::Bytes rest = slices.front().subspan(sent_of_first);
+      piece.push_back(rest.first(std::min(rest.size(), room)));
+      room -= piece.back().size();
+      sent_of_first += piece.back().size();
+      if (sent_of_first < slices.front().size()) break;
+      slices = slices.subspan(1);
+      sent_of_first = 0;
+    }
+    const auto sent = co_await connection_->send(piece);
+    if (!sent) co_return false;
+    sent_bytes_ += most - room;
+  }
+  co_return true;
+}
+
+void ClientConnection::refuse(std::string_view why, std::int64_t detail) {
+  shard_->peer_log().write(base::LogLevel::kWarn,
+                           "closing the connection from {} on listener {}: {} {}",
+                           {connection_->peer().to_string(), listener_->name, why, detail});
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,73 @@
+#include "server/frame_budget.h"
+
+namespace moldau::broker {
+
+bool FrameBudget::Share::fits(std::size_t bytes) const {
+  return budget_->used_ + bytes <= budget_->bytes_max_ / (known_ ? 1 : 2);
+}
+
+rt::Task<bool> FrameBudget::Share::take(std::size_t bytes, rt::StopToken token) {
+  const bool small = bytes_ + bytes <= kSmallFrameBytes;
+  Line& line = budget_->line_of(*this);
+  const bool someone_waits = line.turn.available() == 0;
+  if (!small && !over_ && (!fits(bytes) || someone_waits)) {
+    ++budget_->waiting_;
+    bool stopped = !co_await line.turn.acquire(1, token);
+    if (!stopped) {
+      while (!stopped && !fits(bytes) && (budget_->will_return() || line.one_is_over)) {
+        stopped = !co_await budget_->returned_.wait(token);
+      }
+      line.turn.release(1);
+    }
+    --budget_->waiting_;
+    if (stopped) co_return false;
+    // Those behind it go on as soon as they fit, however long its frame takes.
+    if (!fits(bytes)) over_ = line.one_is_over = true;
+  }
+  budget_->used_ += bytes;
+  bytes_ += bytes;
+  co_return !token.stop_requested();
+}
+
+void FrameBudget::Share::complete() {
+  ASSERT(!complete_);
+  complete_ = true;
+  budget_->complete_bytes_ += bytes_;
+  budget_->end_over(*this);
+}
+
+void FrameBudget::Share::add(std::size_t bytes) {
+  ASSERT(complete_);
+  bytes_ += bytes;
+  budget_->used_ += bytes;
+  budget_->complete_bytes_ += bytes;
+}
+
+void FrameBudget::Share::park() {
+  ASSERT(complete_);
+  complete_ = false;
+  budget_->complete_bytes_ -= bytes_;
+  budget_->returned_.notify_all();
+}
+
+void FrameBudget::Share::release() {
+  budget_->give_back(*this);
+  bytes_ = 0;
+  complete_ = false;
+}
+
+void FrameBudget::end_over(Share& share) {
+  if (!std::exchange(share.over_, false)) return;
+  line_of(share).one_is_over = false;
+  returned_.notify_all();
+}
+
+void FrameBudget::give_back(Share& share) {
+  ASSERT(used_ >= share.bytes_);
+  used_ -= share.bytes_;
+  if (share.complete_) complete_bytes_ -= share.bytes_;
+  end_over(share);
+  returned_.notify_all();
+}
+
+}  // namespace moldau::broker

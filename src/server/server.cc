@@ -1,0 +1,152 @@
+#include "server/server.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "node/broker.h"
+#include "node/shard.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+// After a failed accept (no descriptors left, mostly) the loop waits before it tries again.
+constexpr base::Duration kAcceptRetryDelay = 100ms;
+constexpr base::Duration kLookPause = 1s;
+// Connections of a loop that wait for their admission at a time: most often for microseconds.
+constexpr std::size_t kAdmittingMax = 16;
+
+}  // namespace
+
+Server::Server(Shard& shard, ListenerInfo listener)
+    : shard_(&shard),
+      listener_(std::move(listener)),
+      log_(shard.loop(), "network", 1),
+      admitted_(shard.loop()),
+      scope_(shard.loop()) {}
+
+rt::Task<rt::IoResult<void>> Server::listen() {
+  acceptor_ = CO_TRY(co_await shard_->loop().net().listen(listener_.bind));
+  listener_.bind.port = acceptor_->local().port;
+  co_return {};
+}
+
+const rt::Endpoint& Server::bound() const { return listener_.bind; }
+
+void Server::serve() {
+  scope_.spawn(accept_loop());
+  scope_.spawn(watch());
+}
+
+void Server::close_port() {
+  if (acceptor_ != nullptr) acceptor_->close();
+}
+
+rt::Task<> Server::stop() {
+  close_port();
+  for (ClientConnection& connection : connections_) connection.close();
+  co_await scope_.stop_and_join();
+}
+
+rt::Task<> Server::accept_loop() {
+  while (!scope_.stop_requested()) {
+    auto connection = co_await acceptor_->accept(scope_.token());
+    if (!connection) {
+      const bool closed = connection.error().code == rt::IoErrorCode::kStopped;
+      if (closed || scope_.stop_requested()) co_return;
+      log_.write(base::LogLevel::kWarn,
+                 "cannot accept on listener {}: {}; trying again every 100 ms",
+                 {listener_.name, connection.error().to_string()});
+      co_await rt::sleep_for(shard_->loop(), kAcceptRetryDelay, scope_.token());
+      continue;
+    }
+    // Controllers and brokers of the cluster have their own listener: clients cannot crowd them
+    // out.
+    if (listener_.kind != ListenerKind::kBroker) {
+      scope_.spawn(run_connection(std::move(*connection)));
+      continue;
+    }
+    // Who comes after them waits, too, in the system's queue.
+    while (admitting_ == kAdmittingMax && !scope_.stop_requested()) {
+      co_await admitted_.wait(scope_.token());
+    }
+    ++admitting_;
+    scope_.spawn(run_client(std::move(*connection)));
+  }
+}
+
+rt::Task<> Server::run_client(rt::ConnectionPtr connection) {
+  const Arrival arrival{.listener = listener_.name, .address = connection->peer().host};
+  const Admission admission = co_await shard_->admit(arrival);
+  --admitting_;
+  admitted_.notify_one();
+  const bool over = admission.pause.count() > 0 &&
+                    !co_await rt::sleep_for(shard_->loop(), admission.pause, scope_.token());
+  if (over || admission.refused) {
+    connection->close();
+  } else {
+    co_await run_connection(std::move(connection));
+  }
+  co_await shard_->leave(arrival);
+}
+
+rt::Task<> Server::run_connection(rt::ConnectionPtr connection) {
+  connections_.emplace_front(*shard_, listener_, std::move(connection));
+  const auto here = connections_.begin();
+  if (scope_.stop_requested()) here->close();
+  co_await here->run();
+  connections_.erase(here);
+}
+
+// As in Kafka it counts when bytes last moved, not whether a request is in progress: a peer that
+// does not take its answer, or vanished, has no claim on its place.
+rt::Task<> Server::watch() {
+  const base::Duration idle_max = shard_->limits().idle_max;
+  const bool never = idle_max.count() < 0;
+  while (co_await rt::sleep_for(shard_->loop(), kLookPause, scope_.token())) {
+    const base::Instant now = shard_->loop().now();
+    // To close one gives back only what it holds itself: frames or answers.
+    const bool frames_wait = shard_->frame_budget().contended();
+    const bool answers_wait = shard_->answer_budget().full();
+    for (ClientConnection& connection : connections_) {
+      const ClientConnection::Look seen = connection.look(now);
+      if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {
+        shard_->peer_log().write(base::LogLevel::kWarn,
+                                 "closing the connection from {} on listener {}: it holds memory "
+                                 "that others wait for, and does not get on",
+                                 {connection.peer().to_string(), listener_.name});
+        connection.close();
+      } else if (!never && seen.idle > idle_max) {
+        connection.close();
+      }
+    }
+    if (listener_.kind == ListenerKind::kBroker) close_excess(now);
+  }
+}
+
+// max.connections was lowered. Each server closes its share. Which of them close one more changes
+// from look to look, for some may have none.
+void Server::close_excess(base::Instant now) {
+  const auto excess = static_cast<std::size_t>(shard_->broker().admissions().excess());
+  if (excess == 0) return;
+  std::vector<std::pair<base::Duration, ClientConnection*>> silent;
+  for (ClientConnection& connection : connections_) {
+    silent.emplace_back(connection.look(now).idle, &connection);
+  }
+  const std::size_t servers = servers_.load(std::memory_order_relaxed);
+  const std::size_t place = place_.load(std::memory_order_relaxed) +
+                            static_cast<std::size_t>(now.since_start / kLookPause);
+  const std::size_t share = excess / servers + (place % servers < excess % servers ? 1 : 0);
+  const std::size_t count = std::min(share, silent.size());
+  std::ranges::partial_sort(silent, silent.begin() + static_cast<std::ptrdiff_t>(count),
+                            std::greater(), [](const auto& each) { return each.first; });
+  for (std::size_t i = 0; i < count; ++i) silent[i].second->close();
+}
+
+}  // namespace moldau::broker
