@@ -3,14 +3,14 @@
 # archive member that defines the same symbols.
 set(storage ${PROJECT_SOURCE_DIR}/src/storage/internal)
 set(coord ${PROJECT_SOURCE_DIR}/src/coord/internal)
-set(broker ${PROJECT_SOURCE_DIR}/src/broker)
+set(src ${PROJECT_SOURCE_DIR}/src)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc ${storage}/committer.cc ${storage}/compaction.cc ${storage}/log_change.cc
           ${storage}/log_cleaner.cc ${storage}/log_files.cc ${storage}/log_loader.cc
           ${storage}/log_mending.cc ${storage}/space_budget.cc ${storage}/storage_recovery.cc
           ${storage}/journal_replay.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/sync.cc
-          ${broker}/groups/group_driver.cc ${broker}/quorum/loop_raft_driver.cc
+          ${src}/coordinator/group_driver.cc ${src}/quorum/loop_raft_driver.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "node/broker.h"
 #include "config/broker_config.h"
+#include "node/broker.h"
 #include "rt/scope.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"

@@ -2,11 +2,11 @@
 // whichever step of the deletion the crash fell into.
 #include <gtest/gtest.h>
 
-#include "node/server_properties_test.h"
 #include "client/admin.h"
 #include "client/cluster.h"
 #include "client/producer.h"
 #include "config/broker_config.h"
+#include "node/server_properties_test.h"
 #include "rt/disk.h"
 #include "rt/scope.h"
 #include "sim/runtime/node.h"

@@ -4,12 +4,12 @@
 #include <memory>
 #include <string>
 
-#include "node/broker.h"
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/producer.h"
 #include "client/settings_admin.h"
 #include "config/broker_config.h"
+#include "node/broker.h"
 #include "rt/scope.h"
 #include "sim/runtime/file_system.h"
 #include "sim/runtime/node.h"

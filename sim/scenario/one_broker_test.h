@@ -11,10 +11,10 @@
 
 #include <gtest/gtest.h>
 
-#include "node/server_properties_test.h"
 #include "client/channel.h"
 #include "client/cluster.h"
 #include "config/broker_config.h"
+#include "node/server_properties_test.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/run_task.h"
 #include "sim/runtime/simulation.h"

@@ -14,7 +14,7 @@ using Type = ResourceType;
 
 constexpr std::string_view kDenied = "Authorization failed.";
 
-bool may_all(const Shard& shard, const RequestContext& context, Operation operation) {
+bool may_all(const ApiContext& shard, const RequestContext& context, Operation operation) {
   return shard.authorizer().authorize(context, operation, Type::kCluster, kClusterResource);
 }
 
@@ -45,7 +45,7 @@ void deny(wire::DeleteTopicsResponse& refused, std::optional<base::TopicName> na
 
 }  // namespace
 
-wire::CreateTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::CreateTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::CreateTopicsRequest& request) {
   wire::CreateTopicsResponse refused;
   if (may_all(shard, context, Operation::kCreate)) return refused;
@@ -63,7 +63,7 @@ wire::CreateTopicsResponse take_refused(const Shard& shard, const RequestContext
   return refused;
 }
 
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::CreateTopicsResponse& response, wire::CreateTopicsResponse refused) {
   for (auto& topic : response.topics) {
     if (topic.error_code != ErrorCode::kNone) continue;
@@ -77,7 +77,7 @@ void add_refused(const Shard& shard, const RequestContext& context,
 }
 
 // A topic that may be seen and does not exist is left to the core, which says so.
-wire::DeleteTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::DeleteTopicsRequest& request) {
   wire::DeleteTopicsResponse refused;
   if (may_all(shard, context, Operation::kDelete)) return refused;
@@ -109,12 +109,12 @@ wire::DeleteTopicsResponse take_refused(const Shard& shard, const RequestContext
   return refused;
 }
 
-void add_refused(const Shard&, const RequestContext&, wire::DeleteTopicsResponse& response,
+void add_refused(const ApiContext&, const RequestContext&, wire::DeleteTopicsResponse& response,
                  wire::DeleteTopicsResponse refused) {
   append(response.responses, std::move(refused.responses));
 }
 
-wire::CreatePartitionsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::CreatePartitionsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                             wire::CreatePartitionsRequest& request) {
   wire::CreatePartitionsResponse refused;
   const Names names = names_of(request);
@@ -128,7 +128,7 @@ wire::CreatePartitionsResponse take_refused(const Shard& shard, const RequestCon
   return refused;
 }
 
-void add_refused(const Shard&, const RequestContext&, wire::CreatePartitionsResponse& response,
+void add_refused(const ApiContext&, const RequestContext&, wire::CreatePartitionsResponse& response,
                  wire::CreatePartitionsResponse refused) {
   append(response.results, std::move(refused.results));
 }
@@ -137,7 +137,7 @@ namespace {
 
 // A resource that appears twice, and a type that nobody knows, are left to the core.
 template <class Response, class AlterRequest>
-Response take_refused_changes(const Shard& shard, const RequestContext& context,
+Response take_refused_changes(const ApiContext& shard, const RequestContext& context,
                               AlterRequest& request) {
   Response refused;
   std::map<std::pair<std::int8_t, std::string>, int> count;
@@ -178,23 +178,23 @@ Response take_refused_changes(const Shard& shard, const RequestContext& context,
 
 }  // namespace
 
-wire::IncrementalAlterConfigsResponse take_refused(const Shard& shard,
+wire::IncrementalAlterConfigsResponse take_refused(const ApiContext& shard,
                                                    const RequestContext& context,
                                                    wire::IncrementalAlterConfigsRequest& request) {
   return take_refused_changes<wire::IncrementalAlterConfigsResponse>(shard, context, request);
 }
 
-wire::AlterConfigsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::AlterConfigsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::AlterConfigsRequest& request) {
   return take_refused_changes<wire::AlterConfigsResponse>(shard, context, request);
 }
 
-void add_refused(const Shard&, const RequestContext&, wire::AlterConfigsResponse& response,
+void add_refused(const ApiContext&, const RequestContext&, wire::AlterConfigsResponse& response,
                  wire::AlterConfigsResponse refused) {
   append(response.responses, std::move(refused.responses));
 }
 
-void add_refused(const Shard&, const RequestContext&,
+void add_refused(const ApiContext&, const RequestContext&,
                  wire::IncrementalAlterConfigsResponse& response,
                  wire::IncrementalAlterConfigsResponse refused) {
   append(response.responses, std::move(refused.responses));

@@ -4,38 +4,38 @@
 // loop of the connection. Source: core/.../server/ControllerApis.scala (4.4).
 #pragma once
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "controller_server/controller_answers.h"
-#include "server/request_context.h"
-#include "node/shard.h"
 #include "rt/call.h"
+#include "server/request_context.h"
 
 namespace moldau::broker {
 
 // Takes what is not allowed out of the request, and yields the answers for it.
-wire::CreateTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::CreateTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::CreateTopicsRequest& request);
-wire::DeleteTopicsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::DeleteTopicsRequest& request);
-wire::CreatePartitionsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::CreatePartitionsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                             wire::CreatePartitionsRequest& request);
-wire::IncrementalAlterConfigsResponse take_refused(const Shard& shard,
+wire::IncrementalAlterConfigsResponse take_refused(const ApiContext& shard,
                                                    const RequestContext& context,
                                                    wire::IncrementalAlterConfigsRequest& request);
-wire::AlterConfigsResponse take_refused(const Shard& shard, const RequestContext& context,
+wire::AlterConfigsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::AlterConfigsRequest& request);
 
 // Puts the core's answer together with that, and hides what the principal may not read.
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::CreateTopicsResponse& response, wire::CreateTopicsResponse refused);
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::DeleteTopicsResponse& response, wire::DeleteTopicsResponse refused);
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::CreatePartitionsResponse& response, wire::CreatePartitionsResponse refused);
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::IncrementalAlterConfigsResponse& response,
                  wire::IncrementalAlterConfigsResponse refused);
-void add_refused(const Shard& shard, const RequestContext& context,
+void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::AlterConfigsResponse& response, wire::AlterConfigsResponse refused);
 
 // From which version on a client whose quota of changed partitions is used up is refused; an older
@@ -51,7 +51,8 @@ inline constexpr std::int16_t kStrictQuotaSince<wire::CreatePartitionsRequest> =
 
 // On loop 0, where the controller lives. The log tells what has changed.
 template <class Request>
-rt::Task<ResponseOf<Request>> decide(Broker& broker, RequestContext context, Request request) {
+rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext context,
+                                     Request request) {
   AdminChanges changes;
   ResponseOf<Request> response;
   if constexpr (kStrictQuotaSince<Request> < 0) {
@@ -69,7 +70,8 @@ rt::Task<ResponseOf<Request>> decide(Broker& broker, RequestContext context, Req
 }
 
 template <class Request>
-rt::Task<ResponseOf<Request>> handle_admin(Shard& shard, RequestContext context, Request request) {
+rt::Task<ResponseOf<Request>> handle_admin(ApiContext& shard, RequestContext context,
+                                           Request request) {
   ResponseOf<Request> refused = take_refused(shard, context, request);
   auto response = co_await rt::call(shard.loop(), shard.broker().loop0(),
                                     decide<Request>(shard.broker(), context, std::move(request)));

@@ -1,10 +1,10 @@
 #include "apis/allowed_operations.h"
 
-#include "node/shard.h"
+#include "apis/api_context.h"
 
 namespace moldau::broker {
 
-std::int32_t allowed_operations(const Shard& shard, const RequestContext& context,
+std::int32_t allowed_operations(const ApiContext& shard, const RequestContext& context,
                                 ResourceType type, std::string_view name, std::int32_t all) {
   std::int32_t allowed = 0;
   for (int operation = 0; operation < 31; ++operation) {

@@ -10,7 +10,7 @@
 
 namespace moldau::broker {
 
-class Shard;
+class ApiContext;
 
 // Bits of the operations on a resource, by AclOperation's numbers.
 inline constexpr std::int32_t kTopicOperations =
@@ -21,8 +21,8 @@ inline constexpr std::int32_t kClusterOperations =
     (1 << 5) | (1 << 7) | (1 << 8) | (1 << 9) | (1 << 10) | (1 << 11) | (1 << 12);
 
 // Those of `all` that are allowed.
-[[nodiscard]] std::int32_t allowed_operations(const Shard& shard, const RequestContext& context,
-                                              ResourceType type, std::string_view name,
-                                              std::int32_t all);
+[[nodiscard]] std::int32_t allowed_operations(const ApiContext& shard,
+                                              const RequestContext& context, ResourceType type,
+                                              std::string_view name, std::int32_t all);
 
 }  // namespace moldau::broker

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "controller_server/controller_answers.h"
 #include "apis/admin_checks.h"
 #include "apis/append.h"
 #include "apis/config_resources.h"
@@ -18,6 +17,7 @@
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/unused_settings.h"
+#include "controller_server/controller_answers.h"
 
 namespace moldau::broker {
 namespace {
@@ -95,7 +95,8 @@ AlteredValues altered_values(config::Values values, const Incremental& resource)
 }
 
 template <class Resource>
-std::optional<ConfigRefusal> check_broker_change(const Shard& shard, const Resource& resource) {
+std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
+                                                 const Resource& resource) {
   const std::string& name = resource.resource_name;
   if (!name.empty()) {
     const auto node = parse_node_name(name);
@@ -129,12 +130,12 @@ std::optional<ConfigRefusal> check_broker_change(const Shard& shard, const Resou
 }
 
 // Kafka serves loggers only with the newer request.
-rt::Task<Verdict> judge_logger(Shard&, RequestContext, Legacy resource, bool) {
+rt::Task<Verdict> judge_logger(ApiContext&, RequestContext, Legacy resource, bool) {
   co_return Verdict{
       .answered = true,
       .refusal = bad_change("Unknown resource type " + std::to_string(resource.resource_type))};
 }
-rt::Task<Verdict> judge_logger(Shard& shard, RequestContext context, Incremental resource,
+rt::Task<Verdict> judge_logger(ApiContext& shard, RequestContext context, Incremental resource,
                                bool validate_only) {
   if (!shard.authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
                                     kClusterResource)) {
@@ -147,7 +148,7 @@ rt::Task<Verdict> judge_logger(Shard& shard, RequestContext context, Incremental
 }
 
 template <class Resource>
-rt::Task<Verdict> judge_change(Shard& shard, RequestContext context, Resource resource,
+rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resource resource,
                                bool validate_only) {
   auto refusal = check_names(resource);
   const auto type = static_cast<ConfigType>(resource.resource_type);
@@ -170,7 +171,7 @@ ResourceName resource_of(const Resource& resource) {
 }
 
 template <class Request>
-rt::Task<std::vector<Verdict>> judge_changes(Shard& shard, RequestContext context,
+rt::Task<std::vector<Verdict>> judge_changes(ApiContext& shard, RequestContext context,
                                              const Request& request) {
   std::map<ResourceName, int> count;
   for (const auto& resource : request.resources) ++count[resource_of(resource)];
@@ -203,7 +204,7 @@ std::expected<base::SharedBytes, wire::WireError> frame_of_rest(
   return TRY(out.finish()).flatten();
 }
 
-Answer refuse_to_forward(Shard& shard, const RequestContext& context, wire::WireError error) {
+Answer refuse_to_forward(ApiContext& shard, const RequestContext& context, wire::WireError error) {
   LOG_WARN(
       shard.loop().log(), "network",
       "closing the connection from {peer}: its request cannot be passed on to the controller, api "
@@ -252,7 +253,7 @@ ResponseOf<AlterRequest> in_order(const AlterRequest& request, const std::vector
 }
 
 template <class AlterRequest>
-rt::Task<Answer> serve_alteration(Shard& shard, Request request) {
+rt::Task<Answer> serve_alteration(ApiContext& shard, Request request) {
   AlterRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   const auto verdicts = co_await judge_changes(shard, request.context, message);
@@ -276,17 +277,17 @@ rt::Task<Answer> serve_alteration(Shard& shard, Request request) {
 
 }  // namespace
 
-rt::Task<Answer> serve_alter_configs(Shard& shard, Request request) {
+rt::Task<Answer> serve_alter_configs(ApiContext& shard, Request request) {
   co_return co_await serve_alteration<wire::AlterConfigsRequest>(shard, std::move(request));
 }
 
-rt::Task<Answer> serve_incremental_alter_configs(Shard& shard, Request request) {
+rt::Task<Answer> serve_incremental_alter_configs(ApiContext& shard, Request request) {
   co_return co_await serve_alteration<wire::IncrementalAlterConfigsRequest>(shard,
                                                                             std::move(request));
 }
 
 rt::Task<wire::IncrementalAlterConfigsResponse> handle_controllers_alter_configs(
-    Shard& shard, RequestContext context, wire::IncrementalAlterConfigsRequest request) {
+    ApiContext& shard, RequestContext context, wire::IncrementalAlterConfigsRequest request) {
   wire::IncrementalAlterConfigsResponse levels;
   const auto is_logger = [](const Incremental& resource) {
     return static_cast<ConfigType>(resource.resource_type) == ConfigType::kBrokerLogger;

@@ -5,11 +5,11 @@
 #include <map>
 #include <string>
 
-#include "controller_server/admin_changes.h"
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "controller_server/admin_changes.h"
 #include "replication/route.h"
-#include "node/shard.h"
 #include "rt/call_all.h"
 
 namespace moldau::broker {
@@ -40,13 +40,14 @@ bool fits_a_directory_name(const base::TopicPartition& partition) {
              ->partition == partition;
 }
 
-bool all_work(const Broker& broker) {
+bool all_work(const BrokerServices& broker) {
   return std::ranges::all_of(broker.config().log.dirs, [&](const std::string& path) {
     return broker.storage().working_directory(path) != nullptr;
   });
 }
 
-rt::Task<BegunMove> move_here(Shard& shard, base::TopicIdPartition id, storage::DataDirectory& to) {
+rt::Task<BegunMove> move_here(ApiContext& shard, base::TopicIdPartition id,
+                              storage::DataDirectory& to) {
   Partition* partition = shard.partitions().find(id);
   if (partition == nullptr) co_return BegunMove{.error = ErrorCode::kReplicaNotAvailable};
   const Partition::Use use(*partition);
@@ -65,10 +66,10 @@ rt::Task<BegunMove> move_here(Shard& shard, base::TopicIdPartition id, storage::
 }  // namespace
 
 rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
-    Shard& shard, RequestContext context, wire::AlterReplicaLogDirsRequest request) {
+    ApiContext& shard, RequestContext context, wire::AlterReplicaLogDirsRequest request) {
   const bool allowed = shard.authorizer().authorize(context, Operation::kAlter,
                                                     ResourceType::kCluster, kClusterResource);
-  const Broker& broker = shard.broker();
+  const BrokerServices& broker = shard.broker();
   const auto& paths = broker.config().log.dirs;
   const ImagePtr image = shard.image();
   const WantedPaths wanted = wanted_paths_of(request);
@@ -91,7 +92,7 @@ rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
       refused[name] = ErrorCode::kReplicaNotAvailable;
     } else {
       const base::TopicIdPartition id{.topic_id = topic->id, .partition = name.partition};
-      Shard& holder = broker.shard(loop_of(id, broker.shard_count()));
+      ApiContext& holder = broker.shard(loop_of(id, broker.shard_count()));
       calls.add(holder.loop(), move_here(holder, id, *to));
     }
   }

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "apis/api_context.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 #include "wire/frame.h"
 #include "wire/response_header.h"
 
@@ -28,13 +28,13 @@ std::size_t decoded_bytes_max(const Request& request) {
   return std::min(std::max({dense, free, kDecodedBytesMin}), wire::kDecodedBytesDefault);
 }
 
-bool has_quotas(const Shard& shard) { return shard.quotas().enabled(); }
+bool has_quotas(const ApiContext& shard) { return shard.quotas().enabled(); }
 
-rt::Task<base::Milliseconds32> pause_after_request(Shard& shard, RequestContext context) {
+rt::Task<base::Milliseconds32> pause_after_request(ApiContext& shard, RequestContext context) {
   co_return co_await shard.quotas().pause_after_request(std::move(context));
 }
 
-Answer refuse_malformed(Shard& shard, const RequestContext& context, const wire::Reader& in) {
+Answer refuse_malformed(ApiContext& shard, const RequestContext& context, const wire::Reader& in) {
   shard.peer_log().write(
       base::LogLevel::kWarn,
       "closing the connection from {}: malformed request, api key {} version {}, at byte {} of its "
@@ -44,7 +44,7 @@ Answer refuse_malformed(Shard& shard, const RequestContext& context, const wire:
   return {.frame = std::nullopt, .close = true};
 }
 
-Answer refuse_unencodable(Shard& shard, const RequestContext& context, wire::WireError error) {
+Answer refuse_unencodable(ApiContext& shard, const RequestContext& context, wire::WireError error) {
   LOG_ERROR(
       shard.loop().log(), "network",
       "closing the connection from {}: the answer to api key {} version {} cannot be encoded: "

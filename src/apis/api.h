@@ -11,9 +11,10 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "server/frame_budget.h"
-#include "server/request_context.h"
 #include "rt/task.h"
+#include "server/frame_budget.h"
+#include "server/request.h"
+#include "server/request_context.h"
 #include "wire/api_key.h"
 #include "wire/error_counts.h"
 #include "wire/reader.h"
@@ -21,42 +22,9 @@
 
 namespace moldau::broker {
 
-class Shard;
+class ApiContext;
 
-// What goes back to the client.
-struct Answer {
-  // Response header and body, without the size; nothing when the request wants no answer (acks=0).
-  std::optional<base::ByteChain> frame;
-  // The request was unreadable, or the protocol asks to hang up.
-  bool close = false;
-  // Says that this node is not the active controller: who forwarded the request looks for the one
-  // that is.
-  bool not_controller = false;
-  // How long the connection is not read after this: quotas, and polls that may not wait.
-  base::Milliseconds32 throttle{0};
-  // What it tells of errors, for the metrics.
-  wire::ErrorCounts errors{};
-  // Of the time that the handler took: until the records were on disk, and for records to come.
-  base::Duration committing{0};
-  base::Duration waiting{0};
-};
-
-// A request as it came: `body_from` is where the request's body starts in the frame.
-struct Request {
-  RequestContext context;
-  base::SharedBytes frame;
-  std::size_t body_from = 0;
-  // What the frame holds of the loop's budget, until the answer is sent; null in some tests.
-  FrameBudget::Share* share = nullptr;
-};
-
-using Serve = rt::Task<Answer> (*)(Shard& shard, Request request);
-
-// The answer may come only when others have done something, however fast the node is.
-[[nodiscard]] constexpr bool may_wait_for_others(wire::ApiKey key) {
-  return key == wire::ApiKey::kJoinGroup || key == wire::ApiKey::kSyncGroup ||
-         key == wire::ApiKey::kFetch;
-}
+using Serve = rt::Task<Answer> (*)(ApiContext& shard, Request request);
 
 struct Api {
   wire::ApiKey key;
@@ -69,11 +37,6 @@ struct Api {
 
   [[nodiscard]] Serve on(ListenerKind listener) const {
     return listener == ListenerKind::kBroker ? on_broker : on_controller;
-  }
-  // All the time until the answer counts as that; a broker's fetch tells it itself.
-  [[nodiscard]] bool waits_for_others(ListenerKind listener) const {
-    return may_wait_for_others(key) &&
-           (key != wire::ApiKey::kFetch || listener == ListenerKind::kController);
   }
 };
 
@@ -88,15 +51,15 @@ void encode_response_header(const RequestContext& context, wire::Writer& out);
 // The frame of a response; closes the connection when the response cannot be encoded, which is a
 // bug of ours that the log names.
 template <class Response>
-Answer answer(Shard& shard, const RequestContext& context, const Response& response);
+Answer answer(ApiContext& shard, const RequestContext& context, const Response& response);
 
 // An answer's block takes at most this much at once; it grows when more has to be copied into it.
 inline constexpr std::size_t kAnswerBlockBytes = std::size_t{64} << 10;
 
 // Decodes, handles, encodes: the `serve` of a row.
 template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(Shard&, RequestContext, RequestType)>
-rt::Task<Answer> serve(Shard& shard, Request request);
+          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
+rt::Task<Answer> serve(ApiContext& shard, Request request);
 
 // A decoded request may take this many times its frame, or what is free in the loop's budget if
 // that is more. The densest honest requests (topics with names of a few bytes) stay well below.
@@ -107,22 +70,22 @@ inline constexpr std::size_t kDecodedBytesMin = std::size_t{64} << 10;
 [[nodiscard]] std::size_t decoded_bytes_max(const Request& request);
 // Whether any client has a quota; and how long this one has to pause after a request for which only
 // the time counts.
-[[nodiscard]] bool has_quotas(const Shard& shard);
-[[nodiscard]] rt::Task<base::Milliseconds32> pause_after_request(Shard& shard,
+[[nodiscard]] bool has_quotas(const ApiContext& shard);
+[[nodiscard]] rt::Task<base::Milliseconds32> pause_after_request(ApiContext& shard,
                                                                  RequestContext context);
 
 // A frame that is not what its header claims: logged once with the peer; the connection is closed,
 // as Kafka does.
-[[nodiscard]] Answer refuse_malformed(Shard& shard, const RequestContext& context,
+[[nodiscard]] Answer refuse_malformed(ApiContext& shard, const RequestContext& context,
                                       const wire::Reader& in);
-[[nodiscard]] Answer refuse_unencodable(Shard& shard, const RequestContext& context,
+[[nodiscard]] Answer refuse_unencodable(ApiContext& shard, const RequestContext& context,
                                         wire::WireError error);
 
 // Decodes the body; nothing, or the answer that refuses it when it is malformed. What it took
 // counts against the loop's budget like the frame, so that many connections cannot grow without
 // end. Bytes that are left over are ignored, as Kafka does.
 template <class RequestType>
-[[nodiscard]] std::optional<Answer> read_body(Shard& shard, const Request& request,
+[[nodiscard]] std::optional<Answer> read_body(ApiContext& shard, const Request& request,
                                               RequestType& message) {
   wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
   if (!decode(message, request.context.api_version, in)) {
@@ -136,7 +99,7 @@ template <class RequestType>
 }
 
 template <class Response>
-Answer answer(Shard& shard, const RequestContext& context, const Response& response) {
+Answer answer(ApiContext& shard, const RequestContext& context, const Response& response) {
   // Records are not copied into the block: most of a large answer needs no room in it.
   const std::size_t size = encoded_size(response, context.api_version) + sizeof(std::int64_t);
   wire::Writer out(std::min(size, kAnswerBlockBytes));
@@ -149,7 +112,7 @@ Answer answer(Shard& shard, const RequestContext& context, const Response& respo
 
 // The answer, which says how long the connection pauses after it.
 template <class Response>
-Answer throttled_answer(Shard& shard, const RequestContext& context, Response& response,
+Answer throttled_answer(ApiContext& shard, const RequestContext& context, Response& response,
                         base::Milliseconds32 throttle) {
   if constexpr (requires { response.throttle_time_ms; }) {
     if (throttle.count() > 0) response.throttle_time_ms = throttle;
@@ -160,8 +123,8 @@ Answer throttled_answer(Shard& shard, const RequestContext& context, Response& r
 }
 
 template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(Shard&, RequestContext, RequestType)>
-rt::Task<Answer> serve(Shard& shard, Request request) {
+          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
+rt::Task<Answer> serve(ApiContext& shard, Request request) {
   RequestType message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   Response response = co_await kHandle(shard, request.context, std::move(message));

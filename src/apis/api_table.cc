@@ -60,7 +60,7 @@ constexpr Serve kDescribeQuorum =
                                      &RaftDriver::describe_quorum, Operation::kDescribe>>;
 
 template <class Request, class Response,
-          rt::Task<Response> (*kHandle)(Shard&, RequestContext, Request)>
+          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, Request)>
 constexpr Api by_broker() {
   return row<Request>(&serve<Request, Response, kHandle>, nullptr);
 }

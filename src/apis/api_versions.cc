@@ -3,9 +3,9 @@
 // itself, so that any client can step down.
 #include <algorithm>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 #include "metadata/metadata_version.h"
 
 namespace moldau::broker {
@@ -30,7 +30,7 @@ void list_apis(wire::ApiVersionsResponse& response, ListenerKind listener) {
   }
 }
 
-void list_features(wire::ApiVersionsResponse& response, const Broker& broker,
+void list_features(wire::ApiVersionsResponse& response, const BrokerServices& broker,
                    std::int16_t version) {
   const ImagePtr image = broker.image();
   for (const metadata::SupportedFeature& feature : metadata::supported_features()) {
@@ -64,7 +64,7 @@ bool is_valid_software_text(std::string_view text) {
   return std::ranges::all_of(text, [&](char c) { return alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-wire::ErrorCode check(const Shard& shard, const RequestContext& context,
+wire::ErrorCode check(const ApiContext& shard, const RequestContext& context,
                       const wire::ApiVersionsRequest& request) {
   if (context.api_version >= kTargetVersion &&
       request.cluster_id.has_value() != (request.node_id != base::kNoBroker)) {
@@ -85,7 +85,7 @@ wire::ErrorCode check(const Shard& shard, const RequestContext& context,
 
 }  // namespace
 
-rt::Task<Answer> serve_api_versions(Shard& shard, Request request) {
+rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
   RequestContext& context = request.context;
   wire::ApiVersionsResponse response;
   const Api* self =

@@ -1,12 +1,12 @@
 #include "apis/ask_coordinator.h"
 
-#include "node/broker.h"
-#include "replication/topic_lookup.h"
+#include "apis/broker_services.h"
 #include "coord/group_partition.h"
+#include "replication/topic_lookup.h"
 
 namespace moldau::broker {
 
-std::expected<Located, wire::ErrorCode> locate_coordinator(Shard& asking,
+std::expected<Located, wire::ErrorCode> locate_coordinator(ApiContext& asking,
                                                            const base::GroupId& group) {
   const ImagePtr image = asking.image();
   const metadata::Topic* topic = image->topic(kOffsetsTopic);

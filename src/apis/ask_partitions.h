@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "apis/api_context.h"
 #include "apis/on_partition.h"
-#include "node/shard.h"
 #include "rt/call.h"
 #include "rt/scope.h"
 #include "rt/task.h"
@@ -28,7 +28,7 @@ struct PartitionQuestion {
 
 // Asks one partition, on its loop.
 template <class Answer, class Terms>
-using AskPartition = rt::Task<Answer> (*)(Shard&, base::TopicIdPartition, Terms);
+using AskPartition = rt::Task<Answer> (*)(ApiContext&, base::TopicIdPartition, Terms);
 
 namespace internal {
 
@@ -46,7 +46,7 @@ rt::Task<> ask_next(std::vector<PartitionQuestion<Answer, Terms>>& questions, st
 // On the loop of the partitions.
 template <class Answer, class Terms>
 rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
-    Shard& shard, std::vector<PartitionQuestion<Answer, Terms>> questions,
+    ApiContext& shard, std::vector<PartitionQuestion<Answer, Terms>> questions,
     AskPartition<Answer, Terms> ask) {
   std::size_t next = 0;
   rt::Scope asking(shard.loop());
@@ -58,10 +58,10 @@ rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
 }
 
 template <class Answer, class Terms>
-rt::Task<> ask_shard(Shard& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
+rt::Task<> ask_shard(ApiContext& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
                      AskPartition<Answer, Terms> ask,
                      std::vector<PartitionQuestion<Answer, Terms>>& answered) {
-  Shard& shard = *questions.front().at.shard;
+  ApiContext& shard = *questions.front().at.shard;
   auto answers =
       co_await rt::call(asking.loop(), shard.loop(), ask_here(shard, std::move(questions), ask));
   std::ranges::move(answers, std::back_inserter(answered));
@@ -72,7 +72,7 @@ rt::Task<> ask_shard(Shard& asking, std::vector<PartitionQuestion<Answer, Terms>
 // The questions with their answers, in any order.
 template <class Answer, class Terms>
 rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_partitions(
-    Shard& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
+    ApiContext& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
     AskPartition<Answer, Terms> ask) {
   using Questions = std::vector<PartitionQuestion<Answer, Terms>>;
   std::vector<Questions> by_shard;

@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/forward.h"
-#include "node/shard.h"
 #include "rt/call.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -23,7 +23,7 @@ constexpr base::Milliseconds32 kAutoCreateTimeout{10'000};
 constexpr std::int16_t kVersion = wire::CreateTopicsRequest::kStableVersion;
 
 // Nothing when no controller has answered.
-rt::Task<std::optional<wire::CreateTopicsResponse>> ask(Broker& broker,
+rt::Task<std::optional<wire::CreateTopicsResponse>> ask(BrokerServices& broker,
                                                         wire::EnvelopeRequest envelope) {
   const auto answer =
       co_await broker.controller_channel().call<wire::EnvelopeResponse>(std::move(envelope));
@@ -51,7 +51,7 @@ wire::ErrorCode told(wire::ErrorCode error) {
 
 }  // namespace
 
-rt::Task<Failed> auto_create_topics(Shard& shard, RequestContext context,
+rt::Task<Failed> auto_create_topics(ApiContext& shard, RequestContext context,
                                     std::set<base::TopicName> names) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = kAutoCreateTimeout;
@@ -82,7 +82,7 @@ rt::Task<Failed> auto_create_topics(Shard& shard, RequestContext context,
   co_return failed;
 }
 
-rt::Task<base::BrokerId> active_controller(Broker& broker) {
+rt::Task<base::BrokerId> active_controller(BrokerServices& broker) {
   co_return broker.raft().leader_and_epoch().leader.value_or(base::kNoBroker);
 }
 

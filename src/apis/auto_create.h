@@ -6,22 +6,22 @@
 #include <set>
 
 #include "base/ids.h"
-#include "server/request_context.h"
 #include "rt/task.h"
+#include "server/request_context.h"
 #include "wire/error_code.h"
 
 namespace moldau::broker {
 
-class Broker;
-class Shard;
+class BrokerServices;
+class ApiContext;
 
 // Asks the controller for the topics, with the cluster's default partitions and replicas, in the
 // name of the client, whose quota they use. Yields those that could not be created, with the
 // reason; the others are in this broker's image when it returns.
 [[nodiscard]] rt::Task<std::map<base::TopicName, wire::ErrorCode>> auto_create_topics(
-    Shard& shard, RequestContext context, std::set<base::TopicName> names);
+    ApiContext& shard, RequestContext context, std::set<base::TopicName> names);
 
 // The node that leads the metadata quorum, -1 while there is none. Loop 0.
-[[nodiscard]] rt::Task<base::BrokerId> active_controller(Broker& broker);
+[[nodiscard]] rt::Task<base::BrokerId> active_controller(BrokerServices& broker);
 
 }  // namespace moldau::broker

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 
 namespace moldau::broker {
 namespace {
@@ -89,7 +89,7 @@ bool fits(const QuotaFilter& filter, bool strict, const metadata::QuotaEntity& e
 }  // namespace
 
 rt::Task<wire::DescribeClientQuotasResponse> handle_describe_client_quotas(
-    Shard& shard, RequestContext context, wire::DescribeClientQuotasRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeClientQuotasRequest request) {
   wire::DescribeClientQuotasResponse response;
   const auto refuse = [&](wire::ErrorCode code, std::optional<std::string> message) {
     response.error_code = code;

@@ -6,17 +6,16 @@
 #include <string>
 #include <string_view>
 
+#include "apis/api_context.h"
 #include "base/ids.h"
-#include "membership/metadata_publisher.h"
-#include "node/shard.h"
 #include "config/key.h"
 #include "config/layers.h"
+#include "membership/metadata_publisher.h"
 #include "metadata/image.h"
+#include "server/config_keys.h"
 #include "wire/error_code.h"
 
 namespace moldau::broker {
-
-using ConfigType = metadata::ResourceType;
 
 // Why a resource is not changed or described. Kafka leaves the message out where the code's own
 // says enough.
@@ -26,11 +25,7 @@ struct ConfigRefusal {
 };
 
 // The node's file under what is stored in the cluster for this node and for all.
-[[nodiscard]] config::Layers layers_of(const Shard& shard, const metadata::Image& image);
-
-// The row behind a key of such a resource; null when it is not in the table: then its value may be
-// a secret.
-[[nodiscard]] const config::Key* find_config_key(ConfigType type, std::string_view name);
+[[nodiscard]] config::Layers layers_of(const ApiContext& shard, const metadata::Image& image);
 
 // A resource name that is a node's number, as Java reads one: with an optional sign.
 [[nodiscard]] std::optional<base::BrokerId> parse_node_name(std::string_view name);

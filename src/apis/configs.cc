@@ -4,11 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "apis/api_context.h"
 #include "apis/config_resources.h"
 #include "apis/described_configs.h"
 #include "apis/handlers.h"
 #include "apis/log_level.h"
-#include "node/shard.h"
 #include "config/describe.h"
 #include "controller/topic_name.h"
 #include "rt/work.h"
@@ -65,7 +65,7 @@ std::unexpected<ConfigRefusal> not_described(
 // What one request sees: one image, and this node's settings under it. Any thread.
 class Describer {
  public:
-  explicit Describer(const Shard& shard)
+  explicit Describer(const ApiContext& shard)
       : node_id_(shard.node_id()),
         log_level_(log_level_name(shard)),
         image_(shard.image()),
@@ -218,7 +218,7 @@ DescribedConfigs answer_to(Question question) {
 }
 
 // Takes what the principal may not see out of the request, and yields the answers for it.
-std::vector<Result> take_refused(const Shard& shard, const RequestContext& context,
+std::vector<Result> take_refused(const ApiContext& shard, const RequestContext& context,
                                  wire::DescribeConfigsRequest& request) {
   std::vector<Result> refused;
   std::erase_if(request.resources, [&](const Resource& resource) {
@@ -250,7 +250,7 @@ std::optional<DescribedConfigs> refuse_strangers(const wire::DescribeConfigsRequ
 
 }  // namespace
 
-rt::Task<Answer> serve_describe_configs(Shard& shard, Request request) {
+rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request) {
   const RequestContext& context = request.context;
   wire::DescribeConfigsRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
@@ -285,7 +285,7 @@ rt::Task<Answer> serve_describe_configs(Shard& shard, Request request) {
 }
 
 rt::Task<wire::ListConfigResourcesResponse> handle_list_config_resources(
-    Shard& shard, RequestContext context, wire::ListConfigResourcesRequest request) {
+    ApiContext& shard, RequestContext context, wire::ListConfigResourcesRequest request) {
   wire::ListConfigResourcesResponse response;
   if (!shard.authorizer().authorize(context, Operation::kDescribeConfigs, ResourceType::kCluster,
                                     kClusterResource)) {

@@ -3,11 +3,11 @@
 // request served as if it had come by itself, in the name of the principal it carries (KIP-590).
 #include "apis/controller.h"
 
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "apis/handlers.h"
 #include "base/endian.h"
 #include "controller_server/admin_changes.h"
-#include "node/broker.h"
-#include "apis/handlers.h"
-#include "node/shard.h"
 #include "rt/call.h"
 #include "wire/default_principal_data.h"
 #include "wire/envelope_request.h"
@@ -36,7 +36,7 @@ const Api* find_forwardable(std::int16_t key, std::int16_t version) {
   return version >= api->min_version && version <= api->max_version ? api : nullptr;
 }
 
-Answer envelope_answer(Shard& shard, const RequestContext& context, wire::ErrorCode error,
+Answer envelope_answer(ApiContext& shard, const RequestContext& context, wire::ErrorCode error,
                        std::optional<base::SharedBytes> data) {
   wire::EnvelopeResponse response;
   response.error_code = error;
@@ -50,7 +50,7 @@ RaftRequestInfo raft_info(const RequestContext& context) {
   return {.listener = context.listener->name, .api_version = context.api_version};
 }
 
-rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(Shard& shard, RequestContext context,
+rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(ApiContext& shard, RequestContext context,
                                                           wire::ElectLeadersRequest request) {
   const std::int8_t type = request.election_type;
   auto response = co_await handle_by_controller<wire::ElectLeadersRequest, Operation::kAlter>(
@@ -60,7 +60,7 @@ rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(Shard& shard, RequestC
   co_return response;
 }
 
-rt::Task<Answer> serve_envelope(Shard& shard, Request request) {
+rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   const RequestContext& outer = request.context;
   wire::EnvelopeRequest envelope;
   if (auto refused = read_body(shard, request, envelope)) co_return std::move(*refused);

@@ -1,13 +1,13 @@
 // How a handler of the controller listener reaches raft and the controller, which live on loop 0.
 #pragma once
 
-#include "apis/api.h"
-#include "node/broker.h"
-#include "controller_server/controller_answers.h"
 #include "apis/admin_checks.h"
-#include "server/request_context.h"
-#include "node/shard.h"
+#include "apis/api.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "controller_server/controller_answers.h"
 #include "rt/call.h"
+#include "server/request_context.h"
 
 namespace moldau::broker {
 
@@ -15,7 +15,7 @@ namespace moldau::broker {
 
 // Serves a request of the controller core that needs a right on the cluster (others: admin_checks).
 template <class Request, Operation kOperation>
-rt::Task<ResponseOf<Request>> handle_by_controller(Shard& shard, RequestContext context,
+rt::Task<ResponseOf<Request>> handle_by_controller(ApiContext& shard, RequestContext context,
                                                    Request request) {
   if (!shard.authorizer().authorize(context, kOperation, ResourceType::kCluster,
                                     kClusterResource)) {
@@ -30,7 +30,7 @@ rt::Task<ResponseOf<Request>> handle_by_controller(Shard& shard, RequestContext 
 template <class Request, class Response,
           rt::Task<Response> (RaftDriver::*kMethod)(Request, RaftRequestInfo),
           Operation kOperation = Operation::kClusterAction>
-rt::Task<Response> handle_by_raft(Shard& shard, RequestContext context, Request request) {
+rt::Task<Response> handle_by_raft(ApiContext& shard, RequestContext context, Request request) {
   if (!shard.authorizer().authorize(context, kOperation, ResourceType::kCluster,
                                     kClusterResource)) {
     Response refused;
@@ -45,8 +45,8 @@ rt::Task<Response> handle_by_raft(Shard& shard, RequestContext context, Request 
 // serve(), for what may come in an Envelope: the answer is marked when it says that this node is
 // not the active controller.
 template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(Shard&, RequestContext, RequestType)>
-rt::Task<Answer> serve_forwarded(Shard& shard, Request request) {
+          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
+rt::Task<Answer> serve_forwarded(ApiContext& shard, Request request) {
   RequestType message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   const Response response = co_await kHandle(shard, request.context, std::move(message));

@@ -4,11 +4,11 @@
 #include <map>
 #include <string>
 
-#include "controller_server/admin_changes.h"
-#include "node/broker.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/may.h"
 #include "apis/on_partition.h"
+#include "controller_server/admin_changes.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 
@@ -33,7 +33,7 @@ struct Deletion {
   bool start_moved = false;
 };
 
-rt::Task<Deletion> delete_here(Shard& shard, base::TopicIdPartition id, base::Offset offset) {
+rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, base::Offset offset) {
   const auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch);
   if (!ready) co_return Deletion{.answer = deleted_none(id.partition, ready.error())};
   Partition& partition = **ready;
@@ -72,7 +72,8 @@ Wanted wanted_of(const wire::DeleteRecordsRequest& request) {
 
 }  // namespace
 
-rt::Task<wire::DeleteRecordsResponse> handle_delete_records(Shard& shard, RequestContext context,
+rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
+                                                            RequestContext context,
                                                             wire::DeleteRecordsRequest request) {
   const Wanted wanted = wanted_of(request);
   const ImagePtr image = shard.image();

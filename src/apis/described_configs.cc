@@ -49,7 +49,7 @@ void DescribedConfigs::write_piece() {
   count_ += count;
 }
 
-Answer DescribedConfigs::answer(Shard& shard, const RequestContext& context,
+Answer DescribedConfigs::answer(ApiContext& shard, const RequestContext& context,
                                 base::Milliseconds32 throttle) {
   write_piece();
   wire::Writer out;

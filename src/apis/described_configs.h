@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/bytes.h"
 #include "apis/api.h"
+#include "base/bytes.h"
 #include "wire/describe_configs_response.h"
 #include "wire/error_counts.h"
 #include "wire/wire_error.h"
@@ -25,7 +25,7 @@ class DescribedConfigs {
   // What is written so far; of the last results a few may be missing.
   [[nodiscard]] std::size_t bytes() const { return written_.size(); }
   // The whole answer, with all results in the order in which they came.
-  [[nodiscard]] Answer answer(Shard& shard, const RequestContext& context,
+  [[nodiscard]] Answer answer(ApiContext& shard, const RequestContext& context,
                               base::Milliseconds32 throttle);
 
  private:

@@ -6,12 +6,12 @@
 #include <optional>
 #include <vector>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/fetch_poll.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
 #include "replication/route.h"
-#include "node/shard.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/scope.h"
@@ -41,15 +41,15 @@ struct Group {
   bool answered = false;
 };
 
-rt::Task<> end_here(Shard& shard, std::shared_ptr<FetchPoll> poll) {
+rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
   poll->end(shard.loop().index());
   co_return;
 }
 
 class FetchOperation {
  public:
-  FetchOperation(Shard& shard, const RequestContext& context, const wire::FetchRequest& request,
-                 FetchPlan plan)
+  FetchOperation(ApiContext& shard, const RequestContext& context,
+                 const wire::FetchRequest& request, FetchPlan plan)
       : shard_(shard), token_(context.peer_gone), plan_(std::move(plan)), first_(shard.loop()) {
     const auto max_of_config = static_cast<std::size_t>(shard.broker().config().fetch.bytes_max);
     bytes_max_ = std::min(static_cast<std::size_t>(std::max(request.max_bytes, 0)), max_of_config);
@@ -155,7 +155,7 @@ class FetchOperation {
   }
 
   rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
-    Shard& target = shard_.broker().shard(group.loop);
+    ApiContext& target = shard_.broker().shard(group.loop);
     const rt::StopToken token = &target == &shard_ ? token_ : rt::StopToken{};
     keep(co_await rt::call(
         shard_.loop(), target.loop(),
@@ -165,7 +165,7 @@ class FetchOperation {
   }
 
   rt::Task<> end_on(std::size_t loop, std::shared_ptr<FetchPoll> poll) {
-    Shard& target = shard_.broker().shard(loop);
+    ApiContext& target = shard_.broker().shard(loop);
     co_await rt::call(shard_.loop(), target.loop(), end_here(target, std::move(poll)));
   }
 
@@ -203,7 +203,7 @@ class FetchOperation {
     }
   }
 
-  Shard& shard_;
+  ApiContext& shard_;
   rt::StopToken token_;  // the client has left
   FetchPlan plan_;
   base::Instant deadline_;
@@ -230,7 +230,7 @@ void add_to(wire::FetchResponse& response, const FetchAnswer& item, PartitionDat
   last->partitions.push_back(std::move(data));
 }
 
-wire::FetchResponse response_of(Shard& shard, const RequestContext& context,
+wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context,
                                 FetchOperation& operation) {
   wire::FetchResponse response;
   const ImagePtr image = shard.image();
@@ -253,7 +253,8 @@ wire::FetchResponse response_of(Shard& shard, const RequestContext& context,
 }
 
 // Of the answer that response_of() would make, with its size.
-std::size_t response_bytes(Shard& shard, const RequestContext& context, FetchOperation& operation) {
+std::size_t response_bytes(ApiContext& shard, const RequestContext& context,
+                           FetchOperation& operation) {
   wire::FetchResponse response;
   const FetchSession* session = shard.fetch_sessions().find(operation.plan().incremental);
   for (const FetchAnswer& item : operation.items()) {
@@ -266,7 +267,7 @@ std::size_t response_bytes(Shard& shard, const RequestContext& context, FetchOpe
 
 }  // namespace
 
-rt::Task<wire::FetchResponse> handle_fetch(Shard& shard, RequestContext context,
+rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
                                            wire::FetchRequest request, base::Duration* waited) {
   wire::FetchResponse response;
   auto plan = shard.fetch_sessions().plan(request, context.api_version, shard.loop().now());
@@ -297,7 +298,7 @@ rt::Task<wire::FetchResponse> handle_fetch(Shard& shard, RequestContext context,
   co_return response;
 }
 
-rt::Task<Answer> serve_fetch(Shard& shard, Request request) {
+rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   wire::FetchRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   base::Duration waited(0);

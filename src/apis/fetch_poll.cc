@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/shard.h"
+#include "apis/api_context.h"
 
 namespace moldau::broker {
 namespace {
@@ -60,7 +60,7 @@ void fill(PartitionData& data, ReadOutcome& outcome) {
 // The reads of one poll on one loop.
 class LoopReads {
  public:
-  LoopReads(Shard& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
+  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
       : shard_(shard),
         items_(items),
         terms_(terms),
@@ -156,7 +156,7 @@ class LoopReads {
            partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
   }
 
-  Shard& shard_;
+  ApiContext& shard_;
   std::vector<FetchItem>& items_;
   FetchTerms terms_;
   std::size_t bytes_left_;
@@ -178,7 +178,7 @@ void set_error(PartitionData& data, wire::ErrorCode error) {
   data.records.emplace();
 }
 
-rt::Task<std::vector<FetchItem>> fetch_here(Shard& shard, std::vector<FetchItem> items,
+rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
                                             FetchTerms terms, std::shared_ptr<FetchPoll> poll,
                                             rt::StopToken token) {
   LoopReads reads(shard, items, terms);

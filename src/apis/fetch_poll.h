@@ -20,7 +20,7 @@
 
 namespace moldau::broker {
 
-class Shard;
+class ApiContext;
 
 // One partition of a fetch.
 struct FetchItem {
@@ -76,7 +76,7 @@ class FetchPoll {
 void set_error(wire::FetchResponse::PartitionData& data, wire::ErrorCode error);
 
 // The items with their data. `token` must belong to this loop; it ends the wait.
-[[nodiscard]] rt::Task<std::vector<FetchItem>> fetch_here(Shard& shard,
+[[nodiscard]] rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard,
                                                           std::vector<FetchItem> items,
                                                           FetchTerms terms,
                                                           std::shared_ptr<FetchPoll> poll,

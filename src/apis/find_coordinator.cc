@@ -4,13 +4,13 @@
 #include <string>
 #include <utility>
 
-#include "node/broker.h"
-#include "apis/offsets_topic.h"
 #include "apis/ask_coordinator.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/no_transactions.h"
-#include "replication/topic_lookup.h"
+#include "apis/offsets_topic.h"
 #include "coord/group_partition.h"
+#include "replication/topic_lookup.h"
 
 namespace moldau::broker {
 namespace {
@@ -43,7 +43,7 @@ Coordinator refuse_type(std::string key, std::int8_t type) {
                     : "This broker serves no coordinators of type " + std::to_string(type) + ".");
 }
 
-Coordinator find(const Shard& shard, const RequestContext& context, std::string key) {
+Coordinator find(const ApiContext& shard, const RequestContext& context, std::string key) {
   const ImagePtr image = shard.image();
   const metadata::Topic* topic = image->topic(kOffsetsTopic);
   if (topic == nullptr) return refuse(std::move(key), ErrorCode::kCoordinatorNotAvailable);
@@ -66,7 +66,7 @@ Coordinator find(const Shard& shard, const RequestContext& context, std::string 
 }  // namespace
 
 rt::Task<wire::FindCoordinatorResponse> handle_find_coordinator(
-    Shard& shard, RequestContext context, wire::FindCoordinatorRequest request) {
+    ApiContext& shard, RequestContext context, wire::FindCoordinatorRequest request) {
   const bool many = context.api_version >= kManyKeysVersion;
   if (!many) request.coordinator_keys = {std::move(request.key)};
   const auto allowed = [&](const std::string& key) {

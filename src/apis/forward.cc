@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "wire/default_principal_data.h"
@@ -44,12 +44,12 @@ bool nobody_answered(const Enveloped& answer) {
 
 // While the quorum changes its leader there is nobody to ask, or the wrong one: again, until the
 // client would not wait any longer.
-bool ask_again(const Broker& broker, const Enveloped& answer, base::Instant deadline) {
+bool ask_again(const BrokerServices& broker, const Enveloped& answer, base::Instant deadline) {
   return nobody_answered(answer) && broker.serving() &&
          broker.loop0().now() + kRetryPause < deadline;
 }
 
-rt::Task<Enveloped> ask_until_answered(Broker& broker, wire::EnvelopeRequest request,
+rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeRequest request,
                                        base::Instant deadline) {
   deadline = std::min(deadline, broker.loop0().now() + broker.config().network.request_timeout);
   for (;;) {
@@ -75,7 +75,7 @@ wire::EnvelopeRequest envelope_of(const RequestContext& context, base::SharedByt
   return envelope;
 }
 
-rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(Shard& shard,
+rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(ApiContext& shard,
                                                                            RequestContext context,
                                                                            base::SharedBytes frame,
                                                                            base::Instant deadline) {

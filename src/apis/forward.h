@@ -8,12 +8,12 @@
 #include <expected>
 
 #include "apis/api.h"
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "controller_server/controller_answers.h"
-#include "server/request_context.h"
 #include "controller_server/request_deadline.h"
-#include "node/shard.h"
 #include "rt/task.h"
+#include "server/request_context.h"
 #include "wire/envelope_request.h"
 #include "wire/frame.h"
 
@@ -26,7 +26,7 @@ namespace moldau::broker {
 // The controller's answer to a frame, header and body, or why there is none, which the log tells:
 // kRequestTimedOut when no controller was found until the deadline or within request.timeout.ms,
 // kUnknownServerError when it did not take the Envelope.
-rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(Shard& shard,
+rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(ApiContext& shard,
                                                                            RequestContext context,
                                                                            base::SharedBytes frame,
                                                                            base::Instant deadline);
@@ -34,8 +34,8 @@ rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(Shard
 // What the client is told then. A node that stops closes the connection instead, and the client
 // looks for the cluster again.
 template <class RequestType>
-Answer refuse_forwarded(Shard& shard, const RequestContext& context, const RequestType& message,
-                        wire::ErrorCode error) {
+Answer refuse_forwarded(ApiContext& shard, const RequestContext& context,
+                        const RequestType& message, wire::ErrorCode error) {
   if (!shard.broker().serving()) return {.frame = std::nullopt, .close = true};
   auto response = refuse_all(message, error);
   fit_to_version(response, context.api_version);
@@ -45,7 +45,7 @@ Answer refuse_forwarded(Shard& shard, const RequestContext& context, const Reque
 // The controller's answer, with the longer of its pause and ours: the connection is here, and so
 // are its errors counted. One that we cannot read goes to the client as it is.
 template <class Response>
-Answer throttled_frame(Shard& shard, const RequestContext& context, base::SharedBytes frame,
+Answer throttled_frame(ApiContext& shard, const RequestContext& context, base::SharedBytes frame,
                        base::Milliseconds32 throttle) {
   wire::Reader in(frame);
   Response response;
@@ -63,7 +63,7 @@ Answer throttled_frame(Shard& shard, const RequestContext& context, base::Shared
 
 // The `serve` of a row whose requests the controller executes.
 template <class RequestType>
-rt::Task<Answer> forward(Shard& shard, Request request) {
+rt::Task<Answer> forward(ApiContext& shard, Request request) {
   RequestType message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   auto frame = co_await ask_controller(shard, request.context, request.frame,

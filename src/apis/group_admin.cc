@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
-#include "controller_server/admin_changes.h"
-#include "node/broker.h"
 #include "apis/allowed_operations.h"
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "controller_server/admin_changes.h"
 #include "rt/call_all.h"
 
 namespace moldau::broker {
@@ -21,7 +21,7 @@ using wire::ErrorCode;
 // Older clients do not know this error.
 constexpr std::int16_t kDeletionFailedVersion = 3;
 
-rt::Task<wire::ListGroupsResponse> list_here(Shard& shard, wire::ListGroupsRequest request) {
+rt::Task<wire::ListGroupsResponse> list_here(ApiContext& shard, wire::ListGroupsRequest request) {
   wire::ListGroupsResponse all;
   shard.groups().for_each([&](const GroupDriver& driver) {
     wire::ListGroupsResponse listed = driver.list(request);
@@ -33,7 +33,7 @@ rt::Task<wire::ListGroupsResponse> list_here(Shard& shard, wire::ListGroupsReque
   co_return all;
 }
 
-rt::Task<wire::DescribeGroupsResponse> describe_here(Shard& shard, base::TopicIdPartition id,
+rt::Task<wire::DescribeGroupsResponse> describe_here(ApiContext& shard, base::TopicIdPartition id,
                                                      std::int16_t version,
                                                      wire::DescribeGroupsRequest request) {
   const GroupDriver* driver = shard.groups().find(id);
@@ -43,13 +43,14 @@ rt::Task<wire::DescribeGroupsResponse> describe_here(Shard& shard, base::TopicId
 
 // The groups of a request that one partition keeps.
 struct Part {
-  Shard* shard = nullptr;
+  ApiContext* shard = nullptr;
   std::vector<base::GroupId> groups;
 };
 
 // Tells `refuse` of groups that may not be used, or whose coordinator is elsewhere.
 template <class Refuse>
-std::map<base::TopicIdPartition, Part> by_partition(Shard& shard, const RequestContext& context,
+std::map<base::TopicIdPartition, Part> by_partition(ApiContext& shard,
+                                                    const RequestContext& context,
                                                     Operation operation,
                                                     const std::vector<base::GroupId>& groups,
                                                     const Refuse& refuse) {
@@ -82,11 +83,11 @@ wire::DeleteGroupsRequest delete_of(std::vector<base::GroupId> groups) {
 
 }  // namespace
 
-rt::Task<wire::ListGroupsResponse> handle_list_groups(Shard& shard, RequestContext context,
+rt::Task<wire::ListGroupsResponse> handle_list_groups(ApiContext& shard, RequestContext context,
                                                       wire::ListGroupsRequest request) {
   rt::CallAll<wire::ListGroupsResponse> calls(shard.loop());
   for (std::size_t i = 0; i < shard.broker().shard_count(); ++i) {
-    Shard& there = shard.broker().shard(i);
+    ApiContext& there = shard.broker().shard(i);
     calls.add(there.loop(), list_here(there, request));
   }
   wire::ListGroupsResponse all;
@@ -103,7 +104,8 @@ rt::Task<wire::ListGroupsResponse> handle_list_groups(Shard& shard, RequestConte
   co_return all;
 }
 
-rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(Shard& shard, RequestContext context,
+rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(ApiContext& shard,
+                                                              RequestContext context,
                                                               wire::DescribeGroupsRequest request) {
   wire::DescribeGroupsResponse response;
   const auto refuse = [&](const base::GroupId& group, ErrorCode error) {
@@ -125,7 +127,7 @@ rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(Shard& shard, Requ
   co_return response;
 }
 
-rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(Shard& shard, RequestContext context,
+rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(ApiContext& shard, RequestContext context,
                                                           wire::DeleteGroupsRequest request) {
   wire::DeleteGroupsResponse response;
   const auto refuse = [&](const base::GroupId& group, ErrorCode error) {

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "controller_server/admin_changes.h"
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
 #include "apis/handlers.h"
+#include "controller_server/admin_changes.h"
+#include "coord/offset_fetch_forms.h"
 #include "membership/metadata_publisher.h"
 #include "replication/topic_lookup.h"
-#include "coord/offset_fetch_forms.h"
 #include "rt/call_all.h"
 
 namespace moldau::broker {
@@ -67,7 +67,7 @@ void merge(std::vector<Topic>& into, std::vector<Topic> from) {
 using CommittedTopic = wire::OffsetCommitResponse::OffsetCommitResponseTopic;
 
 // Leaves the coordinator topics that exist and may be read, each with its name and id.
-std::vector<CommittedTopic> take_refused(const Shard& shard, const RequestContext& context,
+std::vector<CommittedTopic> take_refused(const ApiContext& shard, const RequestContext& context,
                                          wire::OffsetCommitRequest& request) {
   std::vector<CommittedTopic> refused;
   const ImagePtr image = shard.image();
@@ -103,7 +103,7 @@ FetchedTopic refuse(const wire::OffsetFetchRequest::OffsetFetchRequestTopics& to
   return refused;
 }
 
-std::vector<FetchedTopic> take_refused(const Shard& shard, const RequestContext& context,
+std::vector<FetchedTopic> take_refused(const ApiContext& shard, const RequestContext& context,
                                        coord::OffsetFetchRequestGroup& group) {
   std::vector<FetchedTopic> refused;
   const ImagePtr image = shard.image();
@@ -124,7 +124,7 @@ std::vector<FetchedTopic> take_refused(const Shard& shard, const RequestContext&
 }
 
 // Of a fetch for all topics: those that the client may see, and that its version can name.
-std::vector<FetchedTopic> visible(const Shard& shard, const RequestContext& context,
+std::vector<FetchedTopic> visible(const ApiContext& shard, const RequestContext& context,
                                   std::vector<FetchedTopic> topics) {
   std::vector<FetchedTopic> seen;
   const ImagePtr image = shard.image();
@@ -138,7 +138,7 @@ std::vector<FetchedTopic> visible(const Shard& shard, const RequestContext& cont
   return seen;
 }
 
-rt::Task<coord::OffsetFetchResponseGroup> fetch_group(Shard& shard, RequestContext context,
+rt::Task<coord::OffsetFetchResponseGroup> fetch_group(ApiContext& shard, RequestContext context,
                                                       coord::OffsetFetchRequestGroup group,
                                                       bool require_stable) {
   if (!may(shard, context, Operation::kDescribe, group.group_id)) {
@@ -201,7 +201,7 @@ AdminChanges deleted_offsets(const base::GroupId& group, CommittedPlaces committ
 }
 
 // The log shall tell of offsets that were there, which the answer does not say.
-rt::Task<wire::OffsetDeleteResponse> delete_offsets(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetDeleteResponse> delete_offsets(ApiContext& shard, RequestContext context,
                                                     wire::OffsetDeleteRequest request) {
   RequestContext fetching = context;
   fetching.api_version = wire::OffsetFetchRequest::kStableVersion;
@@ -216,7 +216,7 @@ rt::Task<wire::OffsetDeleteResponse> delete_offsets(Shard& shard, RequestContext
 
 }  // namespace
 
-rt::Task<wire::OffsetCommitResponse> handle_offset_commit(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetCommitResponse> handle_offset_commit(ApiContext& shard, RequestContext context,
                                                           wire::OffsetCommitRequest request) {
   if (!may(shard, context, Operation::kRead, request.group_id)) {
     co_return coord::refusal(request, context.api_version, ErrorCode::kGroupAuthorizationFailed);
@@ -230,7 +230,7 @@ rt::Task<wire::OffsetCommitResponse> handle_offset_commit(Shard& shard, RequestC
   co_return response;
 }
 
-rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, RequestContext context,
                                                         wire::OffsetFetchRequest request) {
   const bool require_stable = request.require_stable;
   rt::CallAll<coord::OffsetFetchResponseGroup> calls(shard.loop());
@@ -240,7 +240,7 @@ rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(Shard& shard, RequestCon
   co_return coord::response_of(co_await calls, context.api_version);
 }
 
-rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(ApiContext& shard, RequestContext context,
                                                           wire::OffsetDeleteRequest request) {
   if (!may(shard, context, Operation::kDelete, request.group_id)) {
     co_return coord::refusal(request, context.api_version, ErrorCode::kGroupAuthorizationFailed);

@@ -10,7 +10,7 @@ namespace {
 constexpr std::int16_t kProtocolVersion = 5;
 
 template <class Request>
-rt::Task<GroupResponse<Request>> serve_member(Shard& shard, RequestContext context,
+rt::Task<GroupResponse<Request>> serve_member(ApiContext& shard, RequestContext context,
                                               Request request) {
   if (!may(shard, context, Operation::kRead, request.group_id)) {
     co_return coord::refusal(request, context.api_version,
@@ -21,12 +21,12 @@ rt::Task<GroupResponse<Request>> serve_member(Shard& shard, RequestContext conte
 
 }  // namespace
 
-rt::Task<wire::JoinGroupResponse> handle_join_group(Shard& shard, RequestContext context,
+rt::Task<wire::JoinGroupResponse> handle_join_group(ApiContext& shard, RequestContext context,
                                                     wire::JoinGroupRequest request) {
   co_return co_await serve_member(shard, std::move(context), std::move(request));
 }
 
-rt::Task<wire::SyncGroupResponse> handle_sync_group(Shard& shard, RequestContext context,
+rt::Task<wire::SyncGroupResponse> handle_sync_group(ApiContext& shard, RequestContext context,
                                                     wire::SyncGroupRequest request) {
   const bool has_protocol = request.protocol_type && request.protocol_name;
   if (context.api_version >= kProtocolVersion && !has_protocol) {
@@ -36,12 +36,12 @@ rt::Task<wire::SyncGroupResponse> handle_sync_group(Shard& shard, RequestContext
   co_return co_await serve_member(shard, std::move(context), std::move(request));
 }
 
-rt::Task<wire::HeartbeatResponse> handle_heartbeat(Shard& shard, RequestContext context,
+rt::Task<wire::HeartbeatResponse> handle_heartbeat(ApiContext& shard, RequestContext context,
                                                    wire::HeartbeatRequest request) {
   co_return co_await serve_member(shard, std::move(context), std::move(request));
 }
 
-rt::Task<wire::LeaveGroupResponse> handle_leave_group(Shard& shard, RequestContext context,
+rt::Task<wire::LeaveGroupResponse> handle_leave_group(ApiContext& shard, RequestContext context,
                                                       wire::LeaveGroupRequest request) {
   co_return co_await serve_member(shard, std::move(context), std::move(request));
 }

@@ -7,8 +7,8 @@
 #include <cstdint>
 
 #include "apis/api.h"
-#include "server/request_context.h"
 #include "rt/task.h"
+#include "server/request_context.h"
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
 #include "wire/alter_partition_request.h"
@@ -103,80 +103,83 @@ inline constexpr std::int8_t kReadCommitted = 1;
 // DefaultKafkaPrincipalBuilder's form in an Envelope: the message after this version.
 inline constexpr std::int16_t kPrincipalVersion = 0;
 
-class Shard;
+class ApiContext;
 
 // Both listeners.
-rt::Task<Answer> serve_api_versions(Shard& shard, Request request);
+rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request);
 rt::Task<wire::DescribeClusterResponse> handle_describe_cluster(
-    Shard& shard, RequestContext context, wire::DescribeClusterRequest request);
-rt::Task<Answer> serve_describe_configs(Shard& shard, Request request);
+    ApiContext& shard, RequestContext context, wire::DescribeClusterRequest request);
+rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request);
 
 // Broker listener: data.
-rt::Task<Answer> serve_produce(Shard& shard, Request request);
+rt::Task<Answer> serve_produce(ApiContext& shard, Request request);
 // Adds to `waited` how long it has waited for records to come.
-rt::Task<wire::FetchResponse> handle_fetch(Shard& shard, RequestContext context,
+rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
                                            wire::FetchRequest request,
                                            base::Duration* waited = nullptr);
-rt::Task<Answer> serve_fetch(Shard& shard, Request request);
-rt::Task<wire::ListOffsetsResponse> handle_list_offsets(Shard& shard, RequestContext context,
+rt::Task<Answer> serve_fetch(ApiContext& shard, Request request);
+rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, RequestContext context,
                                                         wire::ListOffsetsRequest request);
-rt::Task<wire::DeleteRecordsResponse> handle_delete_records(Shard& shard, RequestContext context,
+rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
+                                                            RequestContext context,
                                                             wire::DeleteRecordsRequest request);
 rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
-    Shard& shard, RequestContext context, wire::OffsetForLeaderEpochRequest request);
-rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(Shard& shard, RequestContext context,
+    ApiContext& shard, RequestContext context, wire::OffsetForLeaderEpochRequest request);
+rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(ApiContext& shard,
+                                                               RequestContext context,
                                                                wire::InitProducerIdRequest request);
 rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
-    Shard& shard, RequestContext context, wire::DescribeProducersRequest request);
+    ApiContext& shard, RequestContext context, wire::DescribeProducersRequest request);
 rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
-    Shard& shard, RequestContext context, wire::AlterReplicaLogDirsRequest request);
+    ApiContext& shard, RequestContext context, wire::AlterReplicaLogDirsRequest request);
 rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
-    Shard& shard, RequestContext context, wire::DescribeLogDirsRequest request);
+    ApiContext& shard, RequestContext context, wire::DescribeLogDirsRequest request);
 
 // Broker listener: metadata.
-rt::Task<wire::MetadataResponse> handle_metadata(Shard& shard, RequestContext context,
+rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestContext context,
                                                  wire::MetadataRequest request);
 rt::Task<wire::DescribeClientQuotasResponse> handle_describe_client_quotas(
-    Shard& shard, RequestContext context, wire::DescribeClientQuotasRequest request);
+    ApiContext& shard, RequestContext context, wire::DescribeClientQuotasRequest request);
 rt::Task<wire::DescribeUserScramCredentialsResponse> handle_describe_scram_credentials(
-    Shard& shard, RequestContext context, wire::DescribeUserScramCredentialsRequest request);
+    ApiContext& shard, RequestContext context, wire::DescribeUserScramCredentialsRequest request);
 rt::Task<wire::DescribeTopicPartitionsResponse> handle_describe_topic_partitions(
-    Shard& shard, RequestContext context, wire::DescribeTopicPartitionsRequest request);
+    ApiContext& shard, RequestContext context, wire::DescribeTopicPartitionsRequest request);
 
 rt::Task<wire::ListConfigResourcesResponse> handle_list_config_resources(
-    Shard& shard, RequestContext context, wire::ListConfigResourcesRequest request);
-rt::Task<Answer> serve_alter_configs(Shard& shard, Request request);
-rt::Task<Answer> serve_incremental_alter_configs(Shard& shard, Request request);
+    ApiContext& shard, RequestContext context, wire::ListConfigResourcesRequest request);
+rt::Task<Answer> serve_alter_configs(ApiContext& shard, Request request);
+rt::Task<Answer> serve_incremental_alter_configs(ApiContext& shard, Request request);
 
 // Broker listener: groups.
 rt::Task<wire::FindCoordinatorResponse> handle_find_coordinator(
-    Shard& shard, RequestContext context, wire::FindCoordinatorRequest request);
-rt::Task<wire::JoinGroupResponse> handle_join_group(Shard& shard, RequestContext context,
+    ApiContext& shard, RequestContext context, wire::FindCoordinatorRequest request);
+rt::Task<wire::JoinGroupResponse> handle_join_group(ApiContext& shard, RequestContext context,
                                                     wire::JoinGroupRequest request);
-rt::Task<wire::SyncGroupResponse> handle_sync_group(Shard& shard, RequestContext context,
+rt::Task<wire::SyncGroupResponse> handle_sync_group(ApiContext& shard, RequestContext context,
                                                     wire::SyncGroupRequest request);
-rt::Task<wire::HeartbeatResponse> handle_heartbeat(Shard& shard, RequestContext context,
+rt::Task<wire::HeartbeatResponse> handle_heartbeat(ApiContext& shard, RequestContext context,
                                                    wire::HeartbeatRequest request);
-rt::Task<wire::LeaveGroupResponse> handle_leave_group(Shard& shard, RequestContext context,
+rt::Task<wire::LeaveGroupResponse> handle_leave_group(ApiContext& shard, RequestContext context,
                                                       wire::LeaveGroupRequest request);
-rt::Task<wire::OffsetCommitResponse> handle_offset_commit(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetCommitResponse> handle_offset_commit(ApiContext& shard, RequestContext context,
                                                           wire::OffsetCommitRequest request);
-rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, RequestContext context,
                                                         wire::OffsetFetchRequest request);
-rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(Shard& shard, RequestContext context,
+rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(ApiContext& shard, RequestContext context,
                                                           wire::OffsetDeleteRequest request);
-rt::Task<wire::ListGroupsResponse> handle_list_groups(Shard& shard, RequestContext context,
+rt::Task<wire::ListGroupsResponse> handle_list_groups(ApiContext& shard, RequestContext context,
                                                       wire::ListGroupsRequest request);
-rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(Shard& shard, RequestContext context,
+rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(ApiContext& shard,
+                                                              RequestContext context,
                                                               wire::DescribeGroupsRequest request);
-rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(Shard& shard, RequestContext context,
+rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(ApiContext& shard, RequestContext context,
                                                           wire::DeleteGroupsRequest request);
 
 // Controller listener.
-rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(Shard& shard, RequestContext context,
+rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(ApiContext& shard, RequestContext context,
                                                           wire::ElectLeadersRequest request);
-rt::Task<Answer> serve_envelope(Shard& shard, Request request);
+rt::Task<Answer> serve_envelope(ApiContext& shard, Request request);
 rt::Task<wire::IncrementalAlterConfigsResponse> handle_controllers_alter_configs(
-    Shard& shard, RequestContext context, wire::IncrementalAlterConfigsRequest request);
+    ApiContext& shard, RequestContext context, wire::IncrementalAlterConfigsRequest request);
 
 }  // namespace moldau::broker

@@ -4,9 +4,9 @@
 #include <set>
 #include <vector>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 #include "rt/call_all.h"
 
 namespace moldau::broker {
@@ -14,7 +14,7 @@ namespace {
 
 using storage::LogSize;
 
-rt::Task<std::vector<LogSize>> sizes_here(Shard& shard) {
+rt::Task<std::vector<LogSize>> sizes_here(ApiContext& shard) {
   std::vector<LogSize> sizes = co_await shard.log_store().sizes();
   // Those that rest have no log, and are told all the same.
   const ImagePtr image = shard.image();
@@ -39,7 +39,7 @@ struct DirectoryState {
 
 constexpr std::int64_t kUnknownBytes = -1;
 
-rt::Task<std::vector<DirectoryState>> directories(Broker& broker) {
+rt::Task<std::vector<DirectoryState>> directories(BrokerServices& broker) {
   std::vector<DirectoryState> states;
   for (const std::string& path : broker.config().log.dirs) {
     auto& state = states.emplace_back();
@@ -77,14 +77,14 @@ class Filter {
 }  // namespace
 
 rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
-    Shard& shard, RequestContext context, wire::DescribeLogDirsRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeLogDirsRequest request) {
   wire::DescribeLogDirsResponse response;
   if (!shard.authorizer().authorize(context, Operation::kDescribe, ResourceType::kCluster,
                                     kClusterResource)) {
     response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
     co_return response;
   }
-  Broker& broker = shard.broker();
+  BrokerServices& broker = shard.broker();
   const auto states = co_await rt::call(shard.loop(), broker.loop0(), directories(broker));
   rt::CallAll<std::vector<LogSize>> calls(shard.loop());
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/broker.h"
+#include "apis/broker_services.h"
 #include "rt/call.h"
 
 namespace moldau::broker {
@@ -66,11 +66,11 @@ rt::Task<> set_level_here(rt::Loop& loop, LogLevel level) {
 
 }  // namespace
 
-std::string log_level_name(const Shard& shard) {
+std::string log_level_name(const ApiContext& shard) {
   return std::string(to_string(shard.loop().log().level()));
 }
 
-rt::Task<std::optional<ConfigRefusal>> alter_log_level(Shard& shard, LoggerChange change,
+rt::Task<std::optional<ConfigRefusal>> alter_log_level(ApiContext& shard, LoggerChange change,
                                                        bool validate_only) {
   const auto node = parse_node_name(change.resource_name);
   if (!node) {

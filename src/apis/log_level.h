@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "apis/api_context.h"
 #include "apis/config_resources.h"
-#include "node/shard.h"
 #include "rt/task.h"
 #include "wire/incremental_alter_configs_request.h"
 
@@ -16,11 +16,11 @@ namespace moldau::broker {
 
 inline constexpr std::string_view kRootLogger = "root";
 
-[[nodiscard]] std::string log_level_name(const Shard& shard);
+[[nodiscard]] std::string log_level_name(const ApiContext& shard);
 
 // Nothing when it was done, or could be done.
 using LoggerChange = wire::IncrementalAlterConfigsRequest::AlterConfigsResource;
-rt::Task<std::optional<ConfigRefusal>> alter_log_level(Shard& shard, LoggerChange change,
+rt::Task<std::optional<ConfigRefusal>> alter_log_level(ApiContext& shard, LoggerChange change,
                                                        bool validate_only);
 
 }  // namespace moldau::broker

@@ -1,18 +1,18 @@
 // Whether the principal of a request may do something with a group or a topic. Any loop.
 #pragma once
 
+#include "apis/api_context.h"
 #include "base/ids.h"
 #include "server/authorizer.h"
 #include "server/request_context.h"
-#include "node/shard.h"
 
 namespace moldau::broker {
 
-[[nodiscard]] inline bool may(const Shard& shard, const RequestContext& context,
+[[nodiscard]] inline bool may(const ApiContext& shard, const RequestContext& context,
                               Operation operation, const base::GroupId& group) {
   return shard.authorizer().authorize(context, operation, ResourceType::kGroup, group.view());
 }
-[[nodiscard]] inline bool may(const Shard& shard, const RequestContext& context,
+[[nodiscard]] inline bool may(const ApiContext& shard, const RequestContext& context,
                               Operation operation, const base::TopicName& topic) {
   return shard.authorizer().authorize(context, operation, ResourceType::kTopic, topic.view());
 }

@@ -4,13 +4,13 @@
 #include <map>
 #include <set>
 
-#include "node/broker.h"
 #include "apis/allowed_operations.h"
+#include "apis/api_context.h"
 #include "apis/auto_create.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
-#include "replication/topic_lookup.h"
 #include "controller/topic_name.h"
+#include "replication/topic_lookup.h"
 #include "rt/call.h"
 
 namespace moldau::broker {
@@ -21,7 +21,7 @@ constexpr std::int16_t kListenerNotFoundVersion = 6;
 // In these versions a topic has a place for its id and can only be asked for by name.
 constexpr std::int16_t kNamesOnlyUntil = 11;
 
-std::int32_t cluster_operations(const Shard& shard, const RequestContext& context) {
+std::int32_t cluster_operations(const ApiContext& shard, const RequestContext& context) {
   const bool may_see = shard.authorizer().authorize(context, Operation::kDescribe,
                                                     ResourceType::kCluster, kClusterResource);
   return may_see ? allowed_operations(shard, context, ResourceType::kCluster, kClusterResource,
@@ -75,8 +75,8 @@ void describe(const metadata::Image& image, const std::string& listener, base::P
 
 class MetadataAnswer {
  public:
-  MetadataAnswer(Shard& shard, const RequestContext& context, const wire::MetadataRequest& request,
-                 ImagePtr image)
+  MetadataAnswer(ApiContext& shard, const RequestContext& context,
+                 const wire::MetadataRequest& request, ImagePtr image)
       : shard_(shard), context_(context), request_(request), image_(std::move(image)) {}
 
   wire::MetadataResponse all_topics() {
@@ -185,7 +185,7 @@ class MetadataAnswer {
     return std::move(response_);
   }
 
-  Shard& shard_;
+  ApiContext& shard_;
   const RequestContext& context_;
   const wire::MetadataRequest& request_;
   ImagePtr image_;
@@ -217,7 +217,7 @@ wire::MetadataResponse refuse_topics(const wire::MetadataRequest& request) {
 
 // Which of the missing topics come into being by being asked for. Internal topics do not: with one
 // partition and no compaction a later version, or Apache Kafka, would find them useless.
-std::set<base::TopicName> creatable(const Shard& shard, const RequestContext& context,
+std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContext& context,
                                     const std::set<base::TopicName>& missing,
                                     std::map<base::TopicName, wire::ErrorCode>& failed) {
   std::set<base::TopicName> names;
@@ -241,7 +241,7 @@ std::set<base::TopicName> creatable(const Shard& shard, const RequestContext& co
 
 }  // namespace
 
-rt::Task<wire::MetadataResponse> handle_metadata(Shard& shard, RequestContext context,
+rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestContext context,
                                                  wire::MetadataRequest request) {
   MetadataAnswer now(shard, context, request, shard.image());
   if (wants_all(request, context.api_version)) {
@@ -272,7 +272,7 @@ using DescribedTopic = wire::DescribeTopicPartitionsResponse::DescribeTopicParti
 
 // The topics to describe, in order, from the cursor on.
 std::vector<base::TopicName> topics_from_cursor(
-    const Shard& shard, const RequestContext& context, const metadata::Image& image,
+    const ApiContext& shard, const RequestContext& context, const metadata::Image& image,
     const wire::DescribeTopicPartitionsRequest& request) {
   std::set<base::TopicName> names;
   if (request.topics.empty()) {
@@ -303,7 +303,7 @@ bool is_valid(const wire::DescribeTopicPartitionsRequest& request) {
 }  // namespace
 
 rt::Task<wire::DescribeTopicPartitionsResponse> handle_describe_topic_partitions(
-    Shard& shard, RequestContext context, wire::DescribeTopicPartitionsRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeTopicPartitionsRequest request) {
   wire::DescribeTopicPartitionsResponse response;
   if (!is_valid(request)) {
     for (const auto& topic : request.topics) {
@@ -382,7 +382,7 @@ void add_node(wire::DescribeClusterResponse& response, const Registration& node,
 }  // namespace
 
 rt::Task<wire::DescribeClusterResponse> handle_describe_cluster(
-    Shard& shard, RequestContext context, wire::DescribeClusterRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeClusterRequest request) {
   wire::DescribeClusterResponse response;
   const bool for_controllers = context.listener->kind == ListenerKind::kController;
   const std::int8_t here = for_controllers ? kControllerEndpoints : kBrokerEndpoints;

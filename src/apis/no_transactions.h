@@ -4,12 +4,12 @@
 
 #include <string_view>
 
+#include "apis/api_context.h"
 #include "server/request_context.h"
-#include "node/shard.h"
 
 namespace moldau::broker {
 
-inline void tell_no_transactions(Shard& shard, const RequestContext& context,
+inline void tell_no_transactions(ApiContext& shard, const RequestContext& context,
                                  std::string_view transactional_id) {
   shard.peer_log().write(
       base::LogLevel::kWarn,

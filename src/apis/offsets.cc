@@ -4,11 +4,11 @@
 #include <set>
 #include <vector>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
 #include "apis/ask_partitions.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
-#include "node/shard.h"
 #include "replication/topic_lookup.h"
 
 namespace moldau::broker {
@@ -87,7 +87,7 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
   }
 }
 
-rt::Task<ListedOffset> list_here(Shard& shard, base::TopicIdPartition id, ListTerms terms) {
+rt::Task<ListedOffset> list_here(ApiContext& shard, base::TopicIdPartition id, ListTerms terms) {
   ListedOffset listed;
   listed.partition_index = id.partition;
   auto ready = co_await prepared_partition(shard, id, terms.current_leader_epoch);
@@ -108,7 +108,7 @@ struct EpochTerms {
   base::LeaderEpoch requested;
 };
 
-rt::Task<EpochEnd> epoch_end_here(Shard& shard, base::TopicIdPartition id, EpochTerms terms) {
+rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, EpochTerms terms) {
   EpochEnd end;
   end.partition = id.partition;
   auto ready = co_await prepared_partition(shard, id, terms.current);
@@ -139,7 +139,7 @@ struct Named {
 
 }  // namespace
 
-rt::Task<wire::ListOffsetsResponse> handle_list_offsets(Shard& shard, RequestContext context,
+rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, RequestContext context,
                                                         wire::ListOffsetsRequest request) {
   wire::ListOffsetsResponse response;
   const ImagePtr image = shard.image();
@@ -188,7 +188,7 @@ rt::Task<wire::ListOffsetsResponse> handle_list_offsets(Shard& shard, RequestCon
 }
 
 rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
-    Shard& shard, RequestContext context, wire::OffsetForLeaderEpochRequest request) {
+    ApiContext& shard, RequestContext context, wire::OffsetForLeaderEpochRequest request) {
   wire::OffsetForLeaderEpochResponse response;
   // Followers ask for all topics.
   const bool for_brokers = shard.authorizer().authorize(context, Operation::kClusterAction,

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "node/broker.h"
+#include "apis/broker_services.h"
 #include "replication/topic_lookup.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -34,7 +34,7 @@ wire::CreateTopicsRequest request_for(const config::OffsetsSettings& offsets) {
 
 }  // namespace
 
-OffsetsTopic::OffsetsTopic(Broker& broker) : broker_(&broker), creating_(broker.loop0()) {}
+OffsetsTopic::OffsetsTopic(BrokerServices& broker) : broker_(&broker), creating_(broker.loop0()) {}
 
 rt::Task<> OffsetsTopic::create() {
   const auto guard = co_await creating_.lock();

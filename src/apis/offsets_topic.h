@@ -9,18 +9,18 @@
 
 namespace moldau::broker {
 
-class Broker;
+class BrokerServices;
 
 class OffsetsTopic {
  public:
-  explicit OffsetsTopic(Broker& broker);
+  explicit OffsetsTopic(BrokerServices& broker);
 
   // Returns when the topic is in this broker's image, or cannot be created now, which the log
   // tells: most often there are fewer brokers than it shall have replicas.
   rt::Task<> create();
 
  private:
-  Broker* broker_;
+  BrokerServices* broker_;
   rt::Mutex creating_;
   base::Instant refused_until_;  // clients ask again at once: not each time the controller, too
 };

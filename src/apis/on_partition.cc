@@ -1,12 +1,12 @@
 #include "apis/on_partition.h"
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "replication/route.h"
-#include "node/shard.h"
 
 namespace moldau::broker {
 
-std::expected<Located, wire::ErrorCode> locate(Shard& asking, const metadata::Topic* topic,
+std::expected<Located, wire::ErrorCode> locate(ApiContext& asking, const metadata::Topic* topic,
                                                wire::ErrorCode topic_error,
                                                base::PartitionIndex partition) {
   if (topic == nullptr) return std::unexpected(topic_error);
@@ -20,7 +20,7 @@ std::expected<Located, wire::ErrorCode> locate(Shard& asking, const metadata::To
 }
 
 rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
-    Shard& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch) {
+    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch) {
   Partition* partition = shard.partitions().find(id);
   if (partition == nullptr) co_return std::unexpected(wire::ErrorCode::kNotLeaderOrFollower);
   const Partition::Use use(*partition);

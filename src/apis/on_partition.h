@@ -5,8 +5,8 @@
 #include <expected>
 
 #include "base/ids.h"
-#include "replication/partition.h"
 #include "metadata/image.h"
+#include "replication/partition.h"
 #include "rt/call.h"
 #include "rt/task.h"
 #include "storage/error.h"
@@ -14,22 +14,22 @@
 
 namespace moldau::broker {
 
-class Shard;
+class ApiContext;
 
 struct Located {
-  Shard* shard = nullptr;
+  ApiContext* shard = nullptr;
   base::TopicIdPartition id;
 };
 
 // The shard of this node that holds the partition. `topic_error` is for a null topic.
-[[nodiscard]] std::expected<Located, wire::ErrorCode> locate(Shard& asking,
+[[nodiscard]] std::expected<Located, wire::ErrorCode> locate(ApiContext& asking,
                                                              const metadata::Topic* topic,
                                                              wire::ErrorCode topic_error,
                                                              base::PartitionIndex partition);
 
 // On the partition's loop: led by us in the epoch asked for (-1: any), open, and its state loaded.
 [[nodiscard]] rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
-    Shard& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch);
+    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch);
 
 [[nodiscard]] inline wire::ErrorCode error_of(const storage::Error& error) {
   return static_cast<wire::ErrorCode>(static_cast<std::int16_t>(error.code));

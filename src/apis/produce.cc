@@ -6,14 +6,14 @@
 #include <optional>
 #include <vector>
 
-#include "base/endian.h"
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
-#include "replication/route.h"
-#include "node/shard.h"
-#include "replication/topic_lookup.h"
+#include "base/endian.h"
 #include "record/batch.h"
+#include "replication/route.h"
+#include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/scope.h"
 #include "wire/produce_request.h"
@@ -52,7 +52,7 @@ rt::Task<> validate_ahead(Partition& partition, base::SharedBytes records, Produ
 // The partitions of one request on one loop, from the tickets to the answers.
 class LoopProduce {
  public:
-  LoopProduce(Shard& shard, std::vector<ProduceItem>& items, const ProduceTerms& terms)
+  LoopProduce(ApiContext& shard, std::vector<ProduceItem>& items, const ProduceTerms& terms)
       : shard_(shard),
         items_(items),
         terms_(terms),
@@ -137,7 +137,7 @@ class LoopProduce {
     co_await validating_.join();
   }
 
-  Shard& shard_;
+  ApiContext& shard_;
   std::vector<ProduceItem>& items_;
   ProduceTerms terms_;
   ProduceWait wait_;
@@ -148,12 +148,12 @@ class LoopProduce {
   rt::Scope validating_;  // last: its frames use the members above
 };
 
-rt::Task<Produced> produce_here(Shard& shard, std::vector<ProduceItem> items, ProduceTerms terms,
-                                bool timed) {
+rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> items,
+                                ProduceTerms terms, bool timed) {
   LoopProduce produce(shard, items, terms);
-  const base::Duration began = timed ? Quotas::clock(shard) : base::Duration(0);
+  const base::Duration began = timed ? Quotas::clock(shard.loop()) : base::Duration(0);
   produce.begin();
-  const base::Duration busy = timed ? Quotas::clock(shard) - began : base::Duration(0);
+  const base::Duration busy = timed ? Quotas::clock(shard.loop()) - began : base::Duration(0);
   co_await produce.finish();
   for (const ProduceItem& item : items) {
     if (item.outcome.error == wire::ErrorCode::kNone) continue;
@@ -177,7 +177,7 @@ bool has_transactional_records(const wire::ProduceRequest& request) {
 }
 
 // The checks that need no log; kNone sends the partition on its way.
-ProduceOutcome check_topic(const Shard& shard, const RequestContext& context,
+ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& context,
                            const FoundTopic& found) {
   ProduceOutcome outcome;
   outcome.error = found.error;
@@ -207,7 +207,7 @@ ProduceOutcome check_request(const RequestContext& context, const wire::ProduceR
 
 class Plan {
  public:
-  Plan(Shard& shard, const RequestContext& context, const wire::ProduceRequest& request)
+  Plan(ApiContext& shard, const RequestContext& context, const wire::ProduceRequest& request)
       : shard_(shard), by_loop_(shard.broker().shard_count()) {
     const ImagePtr image = shard.image();
     std::size_t partitions = 0;
@@ -242,7 +242,7 @@ class Plan {
     rt::CallAll<Produced> calls(shard_.loop());
     for (std::size_t i = 0; i < by_loop_.size(); ++i) {
       if (by_loop_[i].empty()) continue;
-      Shard& target = shard_.broker().shard(i);
+      ApiContext& target = shard_.broker().shard(i);
       calls.add(target.loop(), produce_here(target, std::move(by_loop_[i]), terms, timed));
     }
     base::Duration busy(0);
@@ -285,7 +285,7 @@ class Plan {
          .outcome = {}});
   }
 
-  Shard& shard_;
+  ApiContext& shard_;
   std::vector<ProduceOutcome> outcomes_;
   std::vector<std::vector<ProduceItem>> by_loop_;
   base::Duration committing_{0};
@@ -314,7 +314,7 @@ void fill(wire::ProduceResponse::PartitionProduceResponse& data, ProduceOutcome&
   }
 }
 
-wire::ProduceResponse response_of(const Shard& shard, const RequestContext& context,
+wire::ProduceResponse response_of(const ApiContext& shard, const RequestContext& context,
                                   const wire::ProduceRequest& request,
                                   std::vector<ProduceOutcome>& outcomes) {
   wire::ProduceResponse response;
@@ -341,7 +341,7 @@ wire::ProduceResponse response_of(const Shard& shard, const RequestContext& cont
 
 }  // namespace
 
-rt::Task<Answer> serve_produce(Shard& shard, Request request) {
+rt::Task<Answer> serve_produce(ApiContext& shard, Request request) {
   wire::ProduceRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   const std::size_t request_bytes = request.frame.size();

@@ -3,26 +3,26 @@
 #include <string>
 #include <vector>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/no_transactions.h"
 #include "apis/on_partition.h"
-#include "node/shard.h"
-#include "replication/topic_lookup.h"
 #include "controller/topic_name.h"
+#include "replication/topic_lookup.h"
 
 namespace moldau::broker {
 namespace {
 
 using NextId = std::expected<base::ProducerId, wire::ErrorCode>;
 
-rt::Task<NextId> next_producer_id(Broker& broker) {
+rt::Task<NextId> next_producer_id(BrokerServices& broker) {
   co_return co_await broker.producer_ids().next();
 }
 
 using Described = wire::DescribeProducersResponse::PartitionResponse;
 
-rt::Task<Described> describe_here(Shard& shard, base::TopicIdPartition id) {
+rt::Task<Described> describe_here(ApiContext& shard, base::TopicIdPartition id) {
   Described described;
   described.partition_index = id.partition;
   auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch);
@@ -45,7 +45,7 @@ rt::Task<Described> describe_here(Shard& shard, base::TopicIdPartition id) {
 }  // namespace
 
 rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(
-    Shard& shard, RequestContext context, wire::InitProducerIdRequest request) {
+    ApiContext& shard, RequestContext context, wire::InitProducerIdRequest request) {
   wire::InitProducerIdResponse response;
   response.producer_epoch = base::kNoProducerEpoch;
   if (request.transactional_id) {
@@ -78,7 +78,7 @@ rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(
 }
 
 rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
-    Shard& shard, RequestContext context, wire::DescribeProducersRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeProducersRequest request) {
   wire::DescribeProducersResponse response;
   const ImagePtr image = shard.image();
   for (const auto& topic : request.topics) {

@@ -3,14 +3,14 @@
 #include <map>
 #include <string>
 
-#include "node/broker.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "node/shard.h"
 
 namespace moldau::broker {
 
 rt::Task<wire::DescribeUserScramCredentialsResponse> handle_describe_scram_credentials(
-    Shard& shard, RequestContext context, wire::DescribeUserScramCredentialsRequest request) {
+    ApiContext& shard, RequestContext context, wire::DescribeUserScramCredentialsRequest request) {
   using Response = wire::DescribeUserScramCredentialsResponse;
   Response response;
   if (!shard.authorizer().authorize(context, Operation::kDescribe, ResourceType::kCluster,

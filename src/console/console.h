@@ -14,8 +14,8 @@
 #include <string>
 
 #include "base/time.h"
-#include "node/admin.h"
 #include "console/recent_load.h"
+#include "node/admin.h"
 #include "rt/loop.h"
 #include "rt/net.h"
 #include "rt/process_stats.h"

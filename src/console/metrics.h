@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/admin.h"
 #include "console/recent_load.h"
+#include "node/admin.h"
 #include "rt/process_stats.h"
 
 namespace moldau::console {

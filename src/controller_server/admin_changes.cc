@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "base/trace.h"
-#include "apis/config_resources.h"
+#include "server/config_keys.h"
 
 namespace moldau::broker {
 namespace {

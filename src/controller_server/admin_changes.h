@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "server/paced_log.h"
-#include "server/request_context.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
+#include "server/paced_log.h"
+#include "server/request_context.h"
 #include "wire/elect_leaders_response.h"
 
 namespace moldau::broker {

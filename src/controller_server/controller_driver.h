@@ -12,13 +12,13 @@
 #include <type_traits>
 #include <vector>
 
+#include "controller/controller.h"
 #include "controller_server/admin_changes.h"
 #include "controller_server/controller_answers.h"
-#include "quorum/raft_driver.h"
 #include "controller_server/request_deadline.h"
-#include "controller/controller.h"
 #include "metadata/delta.h"
 #include "metadata/record.h"
+#include "quorum/raft_driver.h"
 #include "rt/scope.h"
 #include "rt/timed_event.h"
 

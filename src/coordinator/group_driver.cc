@@ -6,9 +6,9 @@
 #include "base/result.h"
 #include "coordinator/group_host.h"
 #include "coordinator/load_groups.h"
-#include "replication/partition.h"
-#include "node/shard.h"
 #include "record/builder.h"
+#include "replication/partition.h"
+#include "replication/replica_manager.h"
 
 namespace moldau::broker {
 namespace {
@@ -36,12 +36,12 @@ record::Result<void> add(const coord::Append& append, base::Timestamp now,
 
 }  // namespace
 
-GroupDriver::GroupDriver(GroupHost& host, Shard& shard, Partition& partition)
-    : host_(&host), shard_(&shard), partition_(&partition), scope_(shard.loop()) {
-  partition.set_groups(this);
+GroupDriver::GroupDriver(GroupHost& host, ReplicaManager& replicas, Partition& partition)
+    : host_(&host), replicas_(&replicas), partition_(&partition), scope_(replicas.loop()) {
+  partition.set_observer(this);
 }
 
-GroupDriver::~GroupDriver() { partition_->set_groups(nullptr); }
+GroupDriver::~GroupDriver() { partition_->set_observer(nullptr); }
 
 rt::Task<> GroupDriver::stop() { co_await scope_.stop_and_join(); }
 
@@ -56,7 +56,7 @@ wire::ErrorCode GroupDriver::refusal_error() const {
 }
 
 coord::Moment GroupDriver::moment() const {
-  return {.now = shard_->loop().now(), .wall = shard_->loop().wall_now()};
+  return {.now = replicas_->loop().now(), .wall = replicas_->loop().wall_now()};
 }
 
 wire::ListGroupsResponse GroupDriver::list(const wire::ListGroupsRequest& request) const {
@@ -151,16 +151,16 @@ rt::Task<> GroupDriver::run() {
 rt::Task<> GroupDriver::load() {
   loading_ = true;
   auto core = std::make_unique<coord::GroupCoordinator>(host_->settings(),
-                                                        base::Rng(shard_->loop().rng().next()));
+                                                        base::Rng(replicas_->loop().rng().next()));
   const bool may_load = co_await host_->loads().acquire(1, scope_.token());
   if (!may_load) co_return;
-  const auto loaded = co_await load_groups(*shard_, *partition_, *core, host_->load_bytes());
+  const auto loaded = co_await load_groups(*replicas_, *partition_, *core, host_->load_bytes());
   host_->loads().release(1);
   loading_ = false;
   const auto deleted = std::exchange(deleted_while_loading_, {});
   if (!leads()) co_return;
   if (!loaded) {
-    LOG_ERROR(shard_->loop().log(), "groups",
+    LOG_ERROR(replicas_->loop().log(), "groups",
               "the groups of {topic}-{partition} have no coordinator: {error}; once the log is "
               "well, restart the node",
               partition_->topic(), partition_->id().partition, loaded.error());
@@ -179,12 +179,12 @@ rt::Task<> GroupDriver::lead() {
       co_await write();
       if (!leads()) co_return;
       settle();
-      if (core_->wake_at() <= shard_->loop().now()) take(core_->step(coord::Tick{}, moment()));
+      if (core_->wake_at() <= replicas_->loop().now()) take(core_->step(coord::Tick{}, moment()));
     }
     pause_until_ = core_ == nullptr ? base::kNever : core_->wake_at();
     // What was decided just now is written on the next turn, with what comes until then.
-    if (!unwritten_.empty()) pause_until_ = shard_->loop().now();
-    rt::TimedEvent pause(shard_->loop(), pause_until_);
+    if (!unwritten_.empty()) pause_until_ = replicas_->loop().now();
+    rt::TimedEvent pause(replicas_->loop(), pause_until_);
     pause_ = &pause;
     co_await pause.wait(scope_.token());
     pause_ = nullptr;
@@ -203,7 +203,7 @@ void GroupDriver::resign() {
 }
 
 rt::Task<> GroupDriver::write() {
-  storage::LogStore& store = shard_->log_store();
+  storage::LogStore& store = replicas_->log_store();
   while (!unwritten_.empty()) {
     while (!store.has_room()) {
       co_await store.room(scope_.token());
@@ -218,7 +218,7 @@ rt::Task<> GroupDriver::write() {
 // As many of the coordinator's batches as fit into one of the log.
 void GroupDriver::write_batch() {
   const auto size_max = static_cast<std::size_t>(partition_->config().message_bytes_max);
-  const base::Timestamp now = shard_->loop().wall_now();
+  const base::Timestamp now = replicas_->loop().wall_now();
   // Sequence 0 without a producer id means nothing; Kafka's coordinators write it all the same.
   record::BatchBuilder builder({.compression = host_->compression(),
                                 .base_sequence = base::Sequence(0),
@@ -233,7 +233,7 @@ void GroupDriver::write_batch() {
   std::expected<base::Offset, wire::ErrorCode> end =
       std::unexpected(wire::ErrorCode::kMessageTooLarge);
   if (added) {
-    auto batch = builder.finish(shard_->codec_contexts());
+    auto batch = builder.finish(replicas_->codec_contexts());
     if (batch) end = partition_->append_own(std::move(*batch));
   }
   if (!end) {

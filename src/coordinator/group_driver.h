@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "coord/group_coordinator.h"
 #include "coord/refusal.h"
+#include "replication/partition.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
@@ -28,8 +29,7 @@
 namespace moldau::broker {
 
 class GroupHost;
-class Partition;
-class Shard;
+class ReplicaManager;
 
 // Who asks, as the coordinator wants to know it.
 struct GroupCaller {
@@ -42,9 +42,9 @@ template <class Request>
 using GroupResponse =
     decltype(coord::refusal(std::declval<const Request&>(), std::int16_t{}, wire::ErrorCode{}));
 
-class GroupDriver {
+class GroupDriver final : public PartitionObserver {
  public:
-  GroupDriver(GroupHost& host, Shard& shard, Partition& partition);
+  GroupDriver(GroupHost& host, ReplicaManager& replicas, Partition& partition);
   GroupDriver(const GroupDriver&) = delete;
   GroupDriver& operator=(const GroupDriver&) = delete;
   ~GroupDriver();
@@ -64,9 +64,9 @@ class GroupDriver {
 
   // Role, leader epoch or high watermark of the partition are others than before. Called in the
   // middle of its step: takes note and acts on the next turn.
-  void partition_changed();
+  void partition_changed() override;
   // The log has lost records that were not committed. Takes note only, too.
-  void records_lost();
+  void records_lost() override;
   // Answers everything that waits and ends.
   rt::Task<> stop();
 
@@ -99,7 +99,7 @@ class GroupDriver {
   void resign();
 
   GroupHost* host_;
-  Shard* shard_;
+  ReplicaManager* replicas_;
   Partition* partition_;
   std::unique_ptr<coord::GroupCoordinator> core_;  // while it leads, once it is loaded
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "node/broker.h"
 #include "replication/partition.h"
-#include "node/shard.h"
+#include "replication/replica_manager.h"
+#include "replication/topic_lookup.h"
 
 namespace moldau::broker {
 namespace {
@@ -33,16 +33,18 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
 
 }  // namespace
 
-GroupHost::GroupHost(Shard& shard, const config::BrokerConfig& config)
-    : shard_(&shard),
+GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& config,
+                     GroupCount& count)
+    : replicas_(&replicas),
+      count_(&count),
       settings_(settings_of(config)),
       compression_{.codec = static_cast<record::Codec>(config.offsets.topic_codec), .level = {}},
       load_bytes_(static_cast<std::size_t>(config.offsets.load_bytes)),
-      loads_(shard.loop(), kLoadsMax),
-      notes_log_(shard.loop(), "groups", kNotesMax),
-      full_log_(shard.loop(), "groups", 1) {}
-
-GroupCount& GroupHost::count() const { return shard_->broker().group_count(); }
+      loads_(replicas.loop(), kLoadsMax),
+      notes_log_(replicas.loop(), "groups", kNotesMax),
+      full_log_(replicas.loop(), "groups", 1) {
+  replicas.partitions().set_coordinators(kOffsetsTopic, *this);
+}
 
 void GroupHost::tell_full() {
   full_log_.write(base::LogLevel::kWarn,
@@ -52,19 +54,19 @@ void GroupHost::tell_full() {
 }
 
 void GroupHost::hold(Partition& partition) {
-  drivers_.push_back(std::make_unique<GroupDriver>(*this, *shard_, partition));
+  drivers_.push_back(std::make_unique<GroupDriver>(*this, *replicas_, partition));
 }
 
 rt::Task<> GroupHost::release(Partition& partition) {
-  GroupDriver* driver = partition.groups();
+  auto* driver = static_cast<GroupDriver*>(partition.observer());
   if (driver == nullptr) co_return;
   co_await driver->stop();
   std::erase_if(drivers_, [&](const auto& each) { return each.get() == driver; });
 }
 
 GroupDriver* GroupHost::find(const base::TopicIdPartition& id) const {
-  const Partition* partition = shard_->partitions().find(id);
-  return partition == nullptr ? nullptr : partition->groups();
+  const Partition* partition = replicas_->partitions().find(id);
+  return partition == nullptr ? nullptr : static_cast<GroupDriver*>(partition->observer());
 }
 
 void GroupHost::for_each(const std::function<void(GroupDriver&)>& visit) const {

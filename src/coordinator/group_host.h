@@ -9,27 +9,26 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "coordinator/group_count.h"
-#include "coordinator/group_driver.h"
-#include "server/paced_log.h"
 #include "config/broker_config.h"
 #include "coord/group_coordinator.h"
+#include "coordinator/group_count.h"
+#include "coordinator/group_driver.h"
 #include "record/compression.h"
+#include "replication/partition_host.h"
 #include "rt/sync.h"
 #include "rt/task.h"
+#include "server/paced_log.h"
 
 namespace moldau::broker {
 
-class Partition;
-class Shard;
+class ReplicaManager;
 
-class GroupHost {
+class GroupHost final : public CoordinatorHost {
  public:
-  GroupHost(Shard& shard, const config::BrokerConfig& config);
+  GroupHost(ReplicaManager& replicas, const config::BrokerConfig& config, GroupCount& count);
 
-  // The partition has come to this loop; release() comes before its end.
-  void hold(Partition& partition);
-  rt::Task<> release(Partition& partition);
+  void hold(Partition& partition) override;
+  rt::Task<> release(Partition& partition) override;
   // Null when this loop does not hold the partition.
   [[nodiscard]] GroupDriver* find(const base::TopicIdPartition& id) const;
   // In the order in which their partitions came.
@@ -43,14 +42,15 @@ class GroupHost {
   [[nodiscard]] std::size_t load_bytes() const { return load_bytes_; }
   [[nodiscard]] PacedLog& notes_log() { return notes_log_; }
   // Of all loops.
-  [[nodiscard]] GroupCount& count() const;
+  [[nodiscard]] GroupCount& count() const { return *count_; }
   // For the log, when a group was refused because of count().
   void tell_full();
   // So many partitions are read at one time.
   [[nodiscard]] rt::Semaphore& loads() { return loads_; }
 
  private:
-  Shard* shard_;
+  ReplicaManager* replicas_;
+  GroupCount* count_;
   coord::GroupSettings settings_;
   record::Compression compression_;
   std::size_t load_bytes_;

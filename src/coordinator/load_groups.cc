@@ -3,9 +3,9 @@
 #include <cstdint>
 
 #include "base/result.h"
-#include "node/shard.h"
 #include "record/control.h"
 #include "record/reader.h"
+#include "replication/replica_manager.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -56,7 +56,8 @@ Replayed replay(const record::BatchView& batch, base::Offset from, base::Offset 
 
 }  // namespace
 
-rt::Task<std::expected<base::Offset, std::string>> load_groups(Shard& shard, Partition& partition,
+rt::Task<std::expected<base::Offset, std::string>> load_groups(ReplicaManager& replicas,
+                                                               Partition& partition,
                                                                coord::GroupCoordinator& core,
                                                                std::size_t bytes_max) {
   storage::Log& log = *partition.log();
@@ -73,12 +74,12 @@ rt::Task<std::expected<base::Offset, std::string>> load_groups(Shard& shard, Par
       const auto batch = batches.next();
       if (!batch) co_return std::unexpected(batch.error().message);
       if (!*batch) break;
-      CO_TRY(
-          replay(**batch, at, partition.replica()->high_watermark(), shard.codec_contexts(), core));
+      CO_TRY(replay(**batch, at, partition.replica()->high_watermark(), replicas.codec_contexts(),
+                    core));
       in_turn += (*batch)->header().record_count;
       if (in_turn < kRecordsInTurnMax) continue;
       in_turn = 0;
-      co_await rt::sleep_for(shard.loop(), base::Duration(0));
+      co_await rt::sleep_for(replicas.loop(), base::Duration(0));
     }
     if (read->next_offset <= at) {
       co_return std::unexpected("there is nothing at offset " + std::to_string(at.value()));

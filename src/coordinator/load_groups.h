@@ -8,17 +8,18 @@
 #include <string>
 
 #include "base/ids.h"
-#include "replication/partition.h"
 #include "coord/group_coordinator.h"
+#include "replication/partition.h"
 #include "rt/task.h"
 
 namespace moldau::broker {
 
-class Shard;
+class ReplicaManager;
 
 // The end of what was read, or why it could not be. Ends early when the partition is not led here
 // any more. The caller keeps the partition in use.
 [[nodiscard]] rt::Task<std::expected<base::Offset, std::string>> load_groups(
-    Shard& shard, Partition& partition, coord::GroupCoordinator& core, std::size_t bytes_max);
+    ReplicaManager& replicas, Partition& partition, coord::GroupCoordinator& core,
+    std::size_t bytes_max);
 
 }  // namespace moldau::broker

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/broker.h"
-#include "replication/route.h"
-#include "node/shard.h"
 #include "config/stored_checks.h"
+#include "coordinator/group_host.h"
 #include "metadata/snapshot.h"
+#include "replication/replica_manager.h"
+#include "replication/route.h"
 #include "rt/call.h"
+#include "server/quotas.h"
 #include "storage/storage.h"
 
 namespace moldau::broker {
@@ -70,21 +71,22 @@ struct MetadataPublisher::ShardWork {
   }
 
   // Clients were writing to these when the node went down: they are waiting for them.
-  static bool was_busy(Shard& shard, const Update& update) {
+  static bool was_busy(const LoopListeners& shard, const Update& update) {
     const base::TopicPartition name{.topic = update.topic->name, .partition = update.partition};
-    return std::ranges::any_of(shard.broker().storage().directories(), [&](const auto& directory) {
-      const auto found = directory->partitions().find(name);
-      if (found == directory->partitions().end()) return false;
-      const storage::FoundPartition& log = found->second;
-      return log.journaled_upto.has_value() || log.high_watermark > log.recovery_point;
-    });
+    return std::ranges::any_of(
+        shard.replicas->node().storage().directories(), [&](const auto& directory) {
+          const auto found = directory->partitions().find(name);
+          if (found == directory->partitions().end()) return false;
+          const storage::FoundPartition& log = found->second;
+          return log.journaled_upto.has_value() || log.high_watermark > log.recovery_point;
+        });
   }
 
   static rt::Task<> wait_removed(PartitionHost& host) { co_await host.removed(); }
 
-  static rt::Task<> run(Shard& shard, ShardWork work) {
-    PartitionHost& host = shard.partitions();
-    if (work.quotas) shard.quotas().set_limits(std::move(*work.quotas));
+  static rt::Task<> run(LoopListeners shard, ShardWork work) {
+    PartitionHost& host = shard.replicas->partitions();
+    if (work.quotas) shard.quotas->set_limits(std::move(*work.quotas));
     for (const auto& id : work.removals) host.remove(id);
     if (!work.configs.empty()) host.set_configs(work.configs);
     if (work.at_start) {
@@ -94,12 +96,13 @@ struct MetadataPublisher::ShardWork {
     for (const auto& update : work.updates) {
       host.update(*update.topic, update.partition, update.config, work.at_start);
     }
-    if (!work.deleted_topics.empty()) shard.groups().topics_deleted(work.deleted_topics);
+    if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
     co_return;
   }
 };
 
-MetadataPublisher::MetadataPublisher(rt::Loop& loop, std::vector<Shard*> shards, Options options)
+MetadataPublisher::MetadataPublisher(rt::Loop& loop, std::vector<LoopListeners> shards,
+                                     Options options)
     : loop_(&loop),
       shards_(std::move(shards)),
       options_(std::move(options)),
@@ -292,7 +295,7 @@ rt::Task<> MetadataPublisher::run() {
       co_await apply(std::move(step));
     } else if (step.changes.quotas) {
       // The controller is on this loop, and asks them also on a node that never goes live.
-      shards_.front()->quotas().set_limits(Quotas::limits_of(*step.image));
+      shards_.front().quotas->set_limits(Quotas::limits_of(*step.image));
     }
     applying_ = false;
     applied_offset_ = offset;
@@ -323,20 +326,22 @@ rt::Task<> MetadataPublisher::apply(Step step) {
     for (std::size_t i = 0; i < shards_.size(); ++i) {
       ShardWork removals;
       removals.removals = std::exchange(work[i].removals, {});
-      co_await rt::call(*loop_, shards_[i]->loop(),
-                        ShardWork::run(*shards_[i], std::move(removals)));
+      co_await rt::call(*loop_, shards_[i].replicas->loop(),
+                        ShardWork::run(shards_[i], std::move(removals)));
     }
     co_await wait_removed();
   }
   for (std::size_t i = 0; i < shards_.size(); ++i) {
     if (work[i].empty()) continue;
-    co_await rt::call(*loop_, shards_[i]->loop(), ShardWork::run(*shards_[i], std::move(work[i])));
+    co_await rt::call(*loop_, shards_[i].replicas->loop(),
+                      ShardWork::run(shards_[i], std::move(work[i])));
   }
 }
 
 rt::Task<> MetadataPublisher::wait_removed() {
-  for (Shard* shard : shards_) {
-    co_await rt::call(*loop_, shard->loop(), ShardWork::wait_removed(shard->partitions()));
+  for (const LoopListeners& shard : shards_) {
+    co_await rt::call(*loop_, shard.replicas->loop(),
+                      ShardWork::wait_removed(shard.replicas->partitions()));
   }
 }
 

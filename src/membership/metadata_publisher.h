@@ -17,20 +17,28 @@
 #include <string>
 #include <vector>
 
-#include "quorum/raft_listener.h"
 #include "config/layers.h"
 #include "config/topic_config.h"
 #include "metadata/loader.h"
 #include "metadata/snapshot.h"
+#include "quorum/raft_listener.h"
+#include "replication/replication_services.h"
 #include "rt/published.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 
 namespace moldau::broker {
 
-class Shard;
+class GroupHost;
+class Quotas;
+class ReplicaManager;
 
-using ImagePtr = std::shared_ptr<const metadata::Image>;
+// The parts of one loop that follow the images.
+struct LoopListeners {
+  ReplicaManager* replicas = nullptr;
+  GroupHost* groups = nullptr;
+  Quotas* quotas = nullptr;
+};
 
 class MetadataPublisher final : public RaftListener, public SnapshotSource {
  public:
@@ -47,7 +55,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
     std::function<void(base::Offset)> applied;
   };
 
-  MetadataPublisher(rt::Loop& loop, std::vector<Shard*> shards, Options options);
+  MetadataPublisher(rt::Loop& loop, std::vector<LoopListeners> shards, Options options);
 
   void start();
   rt::Task<> stop();
@@ -108,7 +116,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   void fail(std::string why);
 
   rt::Loop* loop_;
-  std::vector<Shard*> shards_;
+  std::vector<LoopListeners> shards_;
   Options options_;
   metadata::Loader loader_;
   std::optional<metadata::Delta> snapshot_;

@@ -12,9 +12,9 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "server/request_stats.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
+#include "server/request_stats.h"
 #include "storage/data_directory.h"
 #include "storage/log_store.h"
 

@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "node/node_test.h"
 #include "metadata/delta.h"
+#include "node/node_test.h"
 
 namespace moldau::broker {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/result.h"
-#include "node/foreign_transactions.h"
-#include "quorum/open_quorum.h"
-#include "node/random_uuid.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
+#include "node/foreign_transactions.h"
+#include "node/random_uuid.h"
+#include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "wire/controller_registration_request.h"
@@ -60,15 +60,22 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
       admissions_(*loops.front(), config_.network.connections,
                   {.count = config_.quotas.window_count, .length = config_.quotas.window_length}),
       group_count_(static_cast<std::size_t>(config_.groups.count_max)),
-      listeners_(*loops.front(), shards_),
+      listeners_(*loops.front(), processors_),
       scope_(*loops.front()) {
   if (guards_.authorizer == nullptr) guards_.authorizer = &allow_all_;
-  for (rt::Loop* loop : loops_) shards_.push_back(std::make_unique<Shard>(*this, *loop));
-  std::vector<Shard*> shards;
-  for (const auto& shard : shards_) {
-    shard->slow_requests().set_threshold(config_.slow_request_time);
-    shards.push_back(shard.get());
+  const SharedNetwork network{
+      .config = &config_, .loops = loops_, .admissions = &admissions_, .stopping = token()};
+  std::vector<LoopListeners> shards;
+  std::vector<Quotas*> quotas;
+  for (rt::Loop* loop : loops_) {
+    Shard& shard =
+        *shards_.emplace_back(std::make_unique<Shard>(*this, *loop, network, group_count_));
+    shard.slow_requests().set_threshold(config_.slow_request_time);
+    processors_.push_back(&shard);
+    shards.push_back(shard.listeners());
+    quotas.push_back(&shard.quotas());
   }
+  for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),
       MetadataPublisher::Options{
@@ -183,7 +190,7 @@ rt::Task<StartResult<void>> Broker::open_quorum() {
   channel.client_id = "moldau-" + std::to_string(config_.node_id.value());
   channel.request_timeout = config_.network.request_timeout;
   channel.connect_timeout = config_.network.connection_setup_timeout;
-  controller_channel_ = std::make_unique<ControllerChannel>(
+  channels_ = std::make_unique<ControllerChannels>(
       loop0(),
       [this]() -> std::optional<rt::Endpoint> {
         const auto address =
@@ -213,7 +220,7 @@ rt::Task<StartResult<void>> Broker::register_controller() {
   while (loop0().now() < deadline && !scope_.stop_requested()) {
     const std::uint64_t changes = controller_->leader_changes();
     const auto answer =
-        co_await controller_channel_->call<wire::ControllerRegistrationResponse>(request);
+        co_await channels_->heartbeats.call<wire::ControllerRegistrationResponse>(request);
     if (answer && answer->error_code == wire::ErrorCode::kNone) co_return {};
     // Below metadata.version 15 there are no such registrations.
     if (answer && answer->error_code == wire::ErrorCode::kUnsupportedVersion) co_return {};
@@ -279,7 +286,7 @@ base::BrokerEpoch Broker::previous_broker_epoch() const {
 
 rt::Task<StartResult<void>> Broker::start_broker() {
   lifecycle_ = std::make_unique<Lifecycle>(
-      loop0(), *controller_channel_,
+      loop0(), channels_->heartbeats,
       LifecycleOptions{.id = config_.node_id,
                        .registration = registration(),
                        .offline_directories = [this] { return offline_directories(); },
@@ -288,8 +295,8 @@ rt::Task<StartResult<void>> Broker::start_broker() {
                        .start_patience = config_.controller.initial_registration_timeout});
   const auto broker_epoch = [this] { return lifecycle_->broker_epoch(); };
   producer_ids_ =
-      std::make_unique<ProducerIds>(loop0(), *controller_channel_, config_.node_id, broker_epoch);
-  replica_directories_ = std::make_unique<ReplicaDirectories>(loop0(), *controller_channel_,
+      std::make_unique<ProducerIds>(loop0(), channels_->assignments, config_.node_id, broker_epoch);
+  replica_directories_ = std::make_unique<ReplicaDirectories>(loop0(), channels_->assignments,
                                                               config_.node_id, broker_epoch);
   offsets_topic_ = std::make_unique<OffsetsTopic>(*this);
   lifecycle_->applied(publisher_->image_offset());
@@ -297,7 +304,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
   stage_ = "opening its partitions, and waiting for the controller to let clients in";
   storage_->start();
-  co_await shards_.front()->clear_strays();
+  co_await shards_.front()->replicas().clear_strays(publisher_->deleted_topics());
   publisher_->go_live();
   scope_.spawn(tell_recovery());
   co_await publisher_->wait_applied();
@@ -348,7 +355,7 @@ rt::Task<> Broker::stop() {
   co_await listeners_.stop(ListenerKind::kBroker);
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
-  if (controller_channel_ != nullptr) co_await controller_channel_->close();
+  if (channels_ != nullptr) co_await channels_->close();
   co_await listeners_.stop(ListenerKind::kController);
   if (raft_ != nullptr) co_await raft_->shut_down(kQuorumPatience);
   if (controller_ != nullptr) co_await controller_->stop();

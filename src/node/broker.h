@@ -16,22 +16,23 @@
 #include <string_view>
 #include <vector>
 
-#include "server/authorizer.h"
-#include "peers/controller_channel.h"
+#include "apis/broker_services.h"
+#include "apis/offsets_topic.h"
+#include "config/broker_config.h"
 #include "controller_server/controller_driver.h"
 #include "coordinator/group_count.h"
-#include "apis/offsets_topic.h"
 #include "membership/lifecycle.h"
 #include "membership/metadata_publisher.h"
-#include "server/admissions.h"
-#include "server/listeners.h"
 #include "membership/producer_ids.h"
-#include "quorum/raft_driver.h"
 #include "membership/replica_directories.h"
 #include "node/shard.h"
-#include "config/broker_config.h"
+#include "peers/controller_channel.h"
+#include "quorum/raft_driver.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
+#include "server/admissions.h"
+#include "server/authorizer.h"
+#include "server/listeners.h"
 #include "storage/storage.h"
 
 namespace moldau::broker {
@@ -44,7 +45,7 @@ struct Guards {
   const Authorizer* authorizer = nullptr;  // null: every client may do everything
 };
 
-class Broker {
+class Broker final : public BrokerServices {
  public:
   // `store`: sizes that no key of the configuration sets; the simulator makes them small.
   Broker(rt::Loops loops, config::BrokerConfig config, Guards guards = {},
@@ -61,26 +62,23 @@ class Broker {
   // Ends when something happened that the node cannot go on with; says what.
   [[nodiscard]] rt::Task<std::string> failure(rt::StopToken token);
 
-  [[nodiscard]] const config::BrokerConfig& config() const { return config_; }
-  [[nodiscard]] rt::Loop& loop0() const { return *loops_.front(); }
-  [[nodiscard]] rt::Loops loops() const { return loops_; }
-  [[nodiscard]] std::size_t shard_count() const { return shards_.size(); }
-  [[nodiscard]] Shard& shard(std::size_t index) const { return *shards_[index]; }
-  [[nodiscard]] const Authorizer& authorizer() const { return *guards_.authorizer; }
-  [[nodiscard]] base::BrokerId node_id() const { return config_.node_id; }
+  [[nodiscard]] const config::BrokerConfig& config() const override { return config_; }
+  [[nodiscard]] rt::Loops loops() const override { return loops_; }
+  [[nodiscard]] Shard& shard(std::size_t index) const override { return *shards_[index]; }
+  [[nodiscard]] const Authorizer& authorizer() const override { return *guards_.authorizer; }
   // Constant once storage is open.
-  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  [[nodiscard]] const std::string& cluster_id() const override { return cluster_id_; }
 
   // Any loop.
-  [[nodiscard]] ImagePtr image() const { return publisher_->image(); }
-  [[nodiscard]] base::Offset image_offset() const { return publisher_->image_offset(); }
+  [[nodiscard]] ImagePtr image() const override { return publisher_->image(); }
+  [[nodiscard]] base::Offset image_offset() const override { return publisher_->image_offset(); }
   // Finalized kraft.version; it is a control record, not part of the image.
-  [[nodiscard]] std::int16_t kraft_level() const {
+  [[nodiscard]] std::int16_t kraft_level() const override {
     return kraft_level_.load(std::memory_order_acquire);
   }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
   [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
-  [[nodiscard]] bool serving() const { return serving_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool serving() const override { return serving_.load(std::memory_order_acquire); }
 
   // What start() is at, as a clause after "the node is"; loop 0.
   [[nodiscard]] std::string_view stage() const { return stage_; }
@@ -90,15 +88,24 @@ class Broker {
   [[nodiscard]] const Lifecycle* maybe_lifecycle() const { return lifecycle_.get(); }
 
   // Loop 0.
-  [[nodiscard]] storage::Storage& storage() const { return *storage_; }
-  [[nodiscard]] RaftDriver& raft() const { return *raft_; }
-  [[nodiscard]] ControllerDriver& controller() const { return *controller_; }
-  [[nodiscard]] ControllerChannel& controller_channel() { return *controller_channel_; }
-  [[nodiscard]] MetadataPublisher& publisher() const { return *publisher_; }
+  [[nodiscard]] storage::Storage& storage() const override { return *storage_; }
+  [[nodiscard]] RaftDriver& raft() const override { return *raft_; }
+  [[nodiscard]] ControllerDriver& controller() const override { return *controller_; }
+  [[nodiscard]] ControllerChannel& controller_channel() override { return channels_->forwarding; }
+  [[nodiscard]] MetadataPublisher& publisher() const override { return *publisher_; }
   [[nodiscard]] Lifecycle& lifecycle() const { return *lifecycle_; }
-  [[nodiscard]] ProducerIds& producer_ids() { return *producer_ids_; }
-  [[nodiscard]] ReplicaDirectories& replica_directories() { return *replica_directories_; }
-  [[nodiscard]] OffsetsTopic& offsets_topic() { return *offsets_topic_; }
+  [[nodiscard]] ProducerIds& producer_ids() override { return *producer_ids_; }
+  [[nodiscard]] base::BrokerEpoch broker_epoch() const override {
+    return lifecycle_->broker_epoch();
+  }
+  [[nodiscard]] ControllerChannel& alter_partition_channel() override {
+    return channels_->alter_partition;
+  }
+  void assign_directory(const base::TopicIdPartition& id,
+                        const base::DirectoryId& directory) override {
+    replica_directories_->tell(id, directory);
+  }
+  [[nodiscard]] OffsetsTopic& offsets_topic() override { return *offsets_topic_; }
   // Where a listener was bound: tests and tools ask for port 0.
   [[nodiscard]] const ListenerInfo* listener(std::string_view name) const {
     return listeners_.find(name);
@@ -141,10 +148,11 @@ class Broker {
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;
+  std::vector<Processor*> processors_;  // the shards, for the listeners
   std::unique_ptr<RaftDriver> raft_;
   std::unique_ptr<ControllerDriver> controller_;
   std::unique_ptr<MetadataPublisher> publisher_;
-  std::unique_ptr<ControllerChannel> controller_channel_;
+  std::unique_ptr<ControllerChannels> channels_;
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<ReplicaDirectories> replica_directories_;
   std::unique_ptr<OffsetsTopic> offsets_topic_;

@@ -2,8 +2,8 @@
 #include "server/client_connection.h"
 
 #include "base/endian.h"
-#include "node/api_tests/node_test.h"
 #include "metadata/delta.h"
+#include "node/api_tests/node_test.h"
 #include "wire/frame.h"
 
 namespace moldau::broker::testing {

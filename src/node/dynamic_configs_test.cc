@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "node/api_tests/node_test.h"
 #include "config/table.h"
+#include "node/api_tests/node_test.h"
 
 namespace moldau::broker::testing {
 namespace {

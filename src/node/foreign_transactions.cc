@@ -7,9 +7,9 @@
 #include <optional>
 
 #include "base/result.h"
-#include "replication/topic_lookup.h"
 #include "coord/open_transactions.h"
 #include "record/reader.h"
+#include "replication/topic_lookup.h"
 #include "storage/closed_log.h"
 
 namespace moldau::broker {

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "base/result.h"
-#include "node/random_uuid.h"
 #include "controller/bootstrap.h"
+#include "node/random_uuid.h"
 #include "raft/snapshot.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"

@@ -5,9 +5,9 @@
 #include <iterator>
 #include <optional>
 
-#include "node/broker.h"
-#include "coordinator/group_host.h"
 #include "apis/on_partition.h"
+#include "coordinator/group_host.h"
+#include "node/broker.h"
 #include "node/shard.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"

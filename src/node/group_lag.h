@@ -12,8 +12,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "node/admin.h"
 #include "coord/group_coordinator.h"
+#include "node/admin.h"
 #include "rt/task.h"
 
 namespace moldau::broker {

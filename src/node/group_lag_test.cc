@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "apis/offsets_topic.h"
-#include "node/api_tests/node_test.h"
 #include "coord/group_partition.h"
+#include "node/api_tests/node_test.h"
 #include "wire/delete_topics_request.h"
 #include "wire/delete_topics_response.h"
 

@@ -3,9 +3,9 @@
 #include <variant>
 #include <vector>
 
-#include "node/api_tests/node_test.h"
 #include "metadata/delta.h"
 #include "metadata/snapshot.h"
+#include "node/api_tests/node_test.h"
 #include "wire/alter_client_quotas_request.h"
 #include "wire/alter_client_quotas_response.h"
 #include "wire/delete_topics_request.h"

@@ -29,10 +29,10 @@ GroupsSnapshot groups_of(Shard& shard) {
   return groups;
 }
 
-rt::Task<ShardSnapshot> snapshot_here(Shard& shard) {
+rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   ShardSnapshot snapshot;
   snapshot.requests = shard.stats();
-  if (shard.broker().has_storage()) snapshot.storage = shard.log_store().stats();
+  if (has_storage) snapshot.storage = shard.log_store().stats();
   snapshot.loop = shard.loop().stats();
   snapshot.partitions = shard.partitions().size();
   snapshot.partitions_opening = shard.partitions().opening();
@@ -124,7 +124,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   if (broker_->has_storage()) node.directories = broker_->storage().space();
   rt::CallAll<ShardSnapshot> calls(broker_->loop0());
   for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
-    calls.add(broker_->shard(i).loop(), snapshot_here(broker_->shard(i)));
+    calls.add(broker_->shard(i).loop(), snapshot_here(broker_->shard(i), broker_->has_storage()));
   }
   node.shards = co_await calls;
   node.limits = limits_of(*broker_, node);

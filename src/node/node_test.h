@@ -9,11 +9,11 @@
 
 #include <gtest/gtest.h>
 
+#include "client/channel.h"
+#include "controller/bootstrap.h"
 #include "node/broker.h"
 #include "node/format_node.h"
 #include "node/server_properties_test.h"
-#include "client/channel.h"
-#include "controller/bootstrap.h"
 #include "raft/snapshot.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/run_task.h"

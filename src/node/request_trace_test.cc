@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "node/api_tests/node_test.h"
 #include "client/channel.h"
+#include "node/api_tests/node_test.h"
 #include "wire/api_versions_request.h"
 #include "wire/api_versions_response.h"
 #include "wire/frame.h"

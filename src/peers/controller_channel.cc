@@ -26,4 +26,10 @@ rt::Task<> ControllerChannel::close() {
   channel_.reset();
 }
 
+rt::Task<> ControllerChannels::close() {
+  for (ControllerChannel* channel : {&heartbeats, &forwarding, &alter_partition, &assignments}) {
+    co_await channel->close();
+  }
+}
+
 }  // namespace moldau::broker

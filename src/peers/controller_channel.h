@@ -44,4 +44,21 @@ class ControllerChannel {
   rt::Endpoint endpoint_;
 };
 
+// One channel for each purpose. A connection serves one request at a time, so on a shared channel a
+// flood of admin requests would delay heartbeats until the broker is fenced.
+struct ControllerChannels {
+  ControllerChannels(rt::Loop& loop, const ControllerLocator& locate,
+                     const client::ChannelOptions& options)
+      : heartbeats(loop, locate, options),
+        forwarding(loop, locate, options),
+        alter_partition(loop, locate, options),
+        assignments(loop, locate, options) {}
+  rt::Task<> close();
+
+  ControllerChannel heartbeats;  // and registrations
+  ControllerChannel forwarding;
+  ControllerChannel alter_partition;
+  ControllerChannel assignments;  // of producer ids, and of replicas to directories
+};
+
 }  // namespace moldau::broker

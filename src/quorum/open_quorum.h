@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "quorum/raft_driver.h"
 #include "config/broker_config.h"
 #include "metadata/record.h"
+#include "quorum/raft_driver.h"
 #include "rt/loop.h"
 #include "rt/net.h"
 #include "rt/task.h"

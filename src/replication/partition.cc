@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "coordinator/group_driver.h"
-#include "node/shard.h"
+#include "replication/replica_manager.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -86,14 +85,14 @@ void FetchWatch::leave() {
   after_ = nullptr;
 }
 
-Partition::Partition(Shard& shard, base::TopicIdPartition id, base::TopicName topic,
+Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
                      std::shared_ptr<const config::TopicConfig> config)
-    : shard_(&shard),
+    : replicas_(&replicas),
       id_(id),
       topic_(std::move(topic)),
       config_(std::move(config)),
-      turn_(shard.loop()),
-      unused_(shard.loop()) {}
+      turn_(replicas.loop()),
+      unused_(replicas.loop()) {}
 
 Partition::~Partition() {
   while (watches_ != nullptr) watches_->leave();
@@ -107,7 +106,7 @@ void Partition::detach() {
   replica_.reset();
 }
 
-base::Instant Partition::now() const { return shard_->loop().now(); }
+base::Instant Partition::now() const { return replicas_->loop().now(); }
 
 rt::Task<> Partition::idle() {
   while (users_ > 0) co_await unused_.wait();
@@ -116,13 +115,14 @@ rt::Task<> Partition::idle() {
 void Partition::opened(storage::Log& log) {
   log_ = &log;
   failed_ = false;
-  replica_.emplace(replica::ReplicaOptions{.self = shard_->node_id(),
-                                           .min_insync_replicas = config_->min_insync_replicas,
-                                           .replica_lag_time_max = shard_->replica_lag_time_max()},
-                   replica::LogOffsets{.log_start = log.log_start_offset(),
-                                       .log_end = log.end_offset(),
-                                       .durable_end = log.durable_end(),
-                                       .high_watermark = log.high_watermark()});
+  replica_.emplace(
+      replica::ReplicaOptions{.self = replicas_->node_id(),
+                              .min_insync_replicas = config_->min_insync_replicas,
+                              .replica_lag_time_max = replicas_->replica_lag_time_max()},
+      replica::LogOffsets{.log_start = log.log_start_offset(),
+                          .log_end = log.end_offset(),
+                          .durable_end = log.durable_end(),
+                          .high_watermark = log.high_watermark()});
 }
 
 void Partition::failed_to_open() {
@@ -151,7 +151,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
-  if (log_ != nullptr) log_->set_options(shard_->log_options(*config_));
+  if (log_ != nullptr) log_->set_options(replicas_->log_options(*config_));
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
@@ -174,9 +174,9 @@ void Partition::apply(const replica::Output& output) {
     if (--parked.wait->parked == 0) parked.wait->done.set();
   }
   if (output.high_watermark_moved || output.role_changed) wake_watches();
-  if (output.alter_partition) shard_->alter_partition(id_, *output.alter_partition);
-  if (groups_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
-    groups_->partition_changed();
+  if (output.alter_partition) replicas_->alter_partition(id_, *output.alter_partition);
+  if (observer_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
+    observer_->partition_changed();
   }
   rearm();
 }
@@ -186,13 +186,13 @@ void Partition::apply(const replica::Output& output) {
 void Partition::rearm() {
   const base::Instant at = replica_->wake_at();
   if (at == base::kNever) return;
-  if (ticker_ == nullptr) ticker_ = std::make_unique<Ticker>(shard_->loop(), *this);
+  if (ticker_ == nullptr) ticker_ = std::make_unique<Ticker>(replicas_->loop(), *this);
   rt::Timer& timer = ticker_->timer;
   if (timer.armed()) {
     if (timer.at <= at) return;
-    shard_->loop().disarm(timer);
+    replicas_->loop().disarm(timer);
   }
-  shard_->loop().arm(timer, at);
+  replicas_->loop().arm(timer, at);
 }
 
 void Partition::altered(const replica::AlterPartitionAnswer& answer) {
@@ -235,13 +235,13 @@ void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
 void Partition::log_failed(storage::Log& log, const storage::Error& error) {
   if (!error.offline && log.prepared() && replica_ && replica_->is_sole()) {
     apply(replica_->step(replica::AppendsLost{}, now()));
-    if (groups_ != nullptr) groups_->records_lost();
+    if (observer_ != nullptr) observer_->records_lost();
     return;
   }
   // Nothing can be read; or followers have what is lost here, and they cut it off with a new leader
   // epoch only.
   if (!error.offline) {
-    LOG_ERROR(shard_->loop().log(), "partition",
+    LOG_ERROR(replicas_->loop().log(), "partition",
               "{topic}-{partition} is not served any more: {error}; restart the node once the disk "
               "is well",
               topic_, id_.partition, error.message);
@@ -251,7 +251,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
 }
 
 void Partition::directory_changed(storage::Log& log) {
-  shard_->tell_directory(id_, log.directory_id());
+  replicas_->tell_directory(id_, log.directory_id());
 }
 
 wire::ErrorCode Partition::check_read(base::LeaderEpoch current_leader_epoch) const {
@@ -290,7 +290,7 @@ bool Partition::validates_off_loop(const base::SharedBytes& records) const {
 
 Validation Partition::validate_here(const base::SharedBytes& records,
                                     const record::ValidateOptions& options) {
-  return record::validate(records, options, shard_->codec_contexts());
+  return record::validate(records, options, replicas_->codec_contexts());
 }
 
 rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms terms) {
@@ -309,12 +309,12 @@ rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms
     Validation validation;
   };
   Job job = co_await rt::run_work(
-      shard_->loop(),
-      [records = std::move(records), options, contexts = shard_->take_work_contexts()]() mutable {
+      replicas_->loop(), [records = std::move(records), options,
+                          contexts = replicas_->take_work_contexts()]() mutable {
         Validation validation = record::validate(records, options, contexts);
         return Job{std::move(contexts), std::move(validation)};
       });
-  shard_->give_back_work_contexts(std::move(job.contexts));
+  replicas_->give_back_work_contexts(std::move(job.contexts));
   co_return std::move(job.validation);
 }
 
@@ -346,7 +346,7 @@ rt::Task<bool> Partition::ready_to_append(const ProduceTerms& terms, ProduceOutc
       co_return false;
     }
   }
-  while (!shard_->log_store().has_room()) co_await shard_->log_store().room({});
+  while (!replicas_->log_store().has_room()) co_await replicas_->log_store().room({});
   co_return may_append(terms, outcome);  // It may have changed meanwhile.
 }
 
@@ -354,7 +354,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
-    if (!log_->prepared() || !shard_->log_store().has_room()) return false;
+    if (!log_->prepared() || !replicas_->log_store().has_room()) return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =
@@ -419,7 +419,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
   outcome.log_start_offset = info->log_start_offset;
   // A retry is told what its first copy was told, or, with CreateTime, that copy's timestamp.
   outcome.log_append_time = info->duplicate ? info->timestamp : validation->log_append_time;
-  for (Traffic* traffic : {&traffic_, &shard_->traffic()}) {
+  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) {
     traffic->count_append(validation->input_bytes,
                           static_cast<std::uint64_t>(validation->record_count));
   }
@@ -467,11 +467,11 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
 }
 
 void Partition::count_refused_append() {
-  for (Traffic* traffic : {&traffic_, &shard_->traffic()}) ++traffic->appends_refused;
+  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) ++traffic->appends_refused;
 }
 
 void Partition::count(const ReadOutcome& outcome) {
-  for (Traffic* traffic : {&traffic_, &shard_->traffic()}) {
+  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) {
     traffic->count_read(outcome.records.size(), outcome.error != wire::ErrorCode::kNone);
   }
 }

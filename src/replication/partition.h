@@ -14,7 +14,6 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "server/request_stats.h"
 #include "config/topic_config.h"
 #include "metadata/image.h"
 #include "record/compression.h"
@@ -22,12 +21,12 @@
 #include "replica/replica.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
+#include "server/request_stats.h"
 #include "storage/log_store.h"
 #include "wire/error_code.h"
 
 namespace moldau::broker {
 
-class GroupDriver;
 class Partition;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
@@ -110,11 +109,24 @@ struct ReadOutcome {
   base::LeaderEpoch leader_epoch{-1};
 };
 
-class Shard;
+class ReplicaManager;
+
+// A coordinator whose state lives in a partition. It is called in the middle of the partition's
+// step, so it only takes note.
+class PartitionObserver {
+ public:
+  // Role, leader epoch or high watermark have changed.
+  virtual void partition_changed() = 0;
+  // The log has lost records that were not committed.
+  virtual void records_lost() = 0;
+
+ protected:
+  ~PartitionObserver() = default;
+};
 
 class Partition final : public storage::LogListener {
  public:
-  Partition(Shard& shard, base::TopicIdPartition id, base::TopicName topic,
+  Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
             std::shared_ptr<const config::TopicConfig> config);
   ~Partition() override;
 
@@ -182,8 +194,8 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append_own(record::StoredBatch batch);
 
   // Who coordinates the groups of a partition of __consumer_offsets; null for all others.
-  [[nodiscard]] GroupDriver* groups() const { return groups_; }
-  void set_groups(GroupDriver* groups) { groups_ = groups; }
+  [[nodiscard]] PartitionObserver* observer() const { return observer_; }
+  void set_observer(PartitionObserver* observer) { observer_ = observer; }
 
   // The controller's answer to what the core asked of it.
   void altered(const replica::AlterPartitionAnswer& answer);
@@ -232,7 +244,7 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] std::optional<storage::ReadRequest> check_read_terms(const ReadTerms& terms,
                                                                      ReadOutcome& outcome) const;
 
-  Shard* shard_;
+  ReplicaManager* replicas_;
   base::TopicIdPartition id_;
   base::TopicName topic_;
   std::shared_ptr<const config::TopicConfig> config_;
@@ -246,7 +258,7 @@ class Partition final : public storage::LogListener {
   std::size_t users_ = 0;
   rt::Signal unused_;
   FetchWatch* watches_ = nullptr;
-  GroupDriver* groups_ = nullptr;
+  PartitionObserver* observer_ = nullptr;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
 };

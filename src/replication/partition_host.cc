@@ -4,8 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "node/broker.h"
-#include "node/shard.h"
+#include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
 
@@ -20,8 +19,8 @@ constexpr base::Duration kOpenPauseMax = std::chrono::seconds(30);
 
 }  // namespace
 
-PartitionHost::PartitionHost(Shard& shard)
-    : shard_(&shard), removed_(shard.loop()), changing_(shard.loop()) {}
+PartitionHost::PartitionHost(ReplicaManager& replicas)
+    : replicas_(&replicas), removed_(replicas.loop()), changing_(replicas.loop()) {}
 PartitionHost::~PartitionHost() = default;
 
 Partition* PartitionHost::find(const base::TopicIdPartition& id) {
@@ -82,11 +81,11 @@ void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex in
 // followed by; and with one data directory, which the controller knows of, nothing to tell.
 bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex index,
                              const metadata::Partition& registration) const {
-  const Broker& broker = shard_->broker();
+  const ReplicationServices& broker = replicas_->node();
   if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
   if (is_internal_topic(topic.name.view())) return false;
   const storage::DataDirectory* directory =
-      broker.storage().find_directory(registration.directory_of(shard_->node_id()));
+      broker.storage().find_directory(registration.directory_of(replicas_->node_id()));
   return directory != nullptr &&
          !directory->partitions().contains({.topic = topic.name, .partition = index});
 }
@@ -94,7 +93,7 @@ bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex 
 // It goes on resting when the topic is gone, of which this loop is about to hear, or the loop
 // stops.
 void PartitionHost::wake(const base::TopicIdPartition& id, std::unique_ptr<Partition>& slot) {
-  const auto image = shard_->image();
+  const auto image = replicas_->image();
   const metadata::Topic* topic = image->topic(id.topic_id);
   if (topic == nullptr || changing_.stop_requested()) return;
   begin(slot, *topic, id.partition, resting_.at(id.topic_id).config, true);
@@ -110,8 +109,10 @@ void PartitionHost::begin(std::unique_ptr<Partition>& slot, const metadata::Topi
                           base::PartitionIndex index,
                           std::shared_ptr<const config::TopicConfig> config, bool is_new) {
   const base::TopicIdPartition id{.topic_id = topic.id, .partition = index};
-  slot = std::make_unique<Partition>(*shard_, id, topic.name, std::move(config));
-  if (topic.name.view() == kOffsetsTopic) shard_->groups().hold(*slot);
+  slot = std::make_unique<Partition>(*replicas_, id, topic.name, std::move(config));
+  if (const auto found = coordinators_.find(topic.name.view()); found != coordinators_.end()) {
+    found->second->hold(*slot);
+  }
   if (!is_new) ++recovery_.total;
   changing_.spawn(open(slot.get(), is_new));
 }
@@ -119,18 +120,19 @@ void PartitionHost::begin(std::unique_ptr<Partition>& slot, const metadata::Topi
 void PartitionHost::follow(Partition& partition, const metadata::Partition& registration) {
   partition.set_registration(registration);
   const storage::Log* log = partition.log();
-  if (log == nullptr || registration.directory_of(shard_->node_id()) == log->directory_id()) return;
-  shard_->tell_directory(partition.id(), log->directory_id());
+  if (log == nullptr || registration.directory_of(replicas_->node_id()) == log->directory_id())
+    return;
+  replicas_->tell_directory(partition.id(), log->directory_id());
 }
 
 // The controller takes a replica for well whose directory it does not know.
 void PartitionHost::tell_offline(const Partition& partition) {
-  const auto image = shard_->image();
+  const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition.id());
-  const metadata::BrokerRegistration* self = image->broker(shard_->node_id());
+  const metadata::BrokerRegistration* self = image->broker(replicas_->node_id());
   if (registration == nullptr || self == nullptr) return;
   if (!self->has_online_dir(registration->directory_of(self->id))) return;
-  shard_->tell_directory(partition.id(), base::kDirectoryLost);
+  replicas_->tell_directory(partition.id(), base::kDirectoryLost);
 }
 
 void PartitionHost::remove(const base::TopicIdPartition& id) {
@@ -182,8 +184,8 @@ rt::Task<> PartitionHost::stop() {
 
 rt::Task<storage::Result<storage::Log*>> PartitionHost::open_log(Partition& partition,
                                                                  bool is_new) {
-  co_return co_await shard_->open_log(partition.topic(), partition.id(), is_new, partition.config(),
-                                      partition);
+  co_return co_await replicas_->open_log(partition.topic(), partition.id(), is_new,
+                                         replicas_->log_options(partition.config()), &partition);
 }
 
 // The image may have moved on while the log was opened, and the partition may even be gone: it is
@@ -200,7 +202,7 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
     if (opened.error().offline) {
       tell_offline(*partition);
     } else {
-      LOG_ERROR(shard_->loop().log(), "partition",
+      LOG_ERROR(replicas_->loop().log(), "partition",
                 "cannot open the log of {topic}-{partition}: {error}", partition->topic(),
                 partition->id().partition, opened.error().message);
     }
@@ -209,8 +211,8 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
   }
   partition->opened(**opened);
   // They may have changed while the log was opened, which takes as long as its recovery.
-  (*opened)->set_options(shard_->log_options(partition->config()));
-  const auto image = shard_->image();
+  (*opened)->set_options(replicas_->log_options(partition->config()));
+  const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition->id());
   if (registration != nullptr) follow(*partition, *registration);
   partition->opening_done();
@@ -220,38 +222,41 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
 rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& partition,
                                                                    bool is_new,
                                                                    storage::Error cause) {
-  LOG_WARN(shard_->loop().log(), "partition",
+  LOG_WARN(replicas_->loop().log(), "partition",
            "cannot open the log of {topic}-{partition} yet: {error}; that is tried again until it "
            "works",
            partition.topic(), partition.id().partition, cause.message);
-  shard_->loop().mark("partition waits to be opened");
+  replicas_->loop().mark("partition waits to be opened");
   partition.failed_to_open();
   storage::Result<storage::Log*> opened = std::unexpected(std::move(cause));
   rt::StopSource& stop = waiting_[&partition];
   if (changing_.stop_requested()) stop.request_stop();
   base::Duration pause = kOpenPauseMin;
   while (!opened && storage::passes(opened.error()) &&
-         co_await rt::sleep_for(shard_->loop(), pause, rt::StopToken(stop))) {
+         co_await rt::sleep_for(replicas_->loop(), pause, rt::StopToken(stop))) {
     opened = co_await open_log(partition, is_new);
     pause = std::min(2 * pause, kOpenPauseMax);
   }
   waiting_.erase(&partition);
   if (opened) {
-    LOG_INFO(shard_->loop().log(), "partition", "{topic}-{partition} is served now",
+    LOG_INFO(replicas_->loop().log(), "partition", "{topic}-{partition} is served now",
              partition.topic(), partition.id().partition);
   }
   co_return std::move(opened);
 }
 
 rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition) {
-  co_await shard_->groups().release(*partition);
+  if (const auto found = coordinators_.find(partition->topic().view());
+      found != coordinators_.end()) {
+    co_await found->second->release(*partition);
+  }
   co_await partition->idle();
   partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);
   if (storage::Log* log = partition->log(); log != nullptr) {
     partition->detach();
-    const auto deleted = co_await shard_->log_store().remove(*log);
+    const auto deleted = co_await replicas_->log_store().remove(*log);
     if (!deleted && !deleted.error().offline) {
-      LOG_ERROR(shard_->loop().log(), "partition",
+      LOG_ERROR(replicas_->loop().log(), "partition",
                 "cannot delete the log of {topic}-{partition}: {error}", partition->topic(),
                 partition->id().partition, deleted.error().message);
     }

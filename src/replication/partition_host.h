@@ -12,13 +12,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
-#include "replication/partition.h"
 #include "metadata/image.h"
+#include "replication/partition.h"
 #include "rt/scope.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
@@ -38,10 +39,26 @@ struct Recovery {
   }
 };
 
+// Keeps a coordinator for each partition of an internal topic that the loop holds.
+class CoordinatorHost {
+ public:
+  // The partition has come to this loop; release() comes before its end.
+  virtual void hold(Partition& partition) = 0;
+  virtual rt::Task<> release(Partition& partition) = 0;
+
+ protected:
+  ~CoordinatorHost() = default;
+};
+
 class PartitionHost {
  public:
-  explicit PartitionHost(Shard& shard);
+  explicit PartitionHost(ReplicaManager& replicas);
   ~PartitionHost();
+
+  // Before the first partition comes.
+  void set_coordinators(std::string_view topic, CoordinatorHost& host) {
+    coordinators_.emplace(topic, &host);
+  }
 
   // Null when this loop does not hold it. One that rests is woken: its log is being opened.
   [[nodiscard]] Partition* find(const base::TopicIdPartition& id);
@@ -101,8 +118,9 @@ class PartitionHost {
   void tell_offline(const Partition& partition);
   rt::Task<> close_and_delete(std::uint64_t removal, Partition* partition);
 
-  Shard* shard_;
-  Map partitions_;  // null: it rests
+  ReplicaManager* replicas_;
+  std::map<std::string_view, CoordinatorHost*> coordinators_;  // by topic
+  Map partitions_;                                             // null: it rests
   boost::unordered_flat_map<base::TopicId, RestingTopic> resting_;
   // Removed, but their tasks are not done; by number of the removal. They are not in a task's
   // frame: a node that is dropped as it stands destroys its tasks in any order, and another one may

@@ -15,7 +15,6 @@
 #include <string>
 
 #include "base/time.h"
-#include "server/paced_log.h"
 #include "config/broker_config.h"
 #include "metadata/image.h"
 #include "rt/stop.h"
@@ -23,6 +22,7 @@
 #include "rt/task.h"
 #include "security/quota_rate.h"
 #include "security/quota_table.h"
+#include "server/paced_log.h"
 
 namespace moldau::broker {
 

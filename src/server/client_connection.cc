@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/endian.h"
-#include "server/request_trace.h"
-#include "node/shard.h"
 #include "rt/sleep.h"
+#include "server/processor.h"
+#include "server/request_trace.h"
 #include "wire/frame.h"
 #include "wire/request_header.h"
 
@@ -28,19 +28,19 @@ using FrameSize = std::array<std::byte, sizeof(std::int32_t)>;
 
 }  // namespace
 
-ClientConnection::ClientConnection(Shard& shard, const ListenerInfo& listener,
+ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& listener,
                                    rt::ConnectionPtr connection)
-    : shard_(&shard),
+    : processor_(&processor),
       listener_(&listener),
       connection_(std::move(connection)),
-      frames_(*connection_, shard.frame_budget(), shard.limits().request_bytes_max),
-      changed_(shard.loop()),
-      moved_at_(shard.loop().now()),
+      frames_(*connection_, processor.frame_budget(), processor.limits().request_bytes_max),
+      changed_(processor.loop()),
+      moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
       within_budget_at_(moved_at_),
-      scope_(shard.loop()) {}
+      scope_(processor.loop()) {}
 
-ClientConnection::~ClientConnection() { shard_->answer_budget().give_back(unsent_bytes_); }
+ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
 
 ClientConnection::Look ClientConnection::look(base::Instant now) {
   const std::uint64_t moved = frames_.received_bytes() + sent_bytes_;
@@ -54,7 +54,7 @@ ClientConnection::Look ClientConnection::look(base::Instant now) {
     progress_bytes_ = moved;
     progress_at_ = now;
   }
-  if (!frames_.over_budget() || !shard_->frame_budget().contended()) within_budget_at_ = now;
+  if (!frames_.over_budget() || !processor_->frame_budget().contended()) within_budget_at_ = now;
   const bool stalls = now - progress_at_ > kStallMax;
   const bool keeps_others = now - within_budget_at_ > kOverBudgetMax;
   return {.idle = now - moved_at_,
@@ -78,23 +78,24 @@ rt::Task<> ClientConnection::run() {
   close();
   co_await scope_.join();
   // Whoever gave up waiting for an answer had good reason to: that request counts, too.
-  const base::Instant now = shard_->loop().now();
+  const base::Instant now = processor_->loop().now();
   for (const Slot& slot : slots_) {
-    if (slot.ready) shard_->count_request(slot.request, slot.request.phases(now, now), peer());
+    if (slot.ready) processor_->count_request(slot.request, slot.request.phases(now, now), peer());
   }
 }
 
 rt::Task<> ClientConnection::read_requests() {
   while (!closing_) {
     if (alone_ && !co_await request_alone_ends()) co_return;
-    const bool may_pause = shard_->quotas().enabled() || muted_until_ > shard_->loop().now();
+    const bool may_pause =
+        processor_->quotas().enabled() || muted_until_ > processor_->loop().now();
     if (may_pause && !co_await pause_ends()) co_return;
     if (is_full()) co_await wait_for_room();
     if (closing_) co_return;
     auto frame = co_await frames_.next(scope_.token());
     if (!frame) {
       if (frame.error() == FrameError::kNegative || frame.error() == FrameError::kOversized) {
-        refuse("a frame may have 0.." + std::to_string(shard_->limits().request_bytes_max) +
+        refuse("a frame may have 0.." + std::to_string(processor_->limits().request_bytes_max) +
                    " bytes (socket.request.max.bytes), not",
                frames_.refused_size());
       }
@@ -106,7 +107,7 @@ rt::Task<> ClientConnection::read_requests() {
 
 bool ClientConnection::is_full() const {
   return slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax ||
-         shard_->answer_budget().full();
+         processor_->answer_budget().full();
 }
 
 rt::Task<> ClientConnection::wait_for_room() {
@@ -115,8 +116,8 @@ rt::Task<> ClientConnection::wait_for_room() {
   }
   // The node's own channel to its controller never waits for clients.
   if (listener_->kind == ListenerKind::kController) co_return;
-  while (!closing_ && shard_->answer_budget().full()) {
-    co_await shard_->answer_budget().returned(scope_.token());
+  while (!closing_ && processor_->answer_budget().full()) {
+    co_await processor_->answer_budget().returned(scope_.token());
   }
 }
 
@@ -132,14 +133,14 @@ rt::Task<bool> ClientConnection::request_alone_ends() {
 // answer brings the pause is served, and the pause begins behind it.
 rt::Task<bool> ClientConnection::pause_ends() {
   const auto begun = co_await frames_.begin();
-  while (begun && !closing_ && muted_until_ > shard_->loop().now()) {
-    co_await rt::sleep_until(shard_->loop(), muted_until_, scope_.token());
+  while (begun && !closing_ && muted_until_ > processor_->loop().now()) {
+    co_await rt::sleep_until(processor_->loop(), muted_until_, scope_.token());
   }
   co_return begun && !closing_;
 }
 
 rt::Task<bool> ClientConnection::dispatch(Frame frame) {
-  const base::Instant arrived = shard_->loop().now();
+  const base::Instant arrived = processor_->loop().now();
   Request request{.context = {}, .frame = frame.bytes};
   wire::Reader in(frame.bytes);
   if (frame.bytes.size() < 2 * sizeof(std::int16_t)) {
@@ -149,8 +150,8 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   }
   const auto key = base::load_be<std::int16_t>(frame.bytes.data());
   const auto version = base::load_be<std::int16_t>(frame.bytes.data() + sizeof(std::int16_t));
-  const Api* api = find_api(key, listener_->kind);
-  if (api == nullptr) {
+  const std::optional<ServedApi> api = processor_->served_api(key, listener_->kind);
+  if (!api) {
     refuse("this listener does not serve api key", key);
     co_return false;
   }
@@ -187,7 +188,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
                   .ready = arrived};
   request.share = &slot.share;
   ++running_;
-  shard_->request_began(may_wait_for_others(api->key));
+  processor_->request_began(may_wait_for_others(api->key));
   if (!api->pipelined) {
     alone_ = true;
     scope_.spawn(serve_alone(*api, std::move(request), slot));
@@ -197,44 +198,43 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   co_return true;
 }
 
-rt::Task<> ClientConnection::serve_alone(const Api& api, Request request, Slot& slot) {
+rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& slot) {
   co_await serve(api, std::move(request), slot);
   alone_ = false;
 }
 
-rt::Task<> ClientConnection::serve(const Api& api, Request request, Slot& slot) {
-  slot.request.began = shard_->loop().now();
-  base::Logger& log = shard_->loop().log();
+rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
+  slot.request.began = processor_->loop().now();
+  base::Logger& log = processor_->loop().log();
   if (log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
     trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
   }
-  const Serve handler = api.on(listener_->kind);
-  Quotas& quotas = shard_->quotas();
+  Quotas& quotas = processor_->quotas();
   if (auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt) {
-    slot.answer =
-        co_await Quotas::FirstRun(quotas, std::move(*owner), handler(*shard_, std::move(request)));
+    slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner),
+                                            processor_->serve_request(std::move(request)));
   } else {
-    slot.answer = co_await handler(*shard_, std::move(request));
+    slot.answer = co_await processor_->serve_request(std::move(request));
   }
   if (slot.answer.frame && log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
   slot.ready = true;
-  slot.request.ready = shard_->loop().now();
+  slot.request.ready = processor_->loop().now();
   slot.request.committing = slot.answer.committing;
   slot.request.waiting = api.waits_for_others(listener_->kind)
                              ? slot.request.ready - slot.request.began
                              : slot.answer.waiting;
   --running_;
-  shard_->request_ended(may_wait_for_others(api.key));
+  processor_->request_ended(may_wait_for_others(api.key));
   slot.share.release();
-  if (!slot.answer.errors.empty()) shard_->stats().of(api.key).errors += slot.answer.errors;
+  if (!slot.answer.errors.empty()) processor_->stats().of(api.key).errors += slot.answer.errors;
   if (slot.answer.throttle.count() > 0) {
-    shard_->stats().of(api.key).count_throttled(slot.answer.throttle);
-    muted_until_ = std::max(muted_until_, shard_->loop().now() + slot.answer.throttle);
+    processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
+    muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
   }
   unsent_bytes_ += slot.answer_bytes();
-  shard_->answer_budget().add(slot.answer_bytes());
+  processor_->answer_budget().add(slot.answer_bytes());
   changed_.notify_all();
 }
 
@@ -254,7 +254,7 @@ rt::Task<bool> ClientConnection::send_ready() {
   std::size_t count = 0;
   std::size_t total = 0;
   bool hang_up = false;
-  const base::Instant sending = shard_->loop().now();
+  const base::Instant sending = processor_->loop().now();
   for (const Slot& slot : slots_) {
     if (!slot.ready || count == kAnswersPerSendMax || hang_up) break;
     hang_up = slot.answer.close;
@@ -267,20 +267,20 @@ rt::Task<bool> ClientConnection::send_ready() {
     ++count;
   }
   sending_ = true;
-  if (total > piece_bytes(shard_->answer_budget())) {
+  if (total > piece_bytes(processor_->answer_budget())) {
     if (!co_await send_in_pieces(slices)) co_return false;
   } else if (!slices.empty()) {
     if (!co_await connection_->send(slices)) co_return false;
     sent_bytes_ += total;
   }
   sending_ = false;
-  const base::Instant sent = shard_->loop().now();
+  const base::Instant sent = processor_->loop().now();
   for (std::size_t i = 0; i < count; ++i) {
     const ServedRequest& request = slots_.front().request;
-    shard_->count_request(request, request.phases(sending, sent), peer());
+    processor_->count_request(request, request.phases(sending, sent), peer());
     const std::size_t bytes = slots_.front().answer_bytes();
     unsent_bytes_ -= bytes;
-    shard_->answer_budget().give_back(bytes);
+    processor_->answer_budget().give_back(bytes);
     slots_.pop_front();
   }
   changed_.notify_all();
@@ -291,7 +291,7 @@ rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> sli
   std::vector<base::Bytes> piece;
   std::size_t sent_of_first = 0;
   while (!slices.empty()) {
-    const std::size_t most = piece_bytes(shard_->answer_budget());
+    const std::size_t most = piece_bytes(processor_->answer_budget());
     std::size_t room = most;
     piece.clear();
     while (!slices.empty() && room > 0) {
@@ -311,9 +311,9 @@ rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> sli
 }
 
 void ClientConnection::refuse(std::string_view why, std::int64_t detail) {
-  shard_->peer_log().write(base::LogLevel::kWarn,
-                           "closing the connection from {} on listener {}: {} {}",
-                           {connection_->peer().to_string(), listener_->name, why, detail});
+  processor_->peer_log().write(base::LogLevel::kWarn,
+                               "closing the connection from {} on listener {}: {} {}",
+                               {connection_->peer().to_string(), listener_->name, why, detail});
 }
 
 }  // namespace moldau::broker

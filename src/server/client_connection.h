@@ -15,16 +15,16 @@
 #include <span>
 
 #include "base/time.h"
-#include "apis/api.h"
-#include "server/frame_reader.h"
-#include "server/slow_requests.h"
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "server/frame_reader.h"
+#include "server/request.h"
+#include "server/slow_requests.h"
 
 namespace moldau::broker {
 
-class Shard;
+class Processor;
 
 inline constexpr std::size_t kPipelinedRequestsMax = 16;
 // Answers that the peer has not taken; the last one may lie beyond it.
@@ -38,7 +38,8 @@ inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
 
 class ClientConnection {
  public:
-  ClientConnection(Shard& shard, const ListenerInfo& listener, rt::ConnectionPtr connection);
+  ClientConnection(Processor& processor, const ListenerInfo& listener,
+                   rt::ConnectionPtr connection);
   ClientConnection(const ClientConnection&) = delete;
   ClientConnection& operator=(const ClientConnection&) = delete;
   ~ClientConnection();
@@ -79,15 +80,15 @@ class ClientConnection {
   rt::Task<> write_answers();
   // False when the connection has to be closed.
   rt::Task<bool> dispatch(Frame frame);
-  rt::Task<> serve_alone(const Api& api, Request request, Slot& slot);
-  rt::Task<> serve(const Api& api, Request request, Slot& slot);
+  rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
+  rt::Task<> serve(ServedApi api, Request request, Slot& slot);
   [[nodiscard]] bool is_full() const;
   rt::Task<> wait_for_room();
   rt::Task<bool> send_ready();
   rt::Task<bool> send_in_pieces(std::span<const base::Bytes> slices);
   void refuse(std::string_view why, std::int64_t detail);
 
-  Shard* shard_;
+  Processor* processor_;
   const ListenerInfo* listener_;
   rt::ConnectionPtr connection_;
   FrameReader frames_;

@@ -14,10 +14,10 @@
 #include <expected>
 
 #include "base/bytes.h"
-#include "server/frame_budget.h"
 #include "rt/net.h"
 #include "rt/stop.h"
 #include "rt/task.h"
+#include "server/frame_budget.h"
 
 namespace moldau::broker {
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "node/shard.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "server/processor.h"
 
 namespace moldau::broker {
 namespace {
@@ -33,8 +33,8 @@ rt::Task<> stop_here(Server& server) { co_await server.stop(); }
 
 }  // namespace
 
-Listeners::Listeners(rt::Loop& loop, const std::vector<std::unique_ptr<Shard>>& shards)
-    : loop_(&loop), shards_(&shards), changing_(loop), closing_(loop) {}
+Listeners::Listeners(rt::Loop& loop, const std::vector<Processor*>& processors)
+    : loop_(&loop), processors_(&processors), changing_(loop), closing_(loop) {}
 
 rt::Task<std::expected<void, std::string>> Listeners::open(Settings listeners, Settings advertised,
                                                            ListenerKind kind) {
@@ -53,9 +53,9 @@ rt::Task<std::expected<void, std::string>> Listeners::open_one(config::Listener 
                     .bind = {.host = listener.host, .port = listener.port},
                     .advertised = {}};
   Open opened{.asked = listener, .servers = {}};
-  for (const auto& shard : *shards_) {
-    auto server = std::make_unique<Server>(*shard, info);
-    const auto listening = co_await rt::call(*loop_, shard->loop(), listen_here(*server));
+  for (const auto& processor : *processors_) {
+    auto server = std::make_unique<Server>(*processor, info);
+    const auto listening = co_await rt::call(*loop_, processor->loop(), listen_here(*server));
     if (!listening) {
       for (const auto& other : opened.servers) {
         co_await rt::call(*loop_, other->loop(), stop_here(*other));

@@ -12,22 +12,22 @@
 #include <string_view>
 #include <vector>
 
-#include "server/server.h"
-#include "server/request_context.h"
 #include "config/broker_config.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 #include "rt/task.h"
+#include "server/request_context.h"
+#include "server/server.h"
 
 namespace moldau::broker {
 
-class Shard;
+class Processor;
 
 class Listeners {
  public:
   using Settings = std::vector<config::Listener>;
 
-  Listeners(rt::Loop& loop, const std::vector<std::unique_ptr<Shard>>& shards);
+  Listeners(rt::Loop& loop, const std::vector<Processor*>& processors);
 
   // Binds them; connections wait until serve(). The error is a sentence for the operator. Others
   // are told the address of the same name in `advertised`, else the one that is bound.
@@ -64,7 +64,7 @@ class Listeners {
   void share_out();
 
   rt::Loop* loop_;
-  const std::vector<std::unique_ptr<Shard>>* shards_;
+  const std::vector<Processor*>* processors_;
   std::vector<Open> open_;
   bool stopped_ = false;
   rt::Mutex changing_;

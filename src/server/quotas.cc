@@ -4,8 +4,6 @@
 #include <limits>
 
 #include "base/hash.h"
-#include "node/broker.h"
-#include "node/shard.h"
 #include "rt/call.h"
 
 namespace moldau::broker {
@@ -98,14 +96,12 @@ std::optional<std::int32_t> Quotas::fetch_bytes_max(const RequestContext& contex
 }
 
 rt::Task<Milliseconds32> Quotas::charge(Charge charge) {
-  Broker& broker = shard_->broker();
-  Shard& home = broker.shard(home_of(charge.limit.owner, broker.shard_count()));
-  co_return co_await rt::call(shard_->loop(), home.loop(),
-                              home.quotas().charge_here(std::move(charge)));
+  Quotas& home = *all_[home_of(charge.limit.owner, all_.size())];
+  co_return co_await rt::call(*loop_, *home.loop_, home.charge_here(std::move(charge)));
 }
 
 rt::Task<Milliseconds32> Quotas::charge_here(Charge charge) {
-  const base::Instant now = shard_->loop().now();
+  const base::Instant now = loop_->now();
   security::QuotaRate* rate = rates_[static_cast<std::size_t>(charge.kind)].find_or_add(
       charge.limit.owner, windows_.clients, now);
   if (rate == nullptr) co_return Milliseconds32(0);
@@ -120,7 +116,7 @@ rt::Task<Milliseconds32> Quotas::charge_here(Charge charge) {
 
 // ---- time
 
-base::Duration Quotas::clock(const Shard& shard) { return shard.loop().stats().busy; }
+base::Duration Quotas::clock(const rt::Loop& loop) { return loop.stats().busy; }
 
 std::optional<QuotaOwner> Quotas::owner_of_time(const RequestContext& context) const {
   auto limit = limit_of(Kind::kRequest, context);
@@ -129,7 +125,7 @@ std::optional<QuotaOwner> Quotas::owner_of_time(const RequestContext& context) c
 }
 
 void Quotas::add_time(const QuotaOwner& owner, base::Duration spent) {
-  const base::Instant now = shard_->loop().now();
+  const base::Instant now = loop_->now();
   Time* time = time_.find_or_add(owner, windows_.clients, now);
   if (time == nullptr) return;
   constexpr double kPercent = 100;
@@ -150,7 +146,7 @@ Quotas::Mutations::Mutations(Quotas& quotas, const RequestContext& context, bool
 
 bool Quotas::Mutations::take(std::size_t partitions) {
   if (!limit_) return true;
-  const base::Instant now = quotas_->shard_->loop().now();
+  const base::Instant now = quotas_->loop_->now();
   const security::QuotaWindows& windows = quotas_->windows_.mutations;
   auto* bucket = quotas_->mutations_.find_or_add(limit_->owner, windows, now);
   if (bucket == nullptr) return true;
@@ -165,7 +161,7 @@ bool Quotas::Mutations::take(std::size_t partitions) {
 }
 
 Milliseconds32 Quotas::Mutations::pause() const {
-  const base::Duration left = over_until_ - quotas_->shard_->loop().now();
+  const base::Duration left = over_until_ - quotas_->loop_->now();
   return std::chrono::ceil<Milliseconds32>(std::max(left, base::Duration(0)));
 }
 

@@ -13,20 +13,20 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/time.h"
-#include "server/request_context.h"
 #include "controller/controller.h"
 #include "metadata/image.h"
+#include "rt/loop.h"
 #include "rt/task.h"
 #include "security/quota_limits.h"
 #include "security/quota_rate.h"
 #include "security/quota_table.h"
 #include "security/token_bucket.h"
+#include "server/request_context.h"
 
 namespace moldau::broker {
-
-class Shard;
 
 class Quotas {
  public:
@@ -43,7 +43,9 @@ class Quotas {
     security::QuotaWindows clients;
     security::QuotaWindows mutations;
   };
-  Quotas(Shard& shard, Windows windows) : shard_(&shard), windows_(windows) {}
+  Quotas(rt::Loop& loop, Windows windows) : loop_(&loop), windows_(windows) {}
+  // The quotas of all loops, in their order; before the first request.
+  void set_loops(std::vector<Quotas*> all) { all_ = std::move(all); }
 
   void set_limits(LimitsPtr limits) { limits_ = std::move(limits); }
   // Whether anybody has a limit, so that the calls below have something to do.
@@ -77,9 +79,9 @@ class Quotas {
       // A handler that never waits ends in here, and the waiter, which holds this, may end with it.
       Quotas& quotas = *quotas_;
       const security::QuotaOwner owner = std::move(owner_);
-      const base::Duration began = clock(*quotas.shard_);
+      const base::Duration began = clock(*quotas.loop_);
       awaiter_.await_suspend(waiter).resume();
-      quotas.add_time(owner, clock(*quotas.shard_) - began);
+      quotas.add_time(owner, clock(*quotas.loop_) - began);
     }
     T await_resume() { return awaiter_.await_resume(); }
 
@@ -93,7 +95,7 @@ class Quotas {
   [[nodiscard]] std::optional<security::QuotaOwner> owner_of_time(
       const RequestContext& context) const;
   void add_time(const security::QuotaOwner& owner, base::Duration spent);
-  [[nodiscard]] static base::Duration clock(const Shard& shard);
+  [[nodiscard]] static base::Duration clock(const rt::Loop& loop);
 
   // What a client does to partitions by one request (KIP-599), where the controller is. A strict
   // one is refused while the client has had too much; the other is served and the client pauses.
@@ -135,7 +137,8 @@ class Quotas {
   // On the loop of the owner.
   rt::Task<base::Milliseconds32> charge_here(Charge charge);
 
-  Shard* shard_;
+  rt::Loop* loop_;
+  std::vector<Quotas*> all_;
   Windows windows_;
   LimitsPtr limits_;
   std::array<security::QuotaTable<security::QuotaRate>, kKinds> rates_;  // but for kMutation

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "apis/config_resources.h"
+#include "server/config_keys.h"
 #include "wire/alter_configs_request.h"
 #include "wire/create_topics_request.h"
 #include "wire/frame.h"

@@ -9,9 +9,9 @@
 
 #include "base/bytes.h"
 #include "base/trace.h"
+#include "rt/net.h"
 #include "server/request_context.h"
 #include "server/slow_requests.h"
-#include "rt/net.h"
 
 namespace moldau::broker {
 

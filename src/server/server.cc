@@ -7,9 +7,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/broker.h"
-#include "node/shard.h"
 #include "rt/sleep.h"
+#include "server/processor.h"
 
 namespace moldau::broker {
 namespace {
@@ -24,15 +23,15 @@ constexpr std::size_t kAdmittingMax = 16;
 
 }  // namespace
 
-Server::Server(Shard& shard, ListenerInfo listener)
-    : shard_(&shard),
+Server::Server(Processor& processor, ListenerInfo listener)
+    : processor_(&processor),
       listener_(std::move(listener)),
-      log_(shard.loop(), "network", 1),
-      admitted_(shard.loop()),
-      scope_(shard.loop()) {}
+      log_(processor.loop(), "network", 1),
+      admitted_(processor.loop()),
+      scope_(processor.loop()) {}
 
 rt::Task<rt::IoResult<void>> Server::listen() {
-  acceptor_ = CO_TRY(co_await shard_->loop().net().listen(listener_.bind));
+  acceptor_ = CO_TRY(co_await processor_->loop().net().listen(listener_.bind));
   listener_.bind.port = acceptor_->local().port;
   co_return {};
 }
@@ -63,7 +62,7 @@ rt::Task<> Server::accept_loop() {
       log_.write(base::LogLevel::kWarn,
                  "cannot accept on listener {}: {}; trying again every 100 ms",
                  {listener_.name, connection.error().to_string()});
-      co_await rt::sleep_for(shard_->loop(), kAcceptRetryDelay, scope_.token());
+      co_await rt::sleep_for(processor_->loop(), kAcceptRetryDelay, scope_.token());
       continue;
     }
     // Controllers and brokers of the cluster have their own listener: clients cannot crowd them
@@ -83,21 +82,21 @@ rt::Task<> Server::accept_loop() {
 
 rt::Task<> Server::run_client(rt::ConnectionPtr connection) {
   const Arrival arrival{.listener = listener_.name, .address = connection->peer().host};
-  const Admission admission = co_await shard_->admit(arrival);
+  const Admission admission = co_await processor_->admit(arrival);
   --admitting_;
   admitted_.notify_one();
   const bool over = admission.pause.count() > 0 &&
-                    !co_await rt::sleep_for(shard_->loop(), admission.pause, scope_.token());
+                    !co_await rt::sleep_for(processor_->loop(), admission.pause, scope_.token());
   if (over || admission.refused) {
     connection->close();
   } else {
     co_await run_connection(std::move(connection));
   }
-  co_await shard_->leave(arrival);
+  co_await processor_->leave(arrival);
 }
 
 rt::Task<> Server::run_connection(rt::ConnectionPtr connection) {
-  connections_.emplace_front(*shard_, listener_, std::move(connection));
+  connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
   if (scope_.stop_requested()) here->close();
   co_await here->run();
@@ -107,20 +106,21 @@ rt::Task<> Server::run_connection(rt::ConnectionPtr connection) {
 // As in Kafka it counts when bytes last moved, not whether a request is in progress: a peer that
 // does not take its answer, or vanished, has no claim on its place.
 rt::Task<> Server::watch() {
-  const base::Duration idle_max = shard_->limits().idle_max;
+  const base::Duration idle_max = processor_->limits().idle_max;
   const bool never = idle_max.count() < 0;
-  while (co_await rt::sleep_for(shard_->loop(), kLookPause, scope_.token())) {
-    const base::Instant now = shard_->loop().now();
+  while (co_await rt::sleep_for(processor_->loop(), kLookPause, scope_.token())) {
+    const base::Instant now = processor_->loop().now();
     // To close one gives back only what it holds itself: frames or answers.
-    const bool frames_wait = shard_->frame_budget().contended();
-    const bool answers_wait = shard_->answer_budget().full();
+    const bool frames_wait = processor_->frame_budget().contended();
+    const bool answers_wait = processor_->answer_budget().full();
     for (ClientConnection& connection : connections_) {
       const ClientConnection::Look seen = connection.look(now);
       if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {
-        shard_->peer_log().write(base::LogLevel::kWarn,
-                                 "closing the connection from {} on listener {}: it holds memory "
-                                 "that others wait for, and does not get on",
-                                 {connection.peer().to_string(), listener_.name});
+        processor_->peer_log().write(
+            base::LogLevel::kWarn,
+            "closing the connection from {} on listener {}: it holds memory "
+            "that others wait for, and does not get on",
+            {connection.peer().to_string(), listener_.name});
         connection.close();
       } else if (!never && seen.idle > idle_max) {
         connection.close();
@@ -133,7 +133,7 @@ rt::Task<> Server::watch() {
 // max.connections was lowered. Each server closes its share. Which of them close one more changes
 // from look to look, for some may have none.
 void Server::close_excess(base::Instant now) {
-  const auto excess = static_cast<std::size_t>(shard_->broker().admissions().excess());
+  const auto excess = static_cast<std::size_t>(processor_->admissions().excess());
   if (excess == 0) return;
   std::vector<std::pair<base::Duration, ClientConnection*>> silent;
   for (ClientConnection& connection : connections_) {

@@ -10,17 +10,17 @@
 #include <list>
 #include <memory>
 
-#include "server/client_connection.h"
-#include "server/paced_log.h"
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "server/client_connection.h"
+#include "server/paced_log.h"
 
 namespace moldau::broker {
 
 class Server {
  public:
-  Server(Shard& shard, ListenerInfo listener);
+  Server(Processor& processor, ListenerInfo listener);
 
   // Binds; connections wait in the system's queue until serve().
   rt::Task<rt::IoResult<void>> listen();
@@ -51,7 +51,7 @@ class Server {
   rt::Task<> watch();
   void close_excess(base::Instant now);
 
-  Shard* shard_;
+  Processor* processor_;
   ListenerInfo listener_;
   std::unique_ptr<rt::Listener> acceptor_;
   std::list<ClientConnection> connections_;

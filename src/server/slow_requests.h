@@ -11,9 +11,9 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "server/request_stats.h"
 #include "rt/loop.h"
 #include "rt/net.h"
+#include "server/request_stats.h"
 #include "wire/api_key.h"
 
 namespace moldau::broker {

@@ -5,15 +5,15 @@
 #include <memory>
 #include <optional>
 
-#include "node/broker.h"
-#include "node/format_node.h"
-#include "node/node_admin.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/node/node_options.h"
 #include "console/console.h"
 #include "io/process_stats.h"
 #include "io/runtime.h"
 #include "io/service_manager.h"
+#include "node/broker.h"
+#include "node/format_node.h"
+#include "node/node_admin.h"
 
 namespace moldau::cmd {
 namespace {

@@ -2,11 +2,11 @@
 #include <iostream>
 #include <memory>
 
-#include "node/format_node.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/node/node_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/run_on_loop.h"
+#include "cmd/moldau/node/node_options.h"
+#include "node/format_node.h"
 #include "storage/format.h"
 
 namespace moldau::cmd {

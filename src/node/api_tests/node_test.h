@@ -12,13 +12,13 @@
 #include <gtest/gtest.h>
 
 #include "apis/api.h"
-#include "node/broker.h"
-#include "controller_server/controller_answers.h"
-#include "node/format_node.h"
 #include "apis/handlers.h"
-#include "replication/route.h"
+#include "controller_server/controller_answers.h"
+#include "node/broker.h"
+#include "node/format_node.h"
 #include "node/server_properties_test.h"
 #include "record/builder.h"
+#include "replication/route.h"
 #include "rt/call.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"

@@ -1,0 +1,3 @@
+add_module(apis
+  DEPS base config rt wire record security logstate metadata raft controller replica coord storage
+       client peers server quorum replication coordinator membership controller_server)

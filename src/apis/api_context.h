@@ -1,0 +1,52 @@
+// ApiContext is what a handler may use on one loop: the loop's network side, its partitions and its
+// coordinators. A handler gets the context of its connection, and reaches the context of another
+// loop with rt::call. One for each loop.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "coordinator/group_host.h"
+#include "replication/replica_manager.h"
+#include "server/authorizer.h"
+#include "server/paced_log.h"
+#include "server/processor.h"
+
+namespace moldau::broker {
+
+class BrokerServices;
+
+class ApiContext : public Processor {
+ public:
+  // `replicas` and `groups` are not used before the first request.
+  ApiContext(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network,
+             ReplicaManager* replicas, GroupHost* groups);
+
+  [[nodiscard]] std::optional<ServedApi> served_api(std::int16_t key,
+                                                    ListenerKind listener) const override;
+  rt::Task<Answer> serve_request(Request request) override;
+
+  [[nodiscard]] BrokerServices& broker() const { return *broker_; }
+  [[nodiscard]] base::BrokerId node_id() const { return replicas_->node_id(); }
+  [[nodiscard]] ImagePtr image() const { return replicas_->image(); }
+  [[nodiscard]] const Authorizer& authorizer() const;
+  [[nodiscard]] ReplicaManager& replicas() { return *replicas_; }
+  [[nodiscard]] PartitionHost& partitions() { return replicas_->partitions(); }
+  [[nodiscard]] FetchSessionCache& fetch_sessions() { return replicas_->fetch_sessions(); }
+  // Valid once storage is open.
+  [[nodiscard]] storage::LogStore& log_store() const { return replicas_->log_store(); }
+  [[nodiscard]] GroupHost& groups() { return *groups_; }
+  // For what admin requests change.
+  [[nodiscard]] PacedLog& admin_log() { return admin_log_; }
+  // Streams delete records all the time, which must not hide other changes.
+  [[nodiscard]] PacedLog& purge_log() { return purge_log_; }
+
+ private:
+  BrokerServices* broker_;
+  ReplicaManager* replicas_;
+  GroupHost* groups_;
+  PacedLog admin_log_;
+  PacedLog purge_log_;
+};
+
+}  // namespace moldau::broker

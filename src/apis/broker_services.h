@@ -1,0 +1,45 @@
+// What handlers need of their node beyond their own loop. The node implements it, so that no module
+// below the node has to know the node's class. Each method says from which loop it may be called.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "apis/api_context.h"
+#include "apis/offsets_topic.h"
+#include "controller_server/controller_driver.h"
+#include "membership/metadata_publisher.h"
+#include "membership/producer_ids.h"
+#include "peers/controller_channel.h"
+#include "quorum/raft_driver.h"
+#include "replication/replication_services.h"
+#include "server/authorizer.h"
+
+namespace moldau::broker {
+
+class BrokerServices : public ReplicationServices {
+ public:
+  // Any loop.
+  [[nodiscard]] std::size_t shard_count() const { return loops().size(); }
+  [[nodiscard]] virtual ApiContext& shard(std::size_t index) const = 0;
+  [[nodiscard]] virtual const Authorizer& authorizer() const = 0;
+  [[nodiscard]] virtual const std::string& cluster_id() const = 0;
+  [[nodiscard]] virtual base::Offset image_offset() const = 0;
+  [[nodiscard]] virtual std::int16_t kraft_level() const = 0;
+  [[nodiscard]] virtual bool serving() const = 0;
+
+  // Loop 0.
+  [[nodiscard]] virtual RaftDriver& raft() const = 0;
+  [[nodiscard]] virtual ControllerDriver& controller() const = 0;
+  // For the requests that clients cause.
+  [[nodiscard]] virtual ControllerChannel& controller_channel() = 0;
+  [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
+  [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
+  [[nodiscard]] virtual OffsetsTopic& offsets_topic() = 0;
+
+ protected:
+  ~BrokerServices() = default;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,4 @@
+add_module(membership
+  DEPS base config rt wire metadata raft coord storage client peers server quorum replication
+       coordinator
+  TEST_DEPS sim_runtime)

@@ -1,0 +1,2 @@
+add_module(peers
+  DEPS base rt wire client)

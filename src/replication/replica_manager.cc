@@ -1,0 +1,195 @@
+#include "replication/replica_manager.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "replication/topic_lookup.h"
+#include "rt/call.h"
+#include "wire/alter_partition_request.h"
+#include "wire/alter_partition_response.h"
+
+namespace moldau::broker {
+namespace {
+
+// Codec memory that waits for the next job off the loop; a decoder of it can be 16 MiB.
+constexpr std::size_t kWorkContextsKeptMax = 2;
+
+using Altered = client::ClientResult<wire::AlterPartitionResponse>;
+
+rt::Task<Altered> ask_alter_partition(ReplicationServices* node,
+                                      wire::AlterPartitionRequest request) {
+  request.broker_epoch = node->broker_epoch();
+  for (auto& topic : request.topics) {
+    for (auto& partition : topic.partitions) {
+      for (auto& member : partition.new_isr_with_epochs) {
+        if (member.broker_id == node->node_id()) member.broker_epoch = request.broker_epoch;
+      }
+    }
+  }
+  co_return co_await node->alter_partition_channel().call<wire::AlterPartitionResponse>(
+      std::move(request));
+}
+
+rt::Task<> tell_on_loop0(ReplicationServices* node, base::TopicIdPartition id,
+                         base::DirectoryId directory) {
+  node->assign_directory(id, directory);
+  co_return;
+}
+
+}  // namespace
+
+ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffic& traffic)
+    : node_(&node),
+      loop_(&loop),
+      traffic_(&traffic),
+      fetch_sessions_(
+          static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),
+          base::Rng(loop.rng().next())),
+      partitions_(*this),
+      background_(loop) {}
+
+record::CodecContexts ReplicaManager::take_work_contexts() {
+  if (work_contexts_.empty()) return {};
+  record::CodecContexts contexts = std::move(work_contexts_.back());
+  work_contexts_.pop_back();
+  return contexts;
+}
+
+void ReplicaManager::give_back_work_contexts(record::CodecContexts contexts) {
+  if (work_contexts_.size() < kWorkContextsKeptMax) work_contexts_.push_back(std::move(contexts));
+}
+
+base::Duration ReplicaManager::replica_lag_time_max() const {
+  return node_->config().replication.lag_time_max;
+}
+
+storage::LogStore& ReplicaManager::log_store() const {
+  return node_->storage().store(loop_->index());
+}
+
+storage::LogOptions ReplicaManager::log_options(const config::TopicConfig& config) const {
+  const auto& log = node_->config().log;
+  return storage::log_options(
+      config, log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck);
+}
+
+rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicName topic,
+                                                                  base::TopicIdPartition id,
+                                                                  bool is_new,
+                                                                  storage::LogOptions options,
+                                                                  storage::LogListener* listener) {
+  const base::TopicPartition partition{.topic = std::move(topic), .partition = id.partition};
+  storage::LogSpec spec{.partition = partition,
+                        .topic_id = id.topic_id,
+                        .options = std::move(options),
+                        .is_internal = is_internal_topic(partition.topic.view())};
+  storage::ReplicaOrigin origin{.is_new = is_new};
+  if (const auto* registration = image()->partition(id); registration != nullptr) {
+    origin.assigned = registration->directory_of(node_id());
+  }
+  storage::DataDirectory* directory = CO_TRY(node_->storage().place(spec, origin));
+  auto opened = co_await log_store().open(*directory, spec, listener);
+  if (opened || opened.error().code != storage::ErrorCode::kInconsistentTopicId) co_return opened;
+  // A topic of the same name lived here before and its files were not deleted.
+  LOG_WARN(loop_->log(), "partition", "{error}; its files are set aside", opened.error().message);
+  CO_TRY(co_await log_store().set_aside(*directory, partition));
+  if (!is_new) {
+    origin.not_in = directory;
+    directory = CO_TRY(node_->storage().place(spec, origin));
+  }
+  co_return co_await log_store().open(*directory, spec, listener);
+}
+
+// Whether the files of a partition of the topic are in the directory that the controller knows, and
+// those in this one are of former times.
+bool ReplicaManager::is_outdated(const storage::DataDirectory& directory,
+                                 const base::TopicPartition& name,
+                                 const metadata::Topic& topic) const {
+  const auto id_in = [&](const storage::DataDirectory& one) {
+    const auto found = one.partitions().find(name);
+    const bool counts = found != one.partitions().end() && !found->second.outdated;
+    return counts ? found->second.topic_id : std::nullopt;
+  };
+  if (directory.partitions().at(name).outdated) return true;
+  const std::optional<base::TopicId> id = id_in(directory);
+  if (!id) return false;  // No other has the name.
+  if (*id != topic.id) return true;
+  const auto assigned = topic.partitions.find(name.partition)->directory_of(node_id());
+  const storage::DataDirectory* known = node_->storage().find_directory(assigned);
+  return known != nullptr && known != &directory && id_in(*known) == topic.id;
+}
+
+rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
+  const ImagePtr image = this->image();
+  for (const auto& directory : node_->storage().directories()) {
+    if (directory->outage().cause() != nullptr) continue;
+    std::vector<storage::Stray> strays;
+    for (const auto& [name, found] : directory->partitions()) {
+      const metadata::Topic* topic = image->topic(name.topic.view());
+      const metadata::Partition* partition =
+          topic == nullptr ? nullptr : topic->partitions.find(name.partition);
+      const bool mine = partition != nullptr && partition->replicas.contains(node_id()) &&
+                        !is_outdated(*directory, name, *topic);
+      const auto of_name = deleted.find(name.topic);
+      if (mine && of_name == deleted.end()) continue;
+      storage::Stray& stray = strays.emplace_back();
+      stray.partition = name;
+      stray.name_in_use = mine;
+      if (of_name != deleted.end()) stray.deleted = of_name->second;
+    }
+    const auto cleared = co_await log_store().clear_strays(*directory, std::move(strays));
+    if (cleared || cleared.error().offline) continue;
+    LOG_ERROR(loop_->log(), "partition", "{error}", cleared.error().message);
+  }
+}
+
+void ReplicaManager::alter_partition(const base::TopicIdPartition& id,
+                                     const replica::AlterPartition& change) {
+  background_.spawn(send_alter_partition(id, change));
+}
+
+void ReplicaManager::tell_directory(const base::TopicIdPartition& id,
+                                    const base::DirectoryId& directory) {
+  const auto version = image()->metadata_version();
+  if (!version || !version->directory_assignment()) return;
+  background_.spawn(rt::call(*loop_, node_->loop0(), tell_on_loop0(node_, id, directory)));
+}
+
+rt::Task<> ReplicaManager::send_alter_partition(base::TopicIdPartition id,
+                                                replica::AlterPartition change) {
+  wire::AlterPartitionRequest request;
+  request.broker_id = node_id();
+  auto& topic = request.topics.emplace_back();
+  topic.topic_id = id.topic_id;
+  auto& asked = topic.partitions.emplace_back();
+  asked.partition_index = id.partition;
+  asked.leader_epoch = change.leader_epoch;
+  asked.partition_epoch = change.partition_epoch;
+  for (const replica::IsrMember& member : change.new_isr) {
+    auto& broker = asked.new_isr_with_epochs.emplace_back();
+    broker.broker_id = member.id;
+    broker.broker_epoch = member.epoch;
+  }
+  const Altered answer =
+      co_await rt::call(*loop_, node_->loop0(), ask_alter_partition(node_, std::move(request)));
+  replica::AlterPartitionAnswer outcome{.change_id = change.change_id,
+                                        .error = wire::ErrorCode::kNetworkException};
+  if (answer && answer->error_code != wire::ErrorCode::kNone) outcome.error = answer->error_code;
+  if (answer && answer->error_code == wire::ErrorCode::kNone && !answer->topics.empty() &&
+      !answer->topics.front().partitions.empty()) {
+    const auto& data = answer->topics.front().partitions.front();
+    outcome.error = data.error_code;
+    outcome.leader_epoch = data.leader_epoch;
+    outcome.partition_epoch = data.partition_epoch;
+    outcome.isr = data.isr;
+  }
+  Partition* partition = partitions_.find(id);
+  if (partition != nullptr) partition->altered(outcome);
+}
+
+rt::Task<> ReplicaManager::stop() {
+  co_await partitions_.stop();
+  co_await background_.stop_and_join();
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,80 @@
+// ReplicaManager is replication on one loop: the partitions that live there, with the logs, codec
+// memory and fetch sessions that they share. One for each loop, used only there.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "config/topic_config.h"
+#include "record/compression.h"
+#include "replica/replica.h"
+#include "replication/fetch_session.h"
+#include "replication/partition_host.h"
+#include "replication/replication_services.h"
+#include "rt/loop.h"
+#include "rt/scope.h"
+#include "server/request_stats.h"
+#include "storage/log_store.h"
+
+namespace moldau::broker {
+
+class ReplicaManager {
+ public:
+  ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffic& traffic);
+
+  [[nodiscard]] rt::Loop& loop() const { return *loop_; }
+  [[nodiscard]] ReplicationServices& node() const { return *node_; }
+  [[nodiscard]] base::BrokerId node_id() const { return node_->node_id(); }
+  [[nodiscard]] ImagePtr image() const { return node_->image(); }
+  [[nodiscard]] base::Duration replica_lag_time_max() const;
+  [[nodiscard]] PartitionHost& partitions() { return partitions_; }
+  [[nodiscard]] FetchSessionCache& fetch_sessions() { return fetch_sessions_; }
+  // Of all partitions of the loop, also of those that are gone.
+  [[nodiscard]] Traffic& traffic() { return *traffic_; }
+  [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
+  // Codec memory for one job off the loop; it comes back with the job, and some of it is kept.
+  [[nodiscard]] record::CodecContexts take_work_contexts();
+  void give_back_work_contexts(record::CodecContexts contexts);
+
+  // The loop's logs. Valid once storage is open.
+  [[nodiscard]] storage::LogStore& log_store() const;
+  [[nodiscard]] storage::LogOptions log_options(const config::TopicConfig& config) const;
+  // `is_new`: the replica came to this broker since its start.
+  rt::Task<storage::Result<storage::Log*>> open_log(base::TopicName topic,
+                                                    base::TopicIdPartition id, bool is_new,
+                                                    storage::LogOptions options,
+                                                    storage::LogListener* listener);
+
+  // Removes the files that topics left whose deletion a crash has cut short, and sets those aside
+  // of partitions that the image does not give to this broker. Before any log is opened, once, with
+  // an image that is caught up.
+  using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
+  rt::Task<> clear_strays(DeletedTopics deleted);
+
+  // Sends the request to the controller and brings the answer to the partition.
+  void alter_partition(const base::TopicIdPartition& id, const replica::AlterPartition& change);
+  // The controller shall know that the replica lies there.
+  void tell_directory(const base::TopicIdPartition& id, const base::DirectoryId& directory);
+
+  // Responds to everything that waits for a partition.
+  rt::Task<> stop();
+
+ private:
+  [[nodiscard]] bool is_outdated(const storage::DataDirectory& directory,
+                                 const base::TopicPartition& name,
+                                 const metadata::Topic& topic) const;
+  rt::Task<> send_alter_partition(base::TopicIdPartition id, replica::AlterPartition change);
+
+  ReplicationServices* node_;
+  rt::Loop* loop_;
+  Traffic* traffic_;
+  FetchSessionCache fetch_sessions_;
+  record::CodecContexts codec_contexts_;
+  std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
+  PartitionHost partitions_;
+  rt::Scope background_;  // last: its frames use the members above
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,40 @@
+// What replication needs of its node. The node implements it, so that no module below the node has
+// to know the node's class. Each method says from which loop it may be called.
+#pragma once
+
+#include <memory>
+
+#include "base/ids.h"
+#include "config/broker_config.h"
+#include "metadata/image.h"
+#include "peers/controller_channel.h"
+#include "rt/loop.h"
+#include "storage/storage.h"
+
+namespace moldau::broker {
+
+using ImagePtr = std::shared_ptr<const metadata::Image>;
+
+class ReplicationServices {
+ public:
+  // Any loop.
+  [[nodiscard]] virtual const config::BrokerConfig& config() const = 0;
+  [[nodiscard]] virtual rt::Loops loops() const = 0;
+  [[nodiscard]] virtual ImagePtr image() const = 0;
+  // Once storage is open.
+  [[nodiscard]] virtual storage::Storage& storage() const = 0;
+  [[nodiscard]] rt::Loop& loop0() const { return *loops().front(); }
+  [[nodiscard]] base::BrokerId node_id() const { return config().node_id; }
+
+  // Loop 0, once the broker has registered.
+  [[nodiscard]] virtual base::BrokerEpoch broker_epoch() const = 0;
+  [[nodiscard]] virtual ControllerChannel& alter_partition_channel() = 0;
+  // The controller shall know that the replica lies in that directory.
+  virtual void assign_directory(const base::TopicIdPartition& id,
+                                const base::DirectoryId& directory) = 0;
+
+ protected:
+  ~ReplicationServices() = default;
+};
+
+}  // namespace moldau::broker

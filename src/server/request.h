@@ -1,0 +1,66 @@
+// A request as a connection hands it to its handler, and what the handler hands back. Values; the
+// loop of the connection.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "server/frame_budget.h"
+#include "server/request_context.h"
+#include "wire/api_key.h"
+#include "wire/error_counts.h"
+
+namespace moldau::broker {
+
+// What goes back to the client.
+struct Answer {
+  // Response header and body, without the size; nothing when the request wants no answer (acks=0).
+  std::optional<base::ByteChain> frame;
+  // The request was unreadable, or the protocol asks to hang up.
+  bool close = false;
+  // Says that this node is not the active controller: who forwarded the request looks for the one
+  // that is.
+  bool not_controller = false;
+  // How long the connection is not read after this: quotas, and polls that may not wait.
+  base::Milliseconds32 throttle{0};
+  // What it tells of errors, for the metrics.
+  wire::ErrorCounts errors{};
+  // Of the time that the handler took: until the records were on disk, and for records to come.
+  base::Duration committing{0};
+  base::Duration waiting{0};
+};
+
+// A request as it came: `body_from` is where the request's body starts in the frame.
+struct Request {
+  RequestContext context;
+  base::SharedBytes frame;
+  std::size_t body_from = 0;
+  // What the frame holds of the loop's budget, until the answer is sent; null in some tests.
+  FrameBudget::Share* share = nullptr;
+};
+
+// The answer may come only when others have done something, however fast the node is.
+[[nodiscard]] constexpr bool may_wait_for_others(wire::ApiKey key) {
+  return key == wire::ApiKey::kJoinGroup || key == wire::ApiKey::kSyncGroup ||
+         key == wire::ApiKey::kFetch;
+}
+
+// What a connection has to know of an API that its listener serves.
+struct ServedApi {
+  wire::ApiKey key;
+  std::int16_t min_version;
+  std::int16_t max_version;
+  // Later requests of the connection start before this one has its response.
+  bool pipelined = false;
+
+  // All the time until the answer counts as that; a broker's fetch tells it itself.
+  [[nodiscard]] bool waits_for_others(ListenerKind listener) const {
+    return may_wait_for_others(key) &&
+           (key != wire::ApiKey::kFetch || listener == ListenerKind::kController);
+  }
+};
+
+}  // namespace moldau::broker
