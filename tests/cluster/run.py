@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Runs the functions test_*(folder) of the files tests/cluster/test_*.py.
+
+usage: tests/cluster/run.py LOG_FOLDER [--all] [NAME...]
+
+With NAMEs, only the tests whose `file.function` contains one of them. Tests marked `thorough` run
+with --all or by a NAME that is part of the function's name. MOLDAU=PATH chooses the binary.
+"""
+
+import argparse
+import importlib
+import pathlib
+import shutil
+import signal
+import sys
+import time
+import traceback
+
+sys.dont_write_bytecode = True
+HERE = pathlib.Path(__file__).resolve().parent
+
+
+def find_tests():
+    for path in sorted(HERE.glob("test_*.py")):
+        for name, test in vars(importlib.import_module(path.stem)).items():
+            if name.startswith("test_") and callable(test):
+                yield f"{path.stem}.{name}", test
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("logs", type=pathlib.Path)
+    parser.add_argument("names", nargs="*")
+    parser.add_argument("--all", action="store_true")
+    options = parser.parse_intermixed_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    passed = failed = skipped = 0
+    for name, test in find_tests():
+        if options.names and not any(wanted in name for wanted in options.names):
+            continue
+        is_wanted = options.all or any(wanted in test.__name__ for wanted in options.names)
+        if getattr(test, "is_thorough", False) and not is_wanted:
+            skipped += 1
+            continue
+        folder = options.logs.resolve() / name
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        started = time.monotonic()
+        try:
+            test(folder)
+            passed += 1
+            print(f"ok    {name}  {time.monotonic() - started:.1f} s", flush=True)
+        except Exception:
+            failed += 1
+            print(f"{traceback.format_exc()}FAIL  {name}: logs in {folder}", flush=True)
+    if passed + failed + skipped == 0:
+        sys.exit(f"no test has one of {options.names} in its name")
+    print(f"{passed} passed, {failed} failed, {skipped} skipped")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
