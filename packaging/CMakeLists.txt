@@ -1,8 +1,18 @@
-# The Debian package: cpack in the build folder, after the binary is built (packaging/build.sh).
-install(TARGETS moldau RUNTIME DESTINATION usr/bin)
-install(FILES server.properties DESTINATION etc/moldau)
-install(FILES moldau.service DESTINATION lib/systemd/system)
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION usr/share/doc/moldau RENAME copyright)
+# What `cmake --install` puts under its prefix, and the Debian package (packaging/build.sh).
+install(TARGETS moldau RUNTIME DESTINATION bin)
+# The man page and the completions come from the binary, so they are made when it is installed.
+set(share ${CMAKE_CURRENT_BINARY_DIR}/share)
+install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
+  \"${CMAKE_CURRENT_SOURCE_DIR}/share.py\" \"$<TARGET_FILE:moldau>\" \"${share}\")")
+install(DIRECTORY ${share}/ DESTINATION share)
+install(FILES server.properties moldau.service compose.yaml kubernetes.yaml
+        DESTINATION share/doc/moldau/examples)
+
+# Only in the package: these two have places outside /usr.
+install(FILES server.properties DESTINATION etc/moldau COMPONENT system EXCLUDE_FROM_ALL)
+install(FILES moldau.service DESTINATION lib/systemd/system COMPONENT system EXCLUDE_FROM_ALL)
+set(CPACK_INSTALL_CMAKE_PROJECTS
+    "${PROJECT_BINARY_DIR};moldau;ALL;/usr" "${PROJECT_BINARY_DIR};moldau;system;/")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGING_INSTALL_PREFIX /)
@@ -13,7 +23,7 @@ set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
     "Kafka's protocol, files and metadata quorum. Kafka clients work unchanged.")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libc6 (>= 2.36), passwd")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "libc6 (>= 2.36), passwd, init-system-helpers")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${CMAKE_CURRENT_SOURCE_DIR}/debian/conffiles ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst

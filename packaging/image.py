@@ -3,8 +3,9 @@
 
 usage: packaging/image.py BINARY FOLDER
 
-It holds the binary, the three libraries that it is linked to, its settings and its user. `podman
-load`, `skopeo copy oci-archive:` and `docker load` take it. The same input makes the same bytes.
+It holds the binary, the three libraries that it is linked to, their licences, its settings and its
+user. `podman load`, `skopeo copy oci-archive:` and `docker load` take it. The same input makes the
+same bytes.
 """
 
 import gzip
@@ -17,6 +18,10 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+
+sys.dont_write_bytecode = True
+
+import share
 
 HERE = pathlib.Path(__file__).resolve().parent
 USER = 10001
@@ -71,6 +76,8 @@ def layer_of(binary):
         layer.file("/usr/bin/moldau", stripped.read_bytes(), 0o755)
     for library in libraries_of(binary):
         layer.file(library, pathlib.Path(library).resolve().read_bytes(), 0o755)
+    for name, content in share.licences([*share.LINKED, "libc6"]).items():
+        layer.file(f"/usr/share/{name}", content)
     layer.file(SETTINGS, (HERE / "image.properties").read_bytes())
     layer.file("/etc/passwd", f"moldau:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode())
     layer.file("/etc/group", f"moldau:x:{USER}:\n".encode())
@@ -96,7 +103,9 @@ class Image:
 
     def write(self, path, version, manifest):
         """manifest.json is for Docker before version 25."""
-        name = {"org.opencontainers.image.ref.name": f"moldau:{version}"}
+        # Docker's containerd store finds an image by the second name only.
+        name = {"org.opencontainers.image.ref.name": f"moldau:{version}",
+                "io.containerd.image.name": f"docker.io/library/moldau:{version}"}
         index = {"schemaVersion": 2, "manifests": [{**manifest, "annotations": name}]}
         parts = json.loads(self.blobs[blob_of(manifest)])
         docker = [{"Config": blob_of(parts["config"]), "RepoTags": [f"moldau:{version}"],

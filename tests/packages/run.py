@@ -5,9 +5,11 @@ that it makes are held against the filter of its unit.
 
 usage: tests/packages/run.py PACKAGES LOG_FOLDER      as root, for chroot
 
-PACKAGES is what packaging/build.sh has made. Closes with `N passed, N failed`.
+PACKAGES is what packaging/build.sh has made, LOG_FOLDER/prefix what `cmake --install` has.
+Closes with `N passed, N failed`.
 """
 
+import gzip
 import json
 import os
 import pathlib
@@ -27,11 +29,11 @@ import ports  # noqa: E402
 
 START_SECONDS_MAX = 60
 # What the package's scripts call, and what they read.
-COMMANDS = ["/bin/sh", "/usr/bin/getent", "/usr/sbin/useradd", "/usr/bin/install"]
+COMMANDS = ["/bin/sh", "/usr/bin/getent", "/usr/sbin/useradd", "/usr/bin/install", "/bin/rm"]
 SETTINGS_OF_ACCOUNTS = ["login.defs", "nsswitch.conf"]
 ACCOUNTS = {"passwd": "root:x:0:0:root:/root:/bin/sh\n", "group": "root:x:0:\n",
             "shadow": "root:*:19000:0:99999:7:::\n", "gshadow": "root:*::\n"}
-DEPENDENCIES = ["libc6", "passwd"]
+DEPENDENCIES = ["libc6", "passwd", "init-system-helpers"]
 SETTINGS = "etc/moldau/server.properties"
 # What the node asks for where the machine lets it; a container often does not.
 IO_URING = {"io_uring_setup", "io_uring_enter", "io_uring_register"}
@@ -174,11 +176,39 @@ def check_calls(checks, root, command, user, logs, bootstrap, allowed):
     checks.check("the unit lets all system calls of the node through", not refused, refused)
 
 
+def check_licences(checks, name, share, more=()):
+    folder = share / "doc/moldau/licences"
+    found = " ".join(path.name for path in folder.glob("*") if path.stat().st_size > 0)
+    wanted = ["zstd", "lz4", "snappy", "zlib", "uring", "perftools", "boost", "fmt", "cli11",
+              "stdc++", *more]
+    missing = [library for library in wanted if library not in found]
+    checks.check(f"{name}: the licences of all libraries", not missing, missing)
+    own = share / "doc/moldau/copyright"
+    checks.check(f"{name}: our licence", own.read_bytes() == (ROOT / "LICENSE").read_bytes())
+
+
+def check_prefix(checks, name, prefix):
+    """What lies under /usr, or under the prefix of `cmake --install`."""
+    binary, share = prefix / "bin/moldau", prefix / "share"
+    check_licences(checks, name, share)
+    for shell, path in {"bash": "bash-completion/completions/moldau",
+                        "zsh": "zsh/vendor-completions/_moldau",
+                        "fish": "fish/vendor_completions.d/moldau.fish"}.items():
+        checks.check(f"{name}: completion for {shell}",
+                     (share / path).read_text() == run(binary, "completion", shell).stdout)
+    page = gzip.decompress((share / "man/man1/moldau.1.gz").read_bytes()).decode()
+    shown = run("groff", "-man", "-ww", "-Tutf8", "-P-cbou", "-rLL=200n", input=page)
+    missing = [command["name"] for command in json.loads(run(binary, "__commands").stdout)
+               if f"moldau {command['name']}" not in shown.stdout]
+    checks.check(f"{name}: the man page has every command", not missing and not shown.stderr,
+                 f"{missing} {shown.stderr}")
+
+
 def check_package(checks, package, logs, root):
     small_debian(root)
 
     def dpkg(*arguments):
-        return run("dpkg", f"--root={root}", "--force-not-root", *arguments)
+        return run("dpkg", f"--root={root}", "--force-not-root", "--path-include=*", *arguments)
 
     installed = dpkg("--install", package)
     checks.check("the package installs", installed.returncode == 0,
@@ -190,6 +220,8 @@ def check_package(checks, package, logs, root):
         return
     unit = root / "lib/systemd/system/moldau.service"
     checks.check("its unit is there", unit.is_file())
+    check_prefix(checks, "package", root / "usr")
+    checks.check("it has a changelog", (root / "usr/share/doc/moldau/changelog.gz").is_file())
     command = next(line.split("=", 1)[1].split() for line in unit.read_text().splitlines()
                    if line.startswith("ExecStart="))
     bootstrap = with_free_ports(root / SETTINGS)
@@ -197,12 +229,19 @@ def check_package(checks, package, logs, root):
     user = f"{account[2]}:{account[3]}"
     serve(checks, "package", root, command, user, logs, bootstrap)
     check_calls(checks, root, command, user, logs, bootstrap, allowed_calls(unit.read_text()))
+    (root / "var/lib/moldau").chmod(0o700)
     again = dpkg("--install", package)
+    checks.check("an upgrade keeps the mode of the data directory",
+                 (root / "var/lib/moldau").stat().st_mode & 0o777 == 0o700)
     checks.check("it installs again and keeps changed settings",
                  again.returncode == 0 and (root / SETTINGS).read_text() == changed,
                  again.stdout + again.stderr)
     serve(checks, "package-again", root, command, user, logs, bootstrap, write=False)
+    enabled = root / "etc/systemd/system/multi-user.target.wants/moldau.service"
+    enabled.parent.mkdir(parents=True)
+    enabled.symlink_to("/lib/systemd/system/moldau.service")
     removed = dpkg("--purge", "moldau")
+    checks.check("a purge disables the unit", not enabled.is_symlink())
     checks.check("it leaves nothing but the data",
                  removed.returncode == 0 and not (root / "usr/bin/moldau").exists()
                  and not (root / SETTINGS).exists() and (root / "var/lib/moldau").is_dir(),
@@ -235,6 +274,9 @@ def check_image(checks, archive, logs, root):
     for layer in manifest["layers"]:
         with tarfile.open(blob(layer)) as tar:
             tar.extractall(root, numeric_owner=True)
+    check_licences(checks, "image", root / "usr/share", ["libc6", "LGPL-2.1"])
+    name = index["manifests"][0]["annotations"].get("io.containerd.image.name", "")
+    checks.check("image: containerd's name", name.startswith("docker.io/library/moldau:"), name)
     bootstrap = with_free_ports(root / SETTINGS)
     serve(checks, "image", root, config["Entrypoint"] + config["Cmd"],
           f"{config['User']}:{config['User']}", logs, bootstrap)
@@ -246,6 +288,9 @@ def main():
     packages, logs = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
     checks = Checks()
     check_unit(checks)
+    check_prefix(checks, "cmake --install", logs / "prefix")
+    outside = {path.name for path in (logs / "prefix").iterdir()} - {"bin", "share"}
+    checks.check("cmake --install: only bin and share", not outside, outside)
     for kind, check in {"*.deb": check_package, "*.oci.tar": check_image}.items():
         folder = logs / "root"
         shutil.rmtree(folder, ignore_errors=True)

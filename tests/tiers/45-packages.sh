@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# the Debian package, installed into a root of its own, and the container image, unpacked
+# the Debian package and the image, installed and used; the files for compose and Kubernetes
 source "$(dirname "$0")/lib.sh"
-need build service
+need build service schemas
 timed_build release moldau
+group deployments "$MOLDAU_SCHEMAS/python" tests/packages/deployments.py "$LOGS"
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo -n)
 if ! "${as_root[@]}" true; then
-  cannot_run 21 "chroot is for root, and sudo wants a password"
-elif packaging/build.sh "$LOGS/packages" >"$LOGS/build.log" 2>&1; then
+  cannot_run 40 "chroot is for root, and sudo wants a password"
+elif packaging/build.sh "$LOGS/packages" >"$LOGS/build.log" 2>&1 &&
+  cmake --install build/release --prefix "$LOGS/prefix" >>"$LOGS/build.log" 2>&1; then
   group packages "${as_root[@]}" tests/packages/run.py "$LOGS/packages" "$LOGS"
 else
   tail -n 20 "$LOGS/build.log"

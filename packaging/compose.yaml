@@ -1,0 +1,58 @@
+# Three combined nodes on one machine:  docker compose -f packaging/compose.yaml up
+# Clients on the host use localhost:19092, :29092 or :39092; containers use moldau-1:9092.
+# Load the image first (docs/install.md). No container engine has run this file: the tests check it
+# against the compose schema, and start three processes with its variables.
+name: moldau
+
+x-node: &node
+  image: moldau:0.1.0
+  restart: unless-stopped
+  stop_grace_period: 2m
+
+x-settings: &settings
+  # Make one for each cluster: moldau storage random-uuid
+  CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qg
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@moldau-1:9093,2@moldau-2:9093,3@moldau-3:9093
+  KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: moldau-1:9093,moldau-2:9093,moldau-3:9093
+  KAFKA_LISTENERS: PLAINTEXT://:9092,CONTROLLER://:9093,HOST://:9094
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
+  KAFKA_INTER_BROKER_LISTENER_NAME: PLAINTEXT
+  KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
+  KAFKA_MIN_INSYNC_REPLICAS: "2"
+
+services:
+  moldau-1:
+    <<: *node
+    hostname: moldau-1
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: "1"
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-1:9092,CONTROLLER://moldau-1:9093,HOST://localhost:19092
+    ports: ["127.0.0.1:19092:9094", "127.0.0.1:19644:9644"]
+    volumes: ["data-1:/var/lib/moldau"]
+
+  moldau-2:
+    <<: *node
+    hostname: moldau-2
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: "2"
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-2:9092,CONTROLLER://moldau-2:9093,HOST://localhost:29092
+    ports: ["127.0.0.1:29092:9094", "127.0.0.1:29644:9644"]
+    volumes: ["data-2:/var/lib/moldau"]
+
+  moldau-3:
+    <<: *node
+    hostname: moldau-3
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: "3"
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-3:9092,CONTROLLER://moldau-3:9093,HOST://localhost:39092
+    ports: ["127.0.0.1:39092:9094", "127.0.0.1:39644:9644"]
+    volumes: ["data-3:/var/lib/moldau"]
+
+volumes:
+  data-1:
+  data-2:
+  data-3:

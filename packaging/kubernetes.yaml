@@ -1,0 +1,123 @@
+# Three combined nodes, for Kubernetes 1.28 or newer:  kubectl apply -f packaging/kubernetes.yaml
+# Clients in the cluster use moldau:9092. Push the image to your registry and name it below.
+# No Kubernetes has run this file: the tests check it against Kubernetes' schemas, and start three
+# processes with its variables.
+apiVersion: v1
+kind: Service
+metadata:
+  name: moldau-nodes
+spec:
+  clusterIP: None
+  # The voters have to find each other before any of them is ready.
+  publishNotReadyAddresses: true
+  selector: {app: moldau}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: controller, port: 9093}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: moldau
+spec:
+  selector: {app: moldau}
+  ports:
+    - {name: kafka, port: 9092}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: moldau
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: moldau}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: moldau
+spec:
+  serviceName: moldau-nodes
+  # The voters below are fixed: do not scale this set.
+  replicas: 3
+  # No node becomes ready without a majority of the voters.
+  podManagementPolicy: Parallel
+  # A ready node may still be catching up. This gives it time before the next pod is replaced.
+  minReadySeconds: 30
+  selector:
+    matchLabels: {app: moldau}
+  template:
+    metadata:
+      labels: {app: moldau}
+    spec:
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 120
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: moldau}
+      containers:
+        - name: moldau
+          image: moldau:0.1.0
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: KAFKA_NODE_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - name: DOMAIN
+              value: moldau-nodes.$(NAMESPACE).svc
+            # Make one for each cluster: moldau storage random-uuid
+            - name: CLUSTER_ID
+              value: MkU3OEVBNTcwNTJENDM2Qg
+            - name: KAFKA_CONTROLLER_QUORUM_VOTERS
+              value: 0@moldau-0.$(DOMAIN):9093,1@moldau-1.$(DOMAIN):9093,2@moldau-2.$(DOMAIN):9093
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: moldau-0.$(DOMAIN):9093,moldau-1.$(DOMAIN):9093,moldau-2.$(DOMAIN):9093
+            - name: KAFKA_LISTENERS
+              value: PLAINTEXT://:9092,CONTROLLER://:9093
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: PLAINTEXT://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9092,CONTROLLER://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9093
+            - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
+            - {name: KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR, value: "3"}
+            - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            - {name: http, containerPort: 9644}
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/moldau}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
