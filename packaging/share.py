@@ -102,6 +102,8 @@ def main() -> None:
         "man/man1/moldau.1.gz": gzip.compress(page.encode(), mtime=0),
         "doc/moldau/changelog.gz": gzip.compress((HERE / "debian/changelog").read_bytes(), mtime=0),
     }
+    # zsh loads the file as the body of the function, at the first Tab, which must complete too.
+    files[COMPLETIONS["zsh"]] += b'_moldau "$@"\n'
     for top in {name.split("/")[0] for name in files}:
         shutil.rmtree(folder / top, ignore_errors=True)
     for name, content in files.items():

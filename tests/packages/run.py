@@ -194,8 +194,9 @@ def check_prefix(checks, name, prefix):
     for shell, path in {"bash": "bash-completion/completions/moldau",
                         "zsh": "zsh/vendor-completions/_moldau",
                         "fish": "fish/vendor_completions.d/moldau.fish"}.items():
+        script = run(binary, "completion", shell).stdout
         checks.check(f"{name}: completion for {shell}",
-                     (share / path).read_text() == run(binary, "completion", shell).stdout)
+                     script and (share / path).read_text().startswith(script))
     page = gzip.decompress((share / "man/man1/moldau.1.gz").read_bytes()).decode()
     shown = run("groff", "-man", "-ww", "-Tutf8", "-P-cbou", "-rLL=200n", input=page)
     missing = [command["name"] for command in json.loads(run(binary, "__commands").stdout)
