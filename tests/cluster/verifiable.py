@@ -96,11 +96,15 @@ class Load:
         self.producer = Tool(cluster, "verifiable-producer", "producer", PRODUCER_SETTINGS,
                              "--topic", topic, "--acks", -1, "--throughput", RECORDS_PER_SECOND,
                              "--repeating-keys", 30)
-        self.consumer = self.new_consumer("consumer")
+        self.consumers = []
+        self.replace_consumer()
 
-    def new_consumer(self, label):
-        return Tool(self.cluster, "verifiable-consumer", label, CONSUMER_SETTINGS, "--topic",
-                    self.topic, "--group-id", self.group, "--verbose")
+    def replace_consumer(self):
+        """Starts a member of the group. The one before it must have been stopped."""
+        self.consumer = Tool(self.cluster, "verifiable-consumer", f"consumer-{len(self.consumers)}",
+                             CONSUMER_SETTINGS, "--topic", self.topic, "--group-id", self.group,
+                             "--verbose")
+        self.consumers.append(self.consumer)
 
     def __enter__(self):
         try:
@@ -119,7 +123,8 @@ class Load:
 
     def destroy(self):
         self.producer.destroy()
-        self.consumer.destroy()
+        for consumer in self.consumers:
+            consumer.destroy()
 
     def acknowledged(self):
         failed = self.producer.events("producer_send_error")
@@ -127,7 +132,7 @@ class Load:
         return places_of(self.producer.events("producer_send_success"))
 
     def consumed(self):
-        return places_of(self.consumer.events("record_data"))
+        return [place for each in self.consumers for place in places_of(each.events("record_data"))]
 
     def wait_for_progress(self):
         """Until each partition has acknowledged a record that was sent from now on, the consumer

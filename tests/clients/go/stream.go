@@ -60,6 +60,11 @@ func newStream(args []string) (*stream, error) {
 	}, nil
 }
 
+// seeds takes BOOTSTRAP as a list with commas between.
+func (s *stream) seeds() kgo.Opt {
+	return kgo.SeedBrokers(strings.Split(s.bootstrap, ",")...)
+}
+
 func codecOf(name string) kgo.CompressionCodec {
 	return map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
@@ -71,7 +76,7 @@ func codecOf(name string) kgo.CompressionCodec {
 func (s *stream) create() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.bootstrap))
+	client, err := kgo.NewClient(s.seeds())
 	if err != nil {
 		return err
 	}
@@ -110,7 +115,7 @@ func (s *stream) onAcked() {
 
 func (s *stream) produceTopic(topic, codec string) error {
 	client, err := kgo.NewClient(
-		kgo.SeedBrokers(s.bootstrap),
+		s.seeds(),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(codecOf(codec)),
 		kgo.ProducerLinger(20*time.Millisecond),
@@ -221,7 +226,7 @@ func (s *stream) verify() error {
 		}
 	}
 	client, err := kgo.NewClient(
-		kgo.SeedBrokers(s.bootstrap), kgo.ConsumePartitions(from),
+		s.seeds(), kgo.ConsumePartitions(from),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500*time.Millisecond),
 		kgo.FetchMaxBytes(8<<20), kgo.FetchMaxPartitionBytes(1<<20), kgo.MaxConcurrentFetches(2),
 		kgo.RetryTimeout(quietSecondsMax*time.Second),
@@ -260,7 +265,7 @@ func (s *stream) verify() error {
 
 // ends compares only the offsets.
 func (s *stream) ends() error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.bootstrap))
+	client, err := kgo.NewClient(s.seeds())
 	if err != nil {
 		return err
 	}
