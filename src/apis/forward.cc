@@ -7,7 +7,6 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "rt/call.h"
-#include "rt/sleep.h"
 #include "wire/default_principal_data.h"
 #include "wire/envelope_response.h"
 
@@ -55,8 +54,7 @@ rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeReq
   for (;;) {
     auto answer = co_await broker.controller_channel().call<wire::EnvelopeResponse>(request);
     if (ask_again(broker, answer, deadline)) {
-      co_await broker.controller_channel().close();
-      co_await rt::sleep_for(broker.loop0(), kRetryPause);
+      co_await broker.controller_channel().pause(kRetryPause);
       continue;
     }
     // A client that has created a topic finds it here at once.

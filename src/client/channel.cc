@@ -81,8 +81,10 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
     const auto kind = connection.error().code == rt::IoErrorCode::kStopped
                           ? ClientErrorKind::kStopped
                           : ClientErrorKind::kConnection;
-    co_return fail(
+    auto failed = fail(
         kind, "cannot connect to " + endpoint.to_string() + ": " + connection.error().to_string());
+    failed.error().refused = connection.error().code == rt::IoErrorCode::kRefused;
+    co_return failed;
   }
   auto channel = std::make_unique<Channel>(loop, std::move(*connection), std::move(options));
   channel->scope_.spawn(channel->read_answers());

@@ -61,6 +61,8 @@ class StubRaft final : public RaftDriver {
   raft::LeaderAndEpoch leader_and_epoch() const override { return {}; }
   std::optional<raft::HostPort> leader_address(std::string_view) const override { return {}; }
   std::optional<base::Offset> high_watermark() const override { return {}; }
+  bool in_touch() const override { return true; }
+  std::vector<base::BrokerId> earlier_voters() const override { return {}; }
   base::Offset told_offset() const override { return base::Offset(0); }
   const raft::VoterSet& voters() const override { return voters_; }
   raft::KRaftVersion kraft_version() const override { return raft::kKRaftVersion1; }

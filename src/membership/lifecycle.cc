@@ -87,7 +87,7 @@ void Lifecycle::enter(LifecycleState state) {
   if (reaching_ != nullptr) reaching_->set();
 }
 
-rt::Task<> Lifecycle::controlled_shutdown(base::Duration timeout) {
+rt::Task<> Lifecycle::controlled_shutdown(base::Duration timeout, rt::StopToken token) {
   if (epoch_ == base::kNoBrokerEpoch || state_ == LifecycleState::kShuttingDown) {
     state_ = LifecycleState::kShuttingDown;
     co_return;
@@ -96,7 +96,7 @@ rt::Task<> Lifecycle::controlled_shutdown(base::Duration timeout) {
   hurry();
   const base::Instant deadline = loop_->now() + timeout;
   while (state_ == LifecycleState::kControlledShutdown && loop_->now() < deadline) {
-    co_await rt::sleep_for(*loop_, kShutdownPollDelay / 10);
+    if (!co_await rt::sleep_for(*loop_, kShutdownPollDelay / 10, token)) break;
   }
   state_ = LifecycleState::kShuttingDown;
 }

@@ -82,7 +82,7 @@ class Lifecycle {
   // says why. One waiter.
   rt::Task<std::expected<void, std::string>> reach(LifecycleState state, rt::StopToken token);
   // Asks the controller to move leaderships away; returns when it may go, or the deadline is there.
-  rt::Task<> controlled_shutdown(base::Duration timeout);
+  rt::Task<> controlled_shutdown(base::Duration timeout, rt::StopToken token = {});
 
  private:
   rt::Task<> run();

@@ -20,6 +20,8 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kShutdownPatience = 30s;
 constexpr base::Duration kQuorumPatience = 2s;
+// Longer than an election takes.
+constexpr base::Duration kLeaderlessPatience = 3s;
 constexpr base::Duration kFailureLook = 200ms;
 constexpr base::Duration kControllerRetry = 50ms;
 
@@ -121,6 +123,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
                                   ListenerKind::kBroker));
   stage_ = "recovering the metadata log, and the journal of what was not in the segments";
   CO_TRY(co_await open_quorum());
+  start_quorum();
   co_await listeners_.serve(ListenerKind::kController);
   stage_ = "waiting for the metadata quorum";
   if (config_.is_controller) CO_TRY(co_await register_controller());
@@ -164,32 +167,43 @@ rt::Task<StartResult<void>> Broker::open_quorum() {
   QuorumParts parts{.cluster_id = cluster_id_,
                     .listeners = listeners_.advertised(ListenerKind::kController)};
   raft_ = CO_TRY(co_await broker::open_quorum(loop0(), *storage_, config_, std::move(parts)));
-  CO_TRY(check_quorum(config_, *storage_, *raft_));
+  quorum_check_ = std::make_unique<QuorumCheck>(loop0(), config_, *raft_, cluster_id_,
+                                                storage_->metadata_directory().id());
+  CO_TRY(co_await quorum_check_->before_start(scope_.token()));
   storage::JournalEvidence evidence = CO_TRY(co_await raft_->journal_evidence(config_.node_id));
   evidence.incarnation = incarnation_;
   const auto recovered = co_await storage_->recover(evidence);
   if (!recovered) co_return sentence(recovered.error());
   storage_usable_ = true;
   for (const storage::JournalOutcome& outcome : *recovered) log_journal_outcome(loop0(), outcome);
+  if (!config_.is_controller) co_return {};
+  co_return co_await make_controller(evidence.latest_registration.has_value());
+}
 
+rt::Task<StartResult<void>> Broker::make_controller(bool registered_before) {
   auto bootstrap = co_await read_bootstrap(loop0(), *storage_);
-  if (!bootstrap && evidence.latest_registration) {
+  if (!bootstrap && registered_before) {
     // Brokers register behind these records.
     LOG_WARN(loop0().log(), "server", "{error}; nothing is lost, the metadata log has what it held",
              bootstrap.error());
     bootstrap.emplace();
   }
   CO_TRY(bootstrap);
-  auto settings = controller::settings_of(config_, cluster_id_);
-  settings.kraft_version = raft_->kraft_version().value();
-  kraft_level_.store(settings.kraft_version, std::memory_order_release);
-  for (const auto& [id, voter] : raft_->voters().by_id()) settings.voters.push_back(id);
-  controller_ = std::make_unique<ControllerDriver>(loop0(), *raft_, std::move(settings),
-                                                   std::move(*bootstrap));
+  controller_ = std::make_unique<ControllerDriver>(
+      loop0(), *raft_, controller::settings_of(config_, cluster_id_), std::move(*bootstrap));
+  co_return {};
+}
+
+void Broker::start_quorum() {
   client::ChannelOptions channel;
   channel.client_id = "moldau-" + std::to_string(config_.node_id.value());
   channel.request_timeout = config_.network.request_timeout;
   channel.connect_timeout = config_.network.connection_setup_timeout;
+  quorum_connections_ = std::make_unique<QuorumConnections>(
+      loop0(), QuorumConnectionOptions{.cluster_id = cluster_id_,
+                                       .listener = config_.network.controller_listener_names[0],
+                                       .client_id = channel.client_id,
+                                       .request_timeout = config_.quorum.request_timeout});
   channels_ = std::make_unique<ControllerChannels>(
       loop0(),
       [this]() -> std::optional<rt::Endpoint> {
@@ -199,13 +213,26 @@ rt::Task<StartResult<void>> Broker::open_quorum() {
         return rt::Endpoint{.host = address->host, .port = address->port};
       },
       std::move(channel));
-  raft_->add_listener(*controller_);
+  follow_quorum();
+  raft_->set_channel(*quorum_connections_);
+  raft_->add_listener(quorum_observer_);
+  if (controller_ != nullptr) raft_->add_listener(*controller_);
   raft_->add_listener(*publisher_);
   raft_->set_snapshot_source(*publisher_);
   publisher_->start();
-  controller_->start();
+  if (controller_ != nullptr) controller_->start();
   raft_->start();
-  co_return {};
+  scope_.spawn(quorum_check_->watch(scope_.token()));
+}
+
+void Broker::follow_quorum() {
+  const std::int16_t level = raft_->kraft_version().value();
+  kraft_level_.store(level, std::memory_order_release);
+  channels_->follow_leader();
+  if (controller_ == nullptr) return;
+  std::vector<base::BrokerId> voters;
+  for (const auto& [id, voter] : raft_->voters().by_id()) voters.push_back(id);
+  controller_->set_voters(std::move(voters), level);
 }
 
 rt::Task<StartResult<void>> Broker::register_controller() {
@@ -215,20 +242,24 @@ rt::Task<StartResult<void>> Broker::register_controller() {
   request.listeners = listeners_.registered<wire::ControllerRegistrationRequest::Listener>(
       ListenerKind::kController);
   request.features = wire_features<wire::ControllerRegistrationRequest::Feature>();
-  const base::Instant deadline = loop0().now() + config_.controller.initial_registration_timeout;
-  std::string last;
-  while (loop0().now() < deadline && !scope_.stop_requested()) {
-    const std::uint64_t changes = controller_->leader_changes();
-    const auto answer =
-        co_await channels_->heartbeats.call<wire::ControllerRegistrationResponse>(request);
-    if (answer && answer->error_code == wire::ErrorCode::kNone) co_return {};
+  // Without limit: the others may be waiting for this node's vote. QuorumCheck says whom for.
+  wire::ErrorCode logged = wire::ErrorCode::kNotController;
+  while (!scope_.stop_requested()) {
+    const auto answer = co_await channels_->heartbeats.call<wire::ControllerRegistrationResponse>(
+        request, scope_.token());
+    const wire::ErrorCode error = answer ? answer->error_code : wire::ErrorCode::kNotController;
     // Below metadata.version 15 there are no such registrations.
-    if (answer && answer->error_code == wire::ErrorCode::kUnsupportedVersion) co_return {};
-    last = answer ? std::string(name(answer->error_code)) : answer.error().message;
-    // At a start the quorum is most often about to have a leader.
-    co_await controller_->leader_changed(changes, kControllerRetry, scope_.token());
+    if (error == wire::ErrorCode::kNone || error == wire::ErrorCode::kUnsupportedVersion) {
+      co_return {};
+    }
+    if (error != logged && error != wire::ErrorCode::kNotController) {
+      LOG_WARN(loop0().log(), "server",
+               "the quorum's leader refuses to register this controller: {error}", name(error));
+      logged = error;
+    }
+    co_await channels_->heartbeats.pause(kControllerRetry, scope_.token());
   }
-  co_return std::unexpected("this controller could not register with the quorum's leader: " + last);
+  co_return std::unexpected("stopped while starting");
 }
 
 wire::BrokerRegistrationRequest Broker::registration() const {
@@ -339,25 +370,49 @@ namespace {
 
 rt::Task<> stop_shard(Shard& shard) { co_await shard.stop(); }
 
+rt::Task<> stop_without_leader(const RaftDriver* raft, rt::Scope* scope) {
+  base::Instant last = scope->loop().now();
+  while (co_await rt::sleep_for(scope->loop(), kFailureLook, scope->token())) {
+    if (raft->in_touch()) last = scope->loop().now();
+    if (scope->loop().now() - last < kLeaderlessPatience) continue;
+    LOG_WARN(scope->loop().log(), "server",
+             "the metadata quorum has no leader, so this node stops without handing over");
+    scope->stop();
+  }
+}
+
 }  // namespace
+
+// The last nodes of a cluster that stops have nobody to hand over to.
+rt::Task<> Broker::hand_over() {
+  if (!raft_->in_touch() && !quorum_trouble().empty()) co_return;
+  rt::Scope watching(loop0());
+  watching.spawn(stop_without_leader(raft_.get(), &watching));
+  co_await lifecycle_->controlled_shutdown(kShutdownPatience, watching.token());
+  co_await watching.stop_and_join();
+}
 
 rt::Task<> Broker::stop() {
   scope_.stop();
   serving_.store(false, std::memory_order_release);
   // Without its metadata log or its records a node has nothing to hand over.
   if (lifecycle_ != nullptr && config_.replication.controlled_shutdown && !failed()) {
-    co_await lifecycle_->controlled_shutdown(kShutdownPatience);
+    co_await hand_over();
   }
+  if (channels_ != nullptr && !raft_->in_touch()) channels_->shut();
   co_await publisher_->stop();
   for (const auto& shard : shards_) {
     co_await rt::call(loop0(), shard->loop(), stop_shard(*shard));
   }
   co_await listeners_.stop(ListenerKind::kBroker);
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
+  if (channels_ != nullptr) channels_->shut();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
   if (channels_ != nullptr) co_await channels_->close();
-  co_await listeners_.stop(ListenerKind::kController);
+  // First the quorum: a leader names its successors before they find its port closed.
   if (raft_ != nullptr) co_await raft_->shut_down(kQuorumPatience);
+  if (quorum_connections_ != nullptr) co_await quorum_connections_->close();
+  co_await listeners_.stop(ListenerKind::kController);
   if (controller_ != nullptr) co_await controller_->stop();
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
@@ -428,6 +483,7 @@ std::optional<std::string> Broker::failed() const {
     if (auto why = storage_->failure()) return why;
   }
   if (raft_ != nullptr && raft_->failed()) return *raft_->failed();
+  if (quorum_check_ != nullptr && quorum_check_->failed()) return quorum_check_->failed();
   if (controller_ != nullptr && controller_->failed()) return *controller_->failed();
   if (publisher_->failed()) return *publisher_->failed();
   return std::nullopt;

@@ -27,6 +27,9 @@
 #include "membership/replica_directories.h"
 #include "node/shard.h"
 #include "peers/controller_channel.h"
+#include "quorum/quorum_check.h"
+#include "quorum/quorum_connections.h"
+#include "quorum/quorum_observer.h"
 #include "quorum/raft_driver.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
@@ -85,11 +88,16 @@ class Broker final : public BrokerServices {
   // Which of the parts below are there already; loop 0, where they come and stay.
   [[nodiscard]] bool has_storage() const { return storage_ != nullptr; }
   [[nodiscard]] bool has_quorum() const { return raft_ != nullptr; }
+  // Whom the node waits for, once it has been without a leader for some seconds; else empty.
+  [[nodiscard]] std::string_view quorum_trouble() const {
+    return quorum_check_ == nullptr ? std::string_view() : quorum_check_->waiting();
+  }
   [[nodiscard]] const Lifecycle* maybe_lifecycle() const { return lifecycle_.get(); }
 
   // Loop 0.
   [[nodiscard]] storage::Storage& storage() const override { return *storage_; }
   [[nodiscard]] RaftDriver& raft() const override { return *raft_; }
+  // Only with the controller role.
   [[nodiscard]] ControllerDriver& controller() const override { return *controller_; }
   [[nodiscard]] ControllerChannel& controller_channel() override { return channels_->forwarding; }
   [[nodiscard]] MetadataPublisher& publisher() const override { return *publisher_; }
@@ -119,6 +127,11 @@ class Broker final : public BrokerServices {
  private:
   rt::Task<StartResult<void>> open_storage();
   rt::Task<StartResult<void>> open_quorum();
+  rt::Task<StartResult<void>> make_controller(bool registered_before);
+  void start_quorum();
+  // Passes leader, voters and kraft.version on to those who keep a copy.
+  void follow_quorum();
+  rt::Task<> hand_over();
   rt::Task<StartResult<void>> bring_up();
   rt::Task<StartResult<void>> start_broker();
   rt::Task<StartResult<void>> register_controller();
@@ -149,7 +162,10 @@ class Broker final : public BrokerServices {
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<Processor*> processors_;  // the shards, for the listeners
+  std::unique_ptr<QuorumConnections> quorum_connections_;
+  QuorumObserver quorum_observer_{[this] { follow_quorum(); }};
   std::unique_ptr<RaftDriver> raft_;
+  std::unique_ptr<QuorumCheck> quorum_check_;
   std::unique_ptr<ControllerDriver> controller_;
   std::unique_ptr<MetadataPublisher> publisher_;
   std::unique_ptr<ControllerChannels> channels_;

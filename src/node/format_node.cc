@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "controller/bootstrap.h"
 #include "node/random_uuid.h"
+#include "quorum/named_nodes.h"
 #include "raft/snapshot.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"
@@ -17,23 +18,64 @@ namespace {
 std::optional<std::string> quorum_problem(const config::BrokerConfig& config,
                                           const FormatRequest& request) {
   const bool fixed = !config.quorum.voters.empty();
-  const bool chosen = request.standalone || request.no_initial_controllers;
-  if (request.standalone && request.no_initial_controllers) {
-    return "--standalone and --no-initial-controllers exclude each other";
+  const int flags = static_cast<int>(request.standalone) +
+                    static_cast<int>(request.no_initial_controllers) +
+                    static_cast<int>(request.initial_controllers.has_value());
+  if (flags > 1) {
+    return "--standalone, --initial-controllers and --no-initial-controllers exclude each other";
   }
-  if (fixed && chosen) {
-    return "controller.quorum.voters names a fixed quorum: format without --standalone and "
-           "--no-initial-controllers, or remove that key";
+  if (fixed && flags > 0) {
+    return "controller.quorum.voters names a fixed quorum: format without --standalone, "
+           "--initial-controllers and --no-initial-controllers, or remove that key";
   }
   if (request.standalone && !config.is_controller) {
     return "--standalone makes this node the first controller, but process.roles has no controller";
   }
-  if (!fixed && !chosen && config.is_controller) {
+  if (!fixed && flags == 0 && config.is_controller) {
     return "controller.quorum.voters is not set: say --standalone for a quorum of this one node, "
-           "or "
-           "--no-initial-controllers for a node that joins one";
+           "--initial-controllers for a new quorum of several, or --no-initial-controllers for a "
+           "node that joins one";
+  }
+  const auto level = request.features.find(std::string(metadata::kKraftVersionFeature));
+  if (level != request.features.end() && (level->second == 0) != fixed) {
+    return "--feature kraft.version=" + std::to_string(level->second) +
+           " contradicts the settings: it is 0 with controller.quorum.voters, and 1 without";
   }
   return std::nullopt;
+}
+
+// Empty when the node learns the voters from its settings or from the leader.
+std::expected<raft::VoterSet, std::string> initial_voters(const config::BrokerConfig& config,
+                                                          const FormatRequest& request) {
+  raft::VoterSet voters;
+  if (!request.initial_controllers) return voters;
+  if (const auto problem = raft::parse_initial_voters(
+          *request.initial_controllers, config.network.controller_listener_names.front(), voters)) {
+    return std::unexpected("--initial-controllers: " + *problem);
+  }
+  const std::string self = "node " + std::to_string(config.node_id.value());
+  const bool listed = voters.find(config.node_id) != nullptr;
+  if (listed && !config.is_controller) {
+    return std::unexpected("--initial-controllers names this " + self +
+                           ", but its process.roles has no controller");
+  }
+  if (!listed && config.is_controller) {
+    return std::unexpected("--initial-controllers does not name this " + self +
+                           ": add it, or format with --no-initial-controllers");
+  }
+  return voters;
+}
+
+std::string needs_cluster_id(const config::BrokerConfig& config, const NamedNode& other) {
+  return "the data directories are empty and the settings name another node, " +
+         other.address.to_string() +
+         ", so this node does not found a cluster by itself. Start it with --cluster-id ID, or run "
+         "moldau storage format --cluster-id ID: the id that moldau storage info shows on a node "
+         "of the cluster, or for a new cluster one from moldau storage random-uuid on all nodes" +
+         (config.quorum.voters.empty()
+              ? ". A new cluster needs its first voters too: format with --standalone or "
+                "--initial-controllers"
+              : "");
 }
 
 raft::VoterNode own_voter(const config::BrokerConfig& config, base::DirectoryId directory) {
@@ -51,7 +93,7 @@ std::expected<base::SharedBytes, std::string> bootstrap_bytes(const FormatReques
                                                               base::Timestamp now) {
   std::optional<std::string_view> release;
   if (request.release_version) release = *request.release_version;
-  const auto options = TRY(controller::bootstrap_options(release, {}));
+  const auto options = TRY(controller::bootstrap_options(release, request.features));
   std::vector<base::SharedBytes> values;
   for (const metadata::Record& record : controller::bootstrap_records(options)) {
     auto value = metadata::encode_record(record);
@@ -156,20 +198,23 @@ rt::Task<std::expected<std::optional<std::string>, std::string>> used_entry(rt::
   co_return std::nullopt;
 }
 
-rt::Task<std::expected<void, std::string>> format_one(rt::Loop& loop,
-                                                      const config::BrokerConfig& config,
-                                                      const FormatRequest& request,
-                                                      std::string directory,
-                                                      base::SharedBytes bootstrap) {
+rt::Task<std::expected<void, std::string>> format_one(
+    rt::Loop& loop, const config::BrokerConfig& config, const FormatRequest& request,
+    std::string directory, base::SharedBytes bootstrap, raft::VoterSet voters) {
   storage::FormatOptions options{.path = directory,
                                  .cluster_id = request.cluster_id,
                                  .node_id = config.node_id,
                                  .directory_id = base::DirectoryId(random_uuid(loop)),
                                  .bootstrap_checkpoint = std::move(bootstrap),
                                  .metadata_checkpoint = std::nullopt};
-  if (request.standalone && directory == config.metadata_log.dir) {
-    options.metadata_checkpoint =
-        raft::standalone_snapshot(own_voter(config, options.directory_id), loop.wall_now());
+  if (directory == config.metadata_log.dir) {
+    if (request.standalone) voters.put(own_voter(config, options.directory_id));
+    if (const raft::VoterNode* self = voters.find(config.node_id)) {
+      options.directory_id = self->key.directory;
+    }
+    if (!voters.empty()) {
+      options.metadata_checkpoint = raft::initial_snapshot(voters, loop.wall_now());
+    }
   }
   const auto formatted = co_await storage::format_directory(loop.disk(), std::move(options));
   if (!formatted) co_return std::unexpected(formatted.error().message);
@@ -193,6 +238,7 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
                                                                 FormatRequest request) {
   if (const auto problem = quorum_problem(config, request)) co_return std::unexpected(*problem);
   const base::SharedBytes bootstrap = CO_TRY(bootstrap_bytes(request, loop.wall_now()));
+  const raft::VoterSet voters = CO_TRY(initial_voters(config, request));
   FormatOutcome outcome{.cluster_id = request.cluster_id, .formatted = {}, .untouched = {}};
   for (const Found& found : CO_TRY(co_await survey(loop, config))) {
     if (const auto problem = formatted_problem(found, config, request)) {
@@ -209,21 +255,31 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
     }
   }
   for (const std::string& directory : outcome.formatted) {
-    CO_TRY(co_await format_one(loop, config, request, directory, bootstrap));
+    CO_TRY(co_await format_one(loop, config, request, directory, bootstrap, voters));
   }
   co_return outcome;
 }
 
 rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
-    rt::Loop& loop, const config::BrokerConfig& config) {
+    rt::Loop& loop, const config::BrokerConfig& config, std::optional<std::string> cluster_id) {
   // One whose disk does not answer may be left out of the start, or end it with the reason.
   std::string unreadable;
   for (const std::string& directory : data_directories(config)) {
     const auto meta = co_await storage::read_meta_properties(loop.disk(), directory);
-    if (meta && meta->has_value()) co_return FormatOutcome{};
+    if (meta && meta->has_value()) {
+      const std::optional<std::string>& has = (*meta)->cluster_id;
+      if (!cluster_id || !has || *has == *cluster_id) co_return FormatOutcome{};
+      co_return std::unexpected("data directory " + directory + " belongs to cluster " + *has +
+                                ", not to " + *cluster_id +
+                                ": correct --cluster-id, or name another directory in log.dirs");
+    }
     if (!meta) unreadable = meta.error().message;
   }
   if (!unreadable.empty()) co_return std::unexpected(std::move(unreadable));
+  const std::vector<NamedNode> others = co_await other_named_nodes(&loop, &config);
+  if (!others.empty() && !cluster_id) {
+    co_return std::unexpected(needs_cluster_id(config, others.front()));
+  }
   {
     const auto locks = CO_TRY(co_await lock_directories(loop, data_directories(config)));
     for (const std::string& directory : data_directories(config)) {
@@ -236,9 +292,9 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
           "in log.dirs");
     }
   }
-  FormatRequest request{.cluster_id = random_cluster_id(loop)};
-  request.standalone = config.quorum.voters.empty() && config.is_controller;
-  request.no_initial_controllers = config.quorum.voters.empty() && !config.is_controller;
+  FormatRequest request{.cluster_id = cluster_id ? *cluster_id : random_cluster_id(loop)};
+  request.standalone = config.quorum.voters.empty() && config.is_controller && others.empty();
+  request.no_initial_controllers = config.quorum.voters.empty() && !request.standalone;
   co_return co_await format_node(loop, config, std::move(request));
 }
 

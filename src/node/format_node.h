@@ -1,12 +1,13 @@
 // format_node() prepares a node's data directories, as `kafka-storage format` does: identity files
 // in every directory, the records a new cluster starts with, and, for a quorum whose voters are in
-// the log, the snapshot that names this node as its one voter (--standalone). All directories are
-// looked at and locked before the first is written; nothing that is formatted already is touched,
-// and it must agree with what is asked. One loop. Source: Formatter.java (4.3's layout),
-// MetaPropertiesEnsemble.java.
+// the log, the snapshot that names its first voters (--standalone, --initial-controllers). All
+// directories are looked at and locked before the first is written; nothing that is formatted
+// already is touched, and it must agree with what is asked. One loop. Source: Formatter.java (4.3's
+// layout), MetaPropertiesEnsemble.java.
 #pragma once
 
 #include <expected>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,6 +25,8 @@ struct FormatRequest {
   bool standalone = false;
   bool no_initial_controllers = false;
   std::optional<std::string> release_version;
+  std::optional<std::string> initial_controllers;  // id@host:port:directory-id,...
+  std::map<std::string, std::int16_t> features;
 };
 
 struct FormatOutcome {
@@ -35,11 +38,13 @@ struct FormatOutcome {
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_node(
     rt::Loop& loop, const config::BrokerConfig& config, FormatRequest request);
 
-// What a start does first: formats the data directories for a new cluster of this node when all are
-// empty. Nothing (an empty outcome) when one of them is formatted. An error when none is and one
-// holds something: a node is not made over old data that has lost its identity.
+// What a start does first: formats the data directories when all are empty. A node whose settings
+// name no other founds a cluster; any other needs the cluster's id, and founds nothing. Nothing (an
+// empty outcome) when one of them is formatted. An error when none is and one holds something: a
+// node is not made over old data that has lost its identity.
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
-    rt::Loop& loop, const config::BrokerConfig& config);
+    rt::Loop& loop, const config::BrokerConfig& config,
+    std::optional<std::string> cluster_id = std::nullopt);
 
 // All data directories, the metadata log's included, each once.
 [[nodiscard]] std::vector<std::string> data_directories(const config::BrokerConfig& config);

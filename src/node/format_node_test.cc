@@ -147,6 +147,55 @@ TEST_F(FormatNode, AFirstStartFormatsEmptyDirectories) {
   EXPECT_TRUE(again->formatted.empty());
 }
 
+TEST_F(FormatNode, AFirstStartAmongOtherNodesFoundsNothing) {
+  const std::string snapshot = "/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
+  auto joining = config("/a");
+  joining.quorum.bootstrap_servers.push_back({.host = "other", .port = 9093});
+  auto fixed = config("/b", true);
+  fixed.quorum.voters.push_back({.id = base::BrokerId(2), .address = {.host = "b", .port = 9093}});
+  for (const auto& node : {joining, fixed}) {
+    const std::string directory = node.metadata_log.dir;
+    EXPECT_REFUSED(first_start(node), "--cluster-id");
+    EXPECT_FALSE(exists(directory));
+    ASSERT_TRUE(run(format_first_start(loop(), node, kCluster)).has_value());
+    EXPECT_EQ(meta(directory)->cluster_id, kCluster);
+    EXPECT_FALSE(exists(directory + snapshot));
+    const auto again = run(format_first_start(loop(), node, "another"));
+    EXPECT_REFUSED(again, "belongs to cluster the-cluster, not to another");
+  }
+}
+
+TEST_F(FormatNode, InitialControllersGiveTheDirectoryItsId) {
+  const std::string own = "1@a:9093:AAAAAAAAAAEAAAAAAAAAAQ";
+  const std::string other = "2@[::1]:9093:AAAAAAAAAAIAAAAAAAAAAg";
+  const auto with = [&](const std::string& voters) {
+    return format(config("/a"), {.cluster_id = kCluster, .initial_controllers = voters});
+  };
+  EXPECT_REFUSED(with(other), "does not name this node 1");
+  EXPECT_REFUSED(with("1@a:9093"), "id@host:port:directory-id");
+  EXPECT_REFUSED(with(own + ","), "id@host:port:directory-id");
+  EXPECT_REFUSED(with(own + "," + own), "node id 1 is listed twice");
+  EXPECT_REFUSED(with(own + ",2" + own.substr(1)), "AAAAAAAAAAEAAAAAAAAAAQ is listed twice");
+  EXPECT_FALSE(exists("/a"));
+  ASSERT_TRUE(with(own + ", " + other).has_value());
+  const auto bytes =
+      run(storage::read_snapshot(node_.disk(), "/a/__cluster_metadata-0", storage::SnapshotName{}));
+  const raft::VoterSet voters = *raft::read_snapshot_head(*bytes)->control.voters;
+  EXPECT_EQ(voters.size(), 2U);
+  EXPECT_TRUE(voters.is_voter({.id = base::BrokerId(1), .directory = *meta("/a")->directory_id}));
+}
+
+TEST_F(FormatNode, KraftVersionMustFitTheSettings) {
+  EXPECT_REFUSED(
+      format(config("/a", true), {.cluster_id = kCluster, .features = {{"kraft.version", 1}}}),
+      "contradicts the settings");
+  EXPECT_REFUSED(
+      format(config("/a"),
+             {.cluster_id = kCluster, .standalone = true, .features = {{"kraft.version", 0}}}),
+      "contradicts the settings");
+  EXPECT_FALSE(exists("/a"));
+}
+
 // Regression: a lost meta.properties made a new cluster over old data.
 TEST_F(FormatNode, AFirstStartLeavesDataWithoutAnIdentityAlone) {
   for (const std::string used :

@@ -63,16 +63,11 @@ TEST_F(StartTest, AFailureOfTheQuorumEndsTheStart) {
   EXPECT_LT(took_, base::Duration(5s));
 }
 
-// Regression: these waited a minute and said that no controller was known, or waited for ever.
-TEST_F(StartTest, QuorumsThatAreNotServedAreNamed) {
+// Regression: this waited a minute and said that no controller was known.
+TEST_F(StartTest, AQuorumWithoutVotersIsNamed) {
+  properties_.set("controller.quorum.voters", "1@server:9093");
   format();
-  properties_.set("controller.quorum.bootstrap.servers", "");
-  properties_.set("controller.quorum.voters", "1@server:9093,2@other:9093");
-  properties_.set("log.dirs", "/fixed");
-  format();
-  expect_refused("the quorum has 2 voters");
   properties_.set("controller.quorum.voters", "");
-  properties_.set("controller.quorum.bootstrap.servers", "server:9093");
   expect_refused("the quorum has no voter");
 }
 

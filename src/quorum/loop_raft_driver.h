@@ -47,10 +47,12 @@ class LoopRaftDriver final : public RaftDriver {
   void resign(base::LeaderEpoch epoch) override { step(raft::input::Resign{epoch}); }
 
   raft::LeaderAndEpoch leader_and_epoch() const override { return core_.leader_and_epoch(); }
+  bool in_touch() const override { return core_.in_touch(loop_->now()); }
   std::optional<raft::HostPort> leader_address(std::string_view listener) const override;
   std::optional<base::Offset> high_watermark() const override { return core_.high_watermark(); }
   base::Offset told_offset() const override { return feed_.next_offset(); }
   const raft::VoterSet& voters() const override { return core_.voters(); }
+  std::vector<base::BrokerId> earlier_voters() const override { return earlier_voters_; }
   raft::KRaftVersion kraft_version() const override { return core_.log().kraft_version(); }
   const std::optional<std::string>& failed() const override { return failed_; }
 
@@ -99,6 +101,7 @@ class LoopRaftDriver final : public RaftDriver {
   std::unique_ptr<MetadataLog> log_;
   RecoveredLog recovered_;  // its log and election are the core's
   base::LeaderEpoch recovered_epoch_;
+  std::vector<base::BrokerId> earlier_voters_;
   raft::Raft core_;
   CommitFeed feed_;
   SnapshotJob snapshots_;

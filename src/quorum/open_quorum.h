@@ -28,12 +28,6 @@ struct QuorumParts {
     rt::Loop& loop, storage::Storage& storage, const config::BrokerConfig& config,
     QuorumParts parts);
 
-// Whether this node can run the quorum that its directory and settings name: until there are
-// quorums of several nodes, the one with itself as the only voter. Before RaftDriver::start().
-[[nodiscard]] std::expected<void, std::string> check_quorum(const config::BrokerConfig& config,
-                                                            const storage::Storage& storage,
-                                                            const RaftDriver& raft);
-
 // The records that an empty metadata log begins with: those of the log's snapshot 0-0, where
 // Kafka's format puts them from 4.4 on; else those of bootstrap.checkpoint; else our defaults.
 using BootstrapRecords = std::expected<std::vector<metadata::Record>, std::string>;

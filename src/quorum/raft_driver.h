@@ -117,6 +117,8 @@ class RaftDriver {
   // ---- views
 
   [[nodiscard]] virtual raft::LeaderAndEpoch leader_and_epoch() const = 0;
+  // This node leads, or has heard from the leader within the fetch timeout.
+  [[nodiscard]] virtual bool in_touch() const = 0;
   // Address of the leader on a controller listener, when known.
   [[nodiscard]] virtual std::optional<raft::HostPort> leader_address(
       std::string_view listener) const = 0;
@@ -124,6 +126,8 @@ class RaftDriver {
   // The offset after the last batch told to the listeners.
   [[nodiscard]] virtual base::Offset told_offset() const = 0;
   [[nodiscard]] virtual const raft::VoterSet& voters() const = 0;
+  // The fixed voters that quorum-state named when it was opened; empty with kraft.version 1.
+  [[nodiscard]] virtual std::vector<base::BrokerId> earlier_voters() const = 0;
   [[nodiscard]] virtual raft::KRaftVersion kraft_version() const = 0;
   [[nodiscard]] virtual const std::optional<std::string>& failed() const = 0;
 

@@ -124,6 +124,7 @@ using Response = std::variant<VoteResponse, BeginQuorumEpochResponse, EndQuorumE
 // Why a request of ours has no response.
 enum class RpcFailure : std::uint8_t {
   kUnreachable,         // no connection, or it broke
+  kNobodyListens,       // the host refused the connection: the process is not there
   kUnsupportedVersion,  // the peer does not know the version that the request needs
   kRefused,             // the peer answered with an error for the whole request
 };

@@ -44,6 +44,9 @@ inline constexpr std::size_t kAtomicRecordsMax = 10'000;
 inline constexpr std::size_t kParkedFetchesMax = 1'000;
 // A longer wait than this is cut short, so that no request outlives a stopping node by much.
 inline constexpr base::Duration kFetchWaitMax = std::chrono::seconds(5);
+// Voters that know their leader to be gone stand one after the other, this far apart: more than a
+// round of pre-votes takes, and little beside what a client notices.
+inline constexpr base::Duration kStandingGap = std::chrono::milliseconds(40);
 // Observers whose progress the leader remembers; a further one is served but not listed.
 inline constexpr std::size_t kObserversMax = 10'000;
 

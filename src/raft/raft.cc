@@ -88,7 +88,7 @@ void Raft::handle(input::PeerResponse input) {
   const bool success = std::visit(
       [&](const auto& result) {
         if constexpr (std::is_same_v<std::remove_cvref_t<decltype(result)>, RpcFailure>) {
-          return on_failure(result);
+          return on_failure(input.from, result);
         } else {
           return std::visit([&](const auto& response) { return on_response(input.from, response); },
                             result);
@@ -311,6 +311,12 @@ static_assert(std::is_same_v<std::variant_alternative_t<static_cast<std::size_t>
 const VoterSet& Raft::voters() const {
   const VoterSet* logged = log_.voters();
   return logged != nullptr ? *logged : options_.static_voters;
+}
+
+bool Raft::in_touch(base::Instant now) const {
+  if (role() == Role::kLeader) return true;
+  const auto* follower = std::get_if<Follower>(&state_);
+  return follower != nullptr && follower->has_fetched && now < follower->fetch_deadline;
 }
 
 bool Raft::drained() const {

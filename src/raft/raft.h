@@ -214,6 +214,8 @@ class Raft {
   [[nodiscard]] base::Offset durable_end() const { return durable_end_; }
   [[nodiscard]] const VoterSet& voters() const [[clang::lifetimebound]];
   [[nodiscard]] bool is_voter() const { return voters().is_voter(options_.self); }
+  // Leads, or has heard from its leader within the fetch timeout.
+  [[nodiscard]] bool in_touch(base::Instant now) const;
   [[nodiscard]] const RaftOptions& options() const [[clang::lifetimebound]] { return options_; }
   // After ShutDown: nobody is left to be told.
   [[nodiscard]] bool drained() const;
@@ -264,6 +266,7 @@ class Raft {
   // election_rpcs.cc
   [[nodiscard]] VoteResponse vote(const VoteRequest& request);
   [[nodiscard]] bool can_grant(const VoteRequest& request) const;
+  void give_way();
   [[nodiscard]] BeginQuorumEpochResponse begin_epoch(const BeginQuorumEpochRequest& request);
   [[nodiscard]] EndQuorumEpochResponse end_epoch(const EndQuorumEpochRequest& request);
   [[nodiscard]] base::Duration backoff_after_resignation(
@@ -276,21 +279,22 @@ class Raft {
                                      Endpoints endpoints);
 
   // responses.cc
-  enum class Handled : std::uint8_t { kDone, kBackOff, kGoOn };
-  [[nodiscard]] Handled common_response(wire::ErrorCode error, const LeaderView& view);
+  // False when nothing else in the response counts.
+  [[nodiscard]] bool common_response(wire::ErrorCode error, const LeaderView& view);
   [[nodiscard]] bool on_response(base::BrokerId from, const VoteResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const BeginQuorumEpochResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const EndQuorumEpochResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const FetchResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const FetchSnapshotResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const DescribeQuorumResponse& response);
-  [[nodiscard]] bool on_failure(RpcFailure failure);
-  void count_vote(base::BrokerId from, bool granted);
+  [[nodiscard]] bool on_failure(base::BrokerId from, RpcFailure failure);
 
   // follower.cc
   bool poll_follower();
   void fetch_from_best(const internal::Follower& follower);
   void fetch_from_any_bootstrap();
+  [[nodiscard]] std::vector<std::pair<base::BrokerId, HostPort>> whom_to_ask() const;
+  void leader_does_not_listen(internal::Follower& follower);
   void send_fetch(base::BrokerId to, const HostPort& address);
   [[nodiscard]] bool may_fetch() const;
   [[nodiscard]] bool append_fetched(const FetchResponse& response);
@@ -332,6 +336,9 @@ class Raft {
   LogSequence next_sequence_{1};
   base::CorrelationId next_correlation_{1};
   bool shutting_down_ = false;
+  // A leader that left a fetch without a response: for a while others are asked who leads.
+  HostPort silent_;
+  base::Instant silent_until_{};
 
   // Of the step at hand.
   Now now_{};

@@ -89,6 +89,57 @@ TEST(RaftQuorum, AResigningLeaderIsSucceededAtOnce) {
   ASSERT_TRUE(quorum.run_until([&] { return quorum.at(old).raft->drained(); }, 1s));
 }
 
+// The others' logs differ in some seeds: the leader dies while a record is on its way.
+TEST(RaftQuorum, ALeaderWhosePortRefusesIsSucceededAtOnceInOneElection) {
+  for (std::uint64_t seed = 1; seed <= 90; ++seed) {
+    const auto voters = static_cast<std::int32_t>(3 + 2 * (seed % 3));
+    TestQuorum quorum({.seed = seed, .voters = voters, .observers = 1, .ports_refuse = true});
+    quorum.start_all();
+    ASSERT_TRUE(quorum.run_until([&] { return quorum.leader().has_value(); }, 10s));
+    quorum.run_for(2s);
+    const std::int32_t old = *quorum.leader();
+    const base::LeaderEpoch epoch = quorum.at(old).raft->epoch();
+    ASSERT_TRUE(quorum.append(old, "in flight"));
+    quorum.run_for(milliseconds(seed % 5));
+    quorum.crash(old);
+    const auto known = [&] {
+      return quorum.leader() &&
+             quorum.at(voters + 1).told.leader == base::BrokerId(*quorum.leader());
+    };
+    ASSERT_TRUE(quorum.run_until(known, 500ms)) << "seed " << seed << quorum.describe();
+    EXPECT_EQ(quorum.at(*quorum.leader()).raft->epoch(), epoch + 1) << "seed " << seed;
+  }
+}
+
+TEST(RaftQuorum, ALeaderThatStopsIsSucceededWithoutItsOwnVote) {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    TestQuorum quorum({.seed = seed});
+    quorum.start_all();
+    ASSERT_TRUE(quorum.run_until([&] { return quorum.leader().has_value(); }, 10s));
+    quorum.run_for(1s);
+    const std::int32_t old = *quorum.leader();
+    quorum.step(quorum.at(old), input::ShutDown{});
+    quorum.crash(old);
+    ASSERT_TRUE(quorum.run_until([&] { return quorum.leader().has_value(); }, 500ms)) << seed;
+  }
+}
+
+TEST(RaftQuorum, OneVoterThatIsRefusedByMistakeDoesNotUnseatTheLeader) {
+  TestQuorum quorum({.seed = 14});
+  quorum.start_all();
+  ASSERT_TRUE(quorum.run_until([&] { return quorum.leader().has_value(); }, 10s));
+  quorum.run_for(1s);
+  const std::int32_t leader = *quorum.leader();
+  const std::int32_t other = leader == 1 ? 2 : 1;
+  const base::LeaderEpoch epoch = quorum.at(leader).raft->epoch();
+  quorum.refuse(other, leader);
+  ASSERT_TRUE(
+      quorum.run_until([&] { return quorum.at(other).raft->role() == Role::kProspective; }, 1s));
+  quorum.run_for(20s);
+  EXPECT_EQ(quorum.leader(), leader);
+  EXPECT_EQ(quorum.at(leader).raft->epoch(), epoch);
+}
+
 TEST(RaftQuorum, AnObserverFollowsAndFindsTheNextLeader) {
   TestQuorum quorum({.seed = 12, .observers = 1});
   quorum.start_all();
@@ -219,6 +270,9 @@ TEST_P(RaftStorm, FiveVotersOnSlowDisksAndWires) {
          .lost_percent = 5,
          .delay_max = milliseconds(200),
          .sync_max = milliseconds(300)});
+}
+TEST_P(RaftStorm, FiveVotersWhosePortsRefuse) {
+  storm({.seed = GetParam() + 4000, .voters = 5, .lost_percent = 2, .ports_refuse = true});
 }
 TEST_P(RaftStorm, OneVoter) { storm({.seed = GetParam() + 3000, .voters = 1, .observers = 1}); }
 

@@ -127,14 +127,12 @@ base::SharedBytes snapshot_bytes(const SnapshotDescription& description,
   return bytes.flatten();
 }
 
-base::SharedBytes standalone_snapshot(const VoterNode& self, base::Timestamp now) {
-  VoterSet voters;
-  voters.put(self);
+base::SharedBytes initial_snapshot(const VoterSet& voters, base::Timestamp now) {
   return snapshot_bytes({.id = kBootstrapSnapshotId,
                          .last_contained_log_time = now,
                          .written_at = now,
                          .kraft_version = kKRaftVersion1,
-                         .voters = std::move(voters)},
+                         .voters = voters},
                         {});
 }
 

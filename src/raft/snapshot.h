@@ -53,8 +53,9 @@ class SnapshotBuilder {
 [[nodiscard]] base::SharedBytes snapshot_bytes(const SnapshotDescription& description,
                                                const std::vector<base::SharedBytes>& values);
 
-// The 0-0 snapshot that `storage format --standalone` writes: kraft.version 1 and its one voter.
-[[nodiscard]] base::SharedBytes standalone_snapshot(const VoterNode& self, base::Timestamp now);
+// The 0-0 snapshot that `storage format` writes for a dynamic quorum: kraft.version 1 and its
+// first voters.
+[[nodiscard]] base::SharedBytes initial_snapshot(const VoterSet& voters, base::Timestamp now);
 
 // bootstrap.checkpoint: a snapshot named 0-0 with the framed bootstrap records, and neither
 // kraft.version nor voters.

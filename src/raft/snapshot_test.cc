@@ -132,7 +132,9 @@ TEST(Snapshot, BytesAfterTheFooterAreAnError) {
 }
 
 TEST(StandaloneSnapshot, NamesItsOneVoter) {
-  const auto bytes = standalone_snapshot(self(), base::Timestamp(1));
+  VoterSet voters;
+  voters.put(self());
+  const auto bytes = initial_snapshot(voters, base::Timestamp(1));
   const auto head = read_snapshot_head(bytes);
   ASSERT_TRUE(head.has_value()) << head.error();
   EXPECT_EQ(head->control.kraft_version, kKRaftVersion1);

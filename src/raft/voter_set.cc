@@ -92,4 +92,33 @@ std::optional<std::string> parse_static_voters(std::string_view text, std::strin
   return std::nullopt;
 }
 
+std::optional<std::string> parse_initial_voters(std::string_view text, std::string_view listener,
+                                                VoterSet& voters) {
+  for (bool more = true; more;) {
+    const auto comma = text.find(',');
+    const std::string_view entry = trimmed(text.substr(0, comma));
+    more = comma != std::string_view::npos;
+    if (more) text.remove_prefix(comma + 1);
+    const auto colon = entry.rfind(':');
+    auto voter = parse_static_voter(entry.substr(0, colon), listener);
+    const auto directory = voter ? base::Uuid::parse(entry.substr(colon + 1)) : std::nullopt;
+    if (!voter || !directory || base::is_reserved(base::DirectoryId(*directory))) {
+      return "\"" + std::string(entry) +
+             "\" is not of the form id@host:port:directory-id, with a directory id as moldau "
+             "storage random-uuid prints it";
+    }
+    voter->key.directory = base::DirectoryId(*directory);
+    voter->supported = kSupportedKRaftVersions;
+    if (voters.find(voter->key.id) != nullptr) {
+      return "node id " + std::to_string(voter->key.id.value()) + " is listed twice";
+    }
+    for (const auto& [id, other] : voters.by_id()) {
+      if (other.key.directory != voter->key.directory) continue;
+      return "directory id " + directory->to_string() + " is listed twice";
+    }
+    voters.put(std::move(*voter));
+  }
+  return std::nullopt;
+}
+
 }  // namespace moldau::raft

@@ -86,6 +86,7 @@ class VoterSet {
 
   // Adds, or replaces the voter with the same id.
   void put(VoterNode voter);
+  void remove(base::BrokerId id) { voters_.erase(id); }
 
   friend bool operator==(const VoterSet&, const VoterSet&) = default;
 
@@ -98,5 +99,10 @@ class VoterSet {
 [[nodiscard]] std::optional<std::string> parse_static_voters(std::string_view text,
                                                              std::string_view listener,
                                                              VoterSet& voters);
+
+// --initial-controllers: "1@host:9093:directory-id,...", at least one.
+[[nodiscard]] std::optional<std::string> parse_initial_voters(std::string_view text,
+                                                              std::string_view listener,
+                                                              VoterSet& voters);
 
 }  // namespace moldau::raft

@@ -1,5 +1,6 @@
 #include "cmd/moldau/node/node_options.h"
 
+#include <algorithm>
 #include <fstream>
 #include <iostream>
 #include <sstream>
@@ -63,6 +64,11 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
   }
   json = for_log && properties.get("moldau.log.format") == "json";
   config::LoadedConfig loaded = config::load(properties);
+  // The built-in bootstrap server stands for the node itself, wherever --override moves it.
+  const bool servers_given = std::ranges::any_of(overrides, [](const std::string& pair) {
+    return pair.starts_with("controller.quorum.bootstrap.servers=");
+  });
+  if (config_file.empty() && !servers_given) loaded.config.quorum.bootstrap_servers.clear();
   if (loaded.ok() && (!strict || loaded.problems.empty())) return loaded;
   for (const config::Problem& problem : loaded.problems) {
     if (!strict && problem.kind != config::Problem::Kind::kError) continue;

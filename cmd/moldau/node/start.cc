@@ -39,13 +39,15 @@ std::vector<std::string> names_of(const std::map<std::string, T>& values) {
 
 struct StartOptions {
   NodeOptions node;
+  std::optional<std::string> cluster_id;
   std::size_t cores = 0;
   std::string disk = "auto";
   std::string log_level = "info";
 };
 
-rt::Task<bool> format_first_time(rt::Loop& loop, const config::BrokerConfig& config) {
-  const auto formatted = co_await broker::format_first_start(loop, config);
+rt::Task<bool> format_first_time(rt::Loop& loop, const config::BrokerConfig& config,
+                                 std::optional<std::string> cluster_id) {
+  const auto formatted = co_await broker::format_first_start(loop, config, std::move(cluster_id));
   if (!formatted) {
     LOG_ERROR(loop.log(), "server", "{}", formatted.error());
     co_return false;
@@ -133,12 +135,13 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
   co_return well;
 }
 
-rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded) {
+rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
+                       std::optional<std::string> cluster_id) {
   rt::Loop& loop = runtime.loop(0);
   for (const config::Problem& problem : loaded.problems) {
     LOG_WARN(loop.log(), "config", "{}", problem.message);
   }
-  if (!co_await format_first_time(loop, loaded.config)) co_return kExitFailed;
+  if (!co_await format_first_time(loop, loaded.config, cluster_id)) co_return kExitFailed;
   broker::Broker node(runtime.loops(), loaded.config);
   rt::Event end(loop);
   rt::Scope scope(loop);
@@ -172,7 +175,7 @@ int start(const StartOptions& options) {
         {"cannot set up event loops: {error}; try --disk workers", {runtime.error().to_string()}});
     return kExitFailed;
   }
-  return (*runtime)->run(run_node(**runtime, *loaded));
+  return (*runtime)->run(run_node(**runtime, *loaded, options.cluster_id));
 }
 
 // An option that is short for an override.
@@ -195,6 +198,10 @@ void add_start(CLI::App& app, Action& action) {
   options->node.add_to(*command);
   command->add_flag("--strict", options->node.strict,
                     "Do not start when a key is unknown or has no effect");
+  command
+      ->add_option("--cluster-id", options->cluster_id,
+                   "The cluster that the node belongs to; empty directories get this id")
+      ->envname("CLUSTER_ID");
   command->add_option("--cores", options->cores,
                       "Event loops (default: the cores this process may use)");
   command->add_option("--disk", options->disk, "How files are written: auto, uring or workers")
@@ -205,7 +212,8 @@ void add_start(CLI::App& app, Action& action) {
   command->add_option("--log-level", options->log_level, "trace, debug, info, warn or error")
       ->check(CLI::IsMember(names_of(kLevels)));
   command->footer(
-      "An empty data directory is formatted first, for a new cluster of this one node.\n\n"
+      "An empty data directory is formatted first, for a new cluster of this one node.\n"
+      "If the settings name other nodes, that needs --cluster-id, and the node joins them.\n\n"
       "Examples:\n"
       "  moldau start --data-dir /var/lib/moldau\n"
       "  moldau start --config server.properties --override log.retention.hours=24");

@@ -1,4 +1,5 @@
 // moldau storage format|info|random-uuid, and moldau format: what kafka-storage does.
+#include <charconv>
 #include <iostream>
 #include <memory>
 
@@ -7,6 +8,7 @@
 #include "cmd/moldau/common/run_on_loop.h"
 #include "cmd/moldau/node/node_options.h"
 #include "node/format_node.h"
+#include "quorum/named_nodes.h"
 #include "storage/format.h"
 
 namespace moldau::cmd {
@@ -17,6 +19,7 @@ namespace json = boost::json;
 struct FormatOptions {
   NodeOptions node;
   broker::FormatRequest request;
+  std::vector<std::string> features;  // "name=level"
   bool json = false;
 };
 
@@ -33,7 +36,13 @@ json::array names(const std::vector<std::string>& texts) {
 
 rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
                           const FormatOptions& options) {
-  const auto outcome = co_await broker::format_node(loop, config, options.request);
+  broker::FormatRequest request = options.request;
+  // A lone combined node needs no flag: there is only one thing it can become.
+  if (config.quorum.voters.empty() && config.combined() && !request.no_initial_controllers &&
+      !request.initial_controllers && !request.standalone) {
+    request.standalone = (co_await broker::other_named_nodes(&loop, &config)).empty();
+  }
+  const auto outcome = co_await broker::format_node(loop, config, std::move(request));
   if (!outcome) {
     print_error(outcome.error());
     co_return kExitFailed;
@@ -56,13 +65,20 @@ rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
 int format(FormatOptions options) {
   const auto loaded = options.node.load();
   if (!loaded) return loaded.error();
-  // A lone combined node needs no flag: there is only one thing it can become.
-  const config::BrokerConfig& config = loaded->config;
-  if (config.quorum.voters.empty() && !options.request.no_initial_controllers &&
-      config.combined()) {
-    options.request.standalone = true;
+  for (const std::string& feature : options.features) {
+    const std::size_t equals = std::min(feature.find('='), feature.size());
+    const char* end = feature.data() + feature.size();
+    std::int16_t level = -1;
+    const bool read = equals < feature.size() &&
+                      std::from_chars(feature.data() + equals + 1, end, level).ptr == end;
+    if (!read || level < 0 ||
+        !options.request.features.emplace(feature.substr(0, equals), level).second) {
+      print_error("--feature " + feature +
+                  ": write it as name=level, once for each feature, for example kraft.version=1");
+      return kExitUsage;
+    }
   }
-  return run_on_loop(&format_task, config, options);
+  return run_on_loop(&format_task, loaded->config, options);
 }
 
 // What meta.properties says of one directory, by key.
@@ -132,15 +148,23 @@ void add_format(CLI::App& parent, Action& action) {
   command
       ->add_option("--cluster-id,-t", options->request.cluster_id,
                    "The cluster's id (see storage random-uuid)")
+      ->envname("CLUSTER_ID")
       ->required();
   command->add_flag("--ignore-formatted,-g", options->request.ignore_formatted,
                     "Leave directories alone that are formatted");
   command->add_flag("--standalone,-s", options->request.standalone,
                     "This node is the first and only controller");
+  command
+      ->add_option("--initial-controllers,-I", options->request.initial_controllers,
+                   "The first voters of a new quorum, the same on each of them")
+      ->type_name("ID@HOST:PORT:DIRECTORY-ID,...");
   command->add_flag("--no-initial-controllers,-N", options->request.no_initial_controllers,
                     "This node joins a quorum that exists");
   command->add_option("--release-version,-r", options->request.release_version,
                       "Feature levels of that Kafka release, for example 4.3");
+  command->add_option("--feature,-f", options->features, "The level that a feature starts with")
+      ->allow_extra_args(false)
+      ->type_name("NAME=LEVEL");
   command->add_flag("--json", options->json, "One JSON document");
   command->footer(
       "Example:\n"

@@ -44,6 +44,7 @@ VoteResponse Raft::vote(const VoteRequest& request) {
   if (!is_for_us(request.voter)) return refuse(ErrorCode::kInvalidVoterKey);
 
   const bool granted = can_grant(request);
+  if (granted && request.pre_vote) give_way();
   if (granted && !request.pre_vote) {
     // The candidate is at least as good as we are: give it a whole timeout.
     if (auto* state = std::get_if<Unattached>(&state_); state != nullptr && !state->voted) {
@@ -59,6 +60,21 @@ VoteResponse Raft::vote(const VoteRequest& request) {
   return {.error = ErrorCode::kNone, .view = view(), .granted = granted};
 }
 
+// All voters learn at the same moment that their leader is gone. One that has granted a pre-vote
+// holds back, or both would become candidates and split the vote.
+void Raft::give_way() {
+  const base::Instant until = now_.instant + kStandingGap * 3;
+  if (auto* follower = std::get_if<Follower>(&state_);
+      follower != nullptr && follower->gone != Follower::Gone::kNo) {
+    follower->fetch_deadline = std::max(follower->fetch_deadline, until);
+  } else if (auto* prospective = std::get_if<Prospective>(&state_);
+             prospective != nullptr && prospective->hurried) {
+    prospective->votes = new_votes();
+    prospective->quiet_until = until;
+    peers_.reset_all();
+  }
+}
+
 bool Raft::can_grant(const VoteRequest& request) const {
   if (request.candidate.id == options_.self.id) return false;  // a second node with our id
   const bool up_to_date = request.last >= log_.end();
@@ -66,6 +82,11 @@ bool Raft::can_grant(const VoteRequest& request) const {
     if (std::holds_alternative<Leader>(state_)) return false;
     const auto* follower = std::get_if<Follower>(&state_);
     if (follower != nullptr && follower->has_fetched) return false;
+    // Of two that stand at once with the same log, the lower id goes first.
+    const auto* rival = std::get_if<Prospective>(&state_);
+    if (rival != nullptr && rival->hurried && request.last == log_.end()) {
+      return request.candidate.id < options_.self.id;
+    }
     return up_to_date;
   }
   if (!std::holds_alternative<Unattached>(state_) && !std::holds_alternative<Prospective>(state_)) {
@@ -142,6 +163,8 @@ EndQuorumEpochResponse Raft::end_epoch(const EndQuorumEpochRequest& request) {
   }
   if (auto* follower = std::get_if<Follower>(&state_);
       follower != nullptr && follower->leader == request.leader) {
+    follower->gone = Follower::Gone::kResigned;
+    follower->has_fetched = false;
     follower->fetch_deadline = now_.instant + backoff_after_resignation(request.preferred);
   }
   return respond(ErrorCode::kNone);

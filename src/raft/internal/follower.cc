@@ -33,18 +33,17 @@ bool Raft::may_fetch() const {
 void Raft::fetch_from_best(const Follower& follower) {
   if (!may_fetch()) return;                                      // Durable comes
   if (follower.download && follower.download->complete) return;  // SnapshotFetched comes
-  if (peers_.timed_out(follower.leader, now_.instant)) {
-    peers_.reset(follower.leader);
-    fetch_from_any_bootstrap();
-    return;
-  }
-  if (peers_.backing_off(follower.leader, now_.instant)) {
+  const auto address = address_of(follower.leader_endpoints, options_.default_listener);
+  if (!address) return;
+  const bool timed_out = peers_.timed_out(follower.leader, now_.instant);
+  if (timed_out || peers_.backing_off(follower.leader, now_.instant)) {
+    if (timed_out) peers_.answered(follower.leader, false, now_.instant);
+    silent_ = *address;
+    silent_until_ = now_.instant + options_.timeouts.request;
     fetch_from_any_bootstrap();
     return;
   }
   if (peers_.any_in_flight(now_.instant)) return;
-  const auto address = address_of(follower.leader_endpoints, options_.default_listener);
-  if (!address) return;
   if (!follower.download) {
     send_fetch(follower.leader, *address);
     return;
@@ -63,34 +62,56 @@ void Raft::fetch_from_best(const Follower& follower) {
                            .bytes_max = options_.fetch_snapshot_bytes_max}});
 }
 
+// The bootstrap servers and the voters, each address once. Neither alone will do: the settings may
+// be as old as the first voter, and so may the log of a replica that was away.
+std::vector<std::pair<base::BrokerId, HostPort>> Raft::whom_to_ask() const {
+  std::vector<std::pair<base::BrokerId, HostPort>> targets;
+  const auto own = address_of(options_.listeners, options_.default_listener);
+  const auto add = [&](base::BrokerId id, const HostPort& address) {
+    if (id == options_.self.id || address == own) return;
+    if (std::ranges::count(targets, address, &std::pair<base::BrokerId, HostPort>::second) == 0) {
+      targets.emplace_back(id, address);
+    }
+  };
+  std::int32_t made_up = -2;
+  for (const HostPort& address : options_.bootstrap_servers)
+    add(base::BrokerId(made_up--), address);
+  for (const auto& [id, node] : voters().by_id()) {
+    if (const auto address = address_of(node.endpoints, options_.default_listener)) {
+      add(id, *address);
+    }
+  }
+  if (targets.size() > 1 && now_.instant < silent_until_) {
+    std::erase_if(targets, [this](const auto& target) { return target.second == silent_; });
+  }
+  return targets;
+}
+
 // Any node may know the leader: its answer to a fetch says so.
 void Raft::fetch_from_any_bootstrap() {
   if (!may_fetch() || peers_.any_in_flight(now_.instant)) return;
-  struct Target {
-    base::BrokerId id;
-    HostPort address;
-  };
-  std::vector<Target> targets;
-  std::int32_t made_up = -2;
-  for (const HostPort& address : options_.bootstrap_servers) {
-    targets.push_back({.id = base::BrokerId(made_up--), .address = address});
-  }
-  if (targets.empty()) {
-    for (const auto& [id, node] : voters().by_id()) {
-      if (id == options_.self.id) continue;
-      if (const auto address = address_of(node.endpoints, options_.default_listener)) {
-        targets.push_back({.id = id, .address = *address});
-      }
-    }
-  }
+  const auto targets = whom_to_ask();
   if (targets.empty()) return;
   const std::size_t first = rng_.below(targets.size());
   for (std::size_t i = 0; i < targets.size(); ++i) {
-    const Target& target = targets[(first + i) % targets.size()];
-    if (!peers_.ready(target.id, now_.instant)) continue;
-    send_fetch(target.id, target.address);
+    const auto& [id, address] = targets[(first + i) % targets.size()];
+    if (!peers_.ready(id, now_.instant)) continue;
+    send_fetch(id, address);
     return;
   }
+}
+
+// The leader's process is gone, so waiting for the fetch timeout would gain nothing. Should that be
+// wrong, the pre-vote fails among the voters that still reach the leader, and nothing has changed.
+void Raft::leader_does_not_listen(Follower& follower) {
+  if (follower.gone != Follower::Gone::kNo) return;
+  follower.gone = Follower::Gone::kNobodyListens;
+  follower.has_fetched = false;
+  const auto before_us = std::ranges::count_if(voters().by_id(), [&](const auto& voter) {
+    return voter.first != follower.leader && voter.first < options_.self.id;
+  });
+  follower.fetch_deadline =
+      std::min(follower.fetch_deadline, now_.instant + kStandingGap * before_us);
 }
 
 void Raft::send_fetch(base::BrokerId to, const HostPort& address) {
@@ -112,6 +133,8 @@ void Raft::send_fetch(base::BrokerId to, const HostPort& address) {
 }
 
 void Raft::fetched(Follower& follower) {
+  if (follower.gone == Follower::Gone::kResigned) return;  // overtaken by EndQuorumEpoch
+  follower.gone = Follower::Gone::kNo;
   follower.has_fetched = true;
   follower.fetch_deadline = now_.instant + options_.timeouts.fetch;
 }

@@ -13,83 +13,67 @@ using internal::Prospective;
 using internal::Resigned;
 using wire::ErrorCode;
 
-Raft::Handled Raft::common_response(ErrorCode error, const LeaderView& peer) {
+// A response that changes our state frees all peers. After any other that is of no use the peer
+// rests, or two nodes without a leader would ask each other as fast as they can.
+bool Raft::common_response(ErrorCode error, const LeaderView& peer) {
   Endpoints endpoints = peer.endpoints;
   if (endpoints.empty() && peer.leader) endpoints = voters().endpoints_of(*peer.leader);
 
-  if (peer.epoch < epoch_ || error == ErrorCode::kUnknownLeaderEpoch) return Handled::kDone;
+  if (peer.epoch < epoch_ || error == ErrorCode::kUnknownLeaderEpoch) return false;
   if (peer.epoch > epoch_ || error == ErrorCode::kFencedLeaderEpoch ||
       error == ErrorCode::kNotLeaderOrFollower) {
     // A fault on the peer's side is in the log; its next answer may be better.
-    const bool consistent = follow_if_newer(peer.leader, peer.epoch, std::move(endpoints));
-    return consistent ? Handled::kDone : Handled::kBackOff;
+    static_cast<void>(follow_if_newer(peer.leader, peer.epoch, std::move(endpoints)));
+    return false;
   }
-  if (peer.leader && !leader_id()) {
+  // An unattached replica may know who leads, but not where.
+  if (peer.leader && (!leader_id() || role() == Role::kUnattached)) {
     // The answer that names the leader may also carry its records.
-    if (!follow_if_newer(peer.leader, peer.epoch, std::move(endpoints))) return Handled::kBackOff;
-    return error == ErrorCode::kNone ? Handled::kGoOn : Handled::kDone;
+    return follow_if_newer(peer.leader, peer.epoch, std::move(endpoints)) &&
+           error == ErrorCode::kNone;
   }
-  if (error == ErrorCode::kBrokerNotAvailable) return Handled::kBackOff;
-  if (error == ErrorCode::kInvalidVoterKey) return Handled::kDone;
   if (error == ErrorCode::kInvalidRequest) {
     fault("a peer finds a request of ours invalid");
-    return Handled::kBackOff;
+    return false;
   }
-  return Handled::kGoOn;
+  return error != ErrorCode::kBrokerNotAvailable && error != ErrorCode::kInvalidVoterKey;
 }
 
-bool Raft::on_failure(RpcFailure failure) {
+bool Raft::on_failure(base::BrokerId from, RpcFailure failure) {
   if (failure == RpcFailure::kUnsupportedVersion && role() == Role::kProspective) {
     // A voter without pre-vote: stand for real, as replicas did before KIP-996.
     become_candidate();
     return true;
   }
+  if (failure != RpcFailure::kNobodyListens) return false;
+  if (auto* follower = std::get_if<Follower>(&state_);
+      follower != nullptr && follower->leader == from) {
+    leader_does_not_listen(*follower);
+  } else if (auto* resigned = std::get_if<Resigned>(&state_);
+             resigned != nullptr && shutting_down_) {
+    resigned->untold.erase(from);
+  }
   return false;
 }
 
-void Raft::count_vote(base::BrokerId from, bool granted) {
-  if (auto* prospective = std::get_if<Prospective>(&state_)) {
-    prospective->votes.record(from, granted);
-  } else if (auto* candidate = std::get_if<Candidate>(&state_)) {
-    candidate->votes.record(from, granted);
-  }
-}
-
 bool Raft::on_response(base::BrokerId from, const VoteResponse& response) {
-  switch (common_response(response.error, response.view)) {
-    case Handled::kDone:
-      return true;
-    case Handled::kBackOff:
-      return false;
-    case Handled::kGoOn:
-      break;
-  }
+  if (!common_response(response.error, response.view)) return false;
   if (response.error != ErrorCode::kNone) return false;
-  count_vote(from, response.granted);
+  if (auto* prospective = std::get_if<Prospective>(&state_)) {
+    if (prospective->hurried && !response.granted) return false;
+    prospective->votes.record(from, response.granted);
+  } else if (auto* candidate = std::get_if<Candidate>(&state_)) {
+    candidate->votes.record(from, response.granted);
+  }
   return true;
 }
 
 bool Raft::on_response(base::BrokerId, const BeginQuorumEpochResponse& response) {
-  switch (common_response(response.error, response.view)) {
-    case Handled::kDone:
-      return true;
-    case Handled::kBackOff:
-      return false;
-    case Handled::kGoOn:
-      return response.error == ErrorCode::kNone;
-  }
-  UNREACHABLE();
+  return common_response(response.error, response.view) && response.error == ErrorCode::kNone;
 }
 
 bool Raft::on_response(base::BrokerId from, const EndQuorumEpochResponse& response) {
-  switch (common_response(response.error, response.view)) {
-    case Handled::kDone:
-      return true;
-    case Handled::kBackOff:
-      return false;
-    case Handled::kGoOn:
-      break;
-  }
+  if (!common_response(response.error, response.view)) return false;
   if (response.error != ErrorCode::kNone) return false;
   if (auto* resigned = std::get_if<Resigned>(&state_)) resigned->untold.erase(from);
   return true;
@@ -100,14 +84,7 @@ bool Raft::on_response(base::BrokerId, const DescribeQuorumResponse&) {
 }
 
 bool Raft::on_response(base::BrokerId, const FetchResponse& response) {
-  switch (common_response(response.error, response.view)) {
-    case Handled::kDone:
-      return true;
-    case Handled::kBackOff:
-      return false;
-    case Handled::kGoOn:
-      break;
-  }
+  if (!common_response(response.error, response.view)) return false;
   auto* follower = std::get_if<Follower>(&state_);
   if (follower == nullptr || response.error != ErrorCode::kNone) return false;
   if (response.view.leader != follower->leader) return false;  // only a leader's records count
@@ -131,14 +108,7 @@ bool Raft::on_response(base::BrokerId, const FetchResponse& response) {
 }
 
 bool Raft::on_response(base::BrokerId, const FetchSnapshotResponse& response) {
-  switch (common_response(response.error, response.view)) {
-    case Handled::kDone:
-      return true;
-    case Handled::kBackOff:
-      return false;
-    case Handled::kGoOn:
-      break;
-  }
+  if (!common_response(response.error, response.view)) return false;
   auto* follower = std::get_if<Follower>(&state_);
   if (follower == nullptr || !follower->download || follower->download->complete) return false;
   auto& download = *follower->download;

@@ -66,6 +66,9 @@ struct Prospective {
   std::optional<ReplicaKey> voted;
   Votes votes;
   base::Instant election_deadline;
+  // Its leader is known to be gone. The others are about to learn so too: a rejection is not final.
+  bool hurried = false;
+  base::Instant quiet_until{};  // it lets a better one go first
 };
 
 struct Candidate {
@@ -86,6 +89,10 @@ struct Follower {
     bool complete = false;  // waits for SnapshotFetched
   };
   std::optional<Download> download;
+
+  // A refused connection may be a passing error; a resignation holds for the epoch.
+  enum class Gone : std::uint8_t { kNo, kNobodyListens, kResigned };
+  Gone gone = Gone::kNo;
 };
 
 // What the leader knows of a replica that fetches.

@@ -34,6 +34,8 @@ struct TestOptions {
   std::uint32_t lost_percent = 0;
   milliseconds delay_max{5};
   milliseconds sync_max{3};
+  // A crash ends the process and not the machine: its connections close, and its port refuses.
+  bool ports_refuse = false;
 };
 
 // What survives a crash.
@@ -111,6 +113,10 @@ class TestQuorum {
     node.disk.durable = node.disk.batches.size();
     node.disk.partial.clear();
     node.incarnation += 1;
+    if (!options_.ports_refuse) return;
+    for (const auto& [request, pending] : requests_) {
+      if (pending.node == id) deliver(request, RpcFailure::kUnreachable);
+    }
   }
   void cut(std::int32_t a, std::int32_t b) {
     cut_.insert({a, b});
@@ -121,7 +127,12 @@ class TestQuorum {
       if (node.key.id.value() != id) cut(id, node.key.id.value());
     }
   }
-  void heal() { cut_.clear(); }
+  // As a firewall that rejects: the node runs, and one peer is told that it does not.
+  void refuse(std::int32_t from, std::int32_t to) { refused_.insert({from, to}); }
+  void heal() {
+    cut_.clear();
+    refused_.clear();
+  }
   void set_lost_percent(std::uint32_t percent) { options_.lost_percent = percent; }
 
   // Runs until the condition holds; false when it does not within `limit` of virtual time.
@@ -439,7 +450,13 @@ class TestQuorum {
     requests_[id] = {.from = from.key.id.value(),
                      .incarnation = from.incarnation,
                      .to = send.to,
-                     .correlation = send.correlation};
+                     .correlation = send.correlation,
+                     .node = to};
+    if (refused_.contains({from.key.id.value(), to}) ||
+        (options_.ports_refuse && at(to).raft == nullptr && passes(from.key.id.value(), to))) {
+      deliver(id, RpcFailure::kNobodyListens);
+      return;
+    }
     if (!passes(from.key.id.value(), to) || at(to).raft == nullptr) {
       // Half of the failures are noticed, the others time out.
       if (rng_.chance(1, 2)) deliver(id, RpcFailure::kUnreachable);
@@ -546,6 +563,7 @@ class TestQuorum {
     std::uint64_t incarnation;
     base::BrokerId to;
     base::CorrelationId correlation;
+    std::int32_t node;  // that `to` stands for
   };
 
   TestOptions options_;
@@ -559,6 +577,7 @@ class TestQuorum {
   std::map<std::uint64_t, Pending> requests_;
   std::map<std::uint64_t, Response> direct_answers_;
   std::set<std::pair<std::int32_t, std::int32_t>> cut_;
+  std::set<std::pair<std::int32_t, std::int32_t>> refused_;
   std::map<base::LeaderEpoch, base::BrokerId> leader_of_epoch_;
   std::map<base::Offset, std::string> committed_;
 };

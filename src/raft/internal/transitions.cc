@@ -95,11 +95,13 @@ void Raft::become_unattached(base::LeaderEpoch epoch, std::optional<base::Broker
 void Raft::become_prospective() {
   ASSERT(is_voter());
   ASSERT(role() != Role::kLeader);
+  const auto* follower = std::get_if<Follower>(&state_);
   Prospective state{.leader = leader_id(),
                     .leader_endpoints = leader_endpoints(),
                     .voted = voted(),
                     .votes = new_votes(),
-                    .election_deadline = election_deadline()};
+                    .election_deadline = election_deadline(),
+                    .hurried = follower != nullptr && follower->gone != Follower::Gone::kNo};
   enter(std::move(state));
 }
 
@@ -217,7 +219,11 @@ bool Raft::poll_prospective() {
     return true;
   }
   wake_by(state.election_deadline);
-  send_votes(state.votes, true);
+  if (now_.instant < state.quiet_until) {
+    wake_by(state.quiet_until);
+  } else {
+    send_votes(state.votes, true);
+  }
   return false;
 }
 

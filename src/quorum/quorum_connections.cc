@@ -1,0 +1,109 @@
+#include "quorum/quorum_connections.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+#include "peers/close_on_stop.h"
+#include "raft/wire_messages.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// Two for each peer of the largest quorum, and some to spare.
+constexpr std::size_t kIdleConnectionsMax = 16;
+// The core asks again within milliseconds, which a name server should not have to bear.
+constexpr base::Duration kUnreachablePause = std::chrono::milliseconds(100);
+constexpr std::int16_t kPreVoteFrom = 2;
+
+}  // namespace
+
+template <class WireResponse, class Request>
+rt::Task<QuorumConnections::Result> QuorumConnections::exchange(client::Channel* channel,
+                                                                Request request,
+                                                                base::Instant deadline) {
+  auto message = raft::give_request(request, options_.cluster_id);
+  using Message = decltype(message);
+  std::int16_t oldest = Message::kMinVersion;
+  if constexpr (std::is_same_v<Request, raft::VoteRequest>) {
+    if (request.pre_vote) oldest = kPreVoteFrom;
+  }
+  const auto version = channel->common_version(Message::kApiKey, oldest, Message::kStableVersion);
+  if (!version) co_return std::unexpected(raft::RpcFailure::kUnsupportedVersion);
+  const auto response =
+      co_await channel->call_at<WireResponse>(std::move(message), *version, deadline);
+  if (!response) co_return std::unexpected(raft::RpcFailure::kUnreachable);
+  auto taken = raft::take_response(*response, options_.listener);
+  if (!taken) co_return std::unexpected(taken.error());
+  co_return raft::Response(std::move(*taken));
+}
+
+rt::Task<QuorumConnections::Result> QuorumConnections::exchange_any(client::Channel* channel,
+                                                                    raft::Request request,
+                                                                    base::Instant deadline,
+                                                                    rt::StopToken token) {
+  const CloseOnStop guard(*channel, token);
+  if (const auto* own = std::get_if<raft::VoteRequest>(&request)) {
+    co_return co_await exchange<wire::VoteResponse>(channel, *own, deadline);
+  }
+  if (const auto* own = std::get_if<raft::BeginQuorumEpochRequest>(&request)) {
+    co_return co_await exchange<wire::BeginQuorumEpochResponse>(channel, *own, deadline);
+  }
+  if (const auto* own = std::get_if<raft::EndQuorumEpochRequest>(&request)) {
+    co_return co_await exchange<wire::EndQuorumEpochResponse>(channel, *own, deadline);
+  }
+  if (const auto* own = std::get_if<raft::FetchSnapshotRequest>(&request)) {
+    co_return co_await exchange<wire::FetchSnapshotResponse>(channel, *own, deadline);
+  }
+  co_return co_await exchange<wire::FetchResponse>(channel, std::get<raft::FetchRequest>(request),
+                                                   deadline);
+}
+
+rt::Task<QuorumConnections::Result> QuorumConnections::send(raft::Send request,
+                                                            rt::StopToken token) {
+  const base::Instant deadline = loop_->now() + options_.request_timeout;
+  auto taken = co_await take(request.address, token);
+  if (!taken) {
+    if (taken.error().refused) co_return std::unexpected(raft::RpcFailure::kNobodyListens);
+    co_await rt::sleep_for(*loop_, kUnreachablePause, token);
+    co_return std::unexpected(raft::RpcFailure::kUnreachable);
+  }
+  const Result result =
+      co_await exchange_any(taken->get(), std::move(request.request), deadline, token);
+  co_await put_back({.address = std::move(request.address), .channel = std::move(*taken)});
+  co_return result;
+}
+
+rt::Task<client::Channel::Connected> QuorumConnections::take(raft::HostPort address,
+                                                             rt::StopToken token) {
+  for (;;) {
+    const auto found = std::ranges::find(idle_, address, &Idle::address);
+    if (found == idle_.end()) break;
+    std::unique_ptr<client::Channel> channel = std::move(found->channel);
+    idle_.erase(found);
+    if (!channel->closed()) co_return channel;
+    co_await channel->close_and_join();
+  }
+  co_return co_await client::Channel::connect(*loop_, {.host = address.host, .port = address.port},
+                                              {.client_id = options_.client_id,
+                                               .connect_timeout = options_.request_timeout,
+                                               .request_timeout = options_.request_timeout},
+                                              token);
+}
+
+rt::Task<> QuorumConnections::put_back(Idle idle) {
+  if (!idle.channel->closed()) {
+    idle_.push_back(std::move(idle));
+    if (idle_.size() <= kIdleConnectionsMax) co_return;
+    idle = std::move(idle_.front());
+    idle_.erase(idle_.begin());
+  }
+  co_await idle.channel->close_and_join();
+}
+
+rt::Task<> QuorumConnections::close() {
+  for (const Idle& idle : std::exchange(idle_, {})) co_await idle.channel->close_and_join();
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,54 @@
+// QuorumConnections is the QuorumChannel of a real node. A connection carries one request at a
+// time, and a request that finds none free opens another. So a long poll delays no vote, and a
+// request that the core has given up on delays no later one. The core's rules bound their number:
+// one request a peer in each state, and each ends within the request timeout. One loop.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/channel.h"
+#include "quorum/quorum_channel.h"
+#include "rt/loop.h"
+
+namespace moldau::broker {
+
+struct QuorumConnectionOptions {
+  std::string cluster_id;
+  std::string listener;  // the name of the listener that peers are dialled on
+  std::string client_id;
+  base::Duration request_timeout{};  // connecting included
+};
+
+class QuorumConnections final : public QuorumChannel {
+ public:
+  QuorumConnections(rt::Loop& loop, QuorumConnectionOptions options)
+      : loop_(&loop), options_(std::move(options)) {}
+
+  rt::Task<std::expected<raft::Response, raft::RpcFailure>> send(raft::Send request,
+                                                                 rt::StopToken token) override;
+  // After the last send() has ended.
+  rt::Task<> close();
+
+ private:
+  using Result = std::expected<raft::Response, raft::RpcFailure>;
+  struct Idle {
+    raft::HostPort address;
+    std::unique_ptr<client::Channel> channel;
+  };
+
+  rt::Task<client::Channel::Connected> take(raft::HostPort address, rt::StopToken token);
+  rt::Task<> put_back(Idle idle);
+  rt::Task<Result> exchange_any(client::Channel* channel, raft::Request request,
+                                base::Instant deadline, rt::StopToken token);
+  template <class WireResponse, class Request>
+  rt::Task<Result> exchange(client::Channel* channel, Request request, base::Instant deadline);
+
+  rt::Loop* loop_;
+  QuorumConnectionOptions options_;
+  std::vector<Idle> idle_;  // the one that was used longest ago first
+};
+
+}  // namespace moldau::broker
