@@ -6,6 +6,7 @@
 #include "apis/controller.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "apis/voter_changes.h"
 #include "wire/produce_request.h"
 
 namespace moldau::broker {
@@ -128,7 +129,7 @@ constexpr auto kRows = std::to_array<Api>({
     row<wire::DescribeQuorumRequest>(&forward<wire::DescribeQuorumRequest>, kDescribeQuorum),
     controller_only<wire::AlterPartitionRequest>(
         by_controller<wire::AlterPartitionRequest, Operation::kClusterAction>()),
-    forwarded<wire::UpdateFeaturesRequest, Operation::kAlter>(),
+    row<wire::UpdateFeaturesRequest>(&forward<wire::UpdateFeaturesRequest>, &serve_update_features),
     {.key = ApiKey::kEnvelope,
      .min_version = 0,
      .max_version = 0,
@@ -156,6 +157,10 @@ constexpr auto kRows = std::to_array<Api>({
               &handle_list_config_resources>(),
     by_broker<wire::DescribeTopicPartitionsRequest, wire::DescribeTopicPartitionsResponse,
               &handle_describe_topic_partitions>(),
+    row<wire::AddRaftVoterRequest>(&forward<wire::AddRaftVoterRequest>, &serve_add_raft_voter),
+    row<wire::RemoveRaftVoterRequest>(&forward<wire::RemoveRaftVoterRequest>,
+                                      &serve_remove_raft_voter),
+    controller_only<wire::UpdateRaftVoterRequest>(&serve_update_raft_voter),
 });
 
 static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));

@@ -61,6 +61,9 @@ class StubRaft final : public RaftDriver {
   raft::LeaderAndEpoch leader_and_epoch() const override { return {}; }
   std::optional<raft::HostPort> leader_address(std::string_view) const override { return {}; }
   std::optional<base::Offset> high_watermark() const override { return {}; }
+  rt::Task<raft::VoterChangeResponse> change_voters(raft::VoterChangeRequest) override {
+    co_return raft::VoterChangeResponse{};
+  }
   bool in_touch() const override { return true; }
   std::vector<base::BrokerId> earlier_voters() const override { return {}; }
   base::Offset told_offset() const override { return base::Offset(0); }

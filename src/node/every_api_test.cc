@@ -8,6 +8,7 @@
 
 #include "apis/handlers.h"
 #include "node/node_test.h"
+#include "raft/wire_voters.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
 #include "wire/produce_request.h"
@@ -68,7 +69,10 @@ constexpr std::string_view kAdvertised =
     "70 ControllerRegistration 0-0 controller\n"
     "73 AssignReplicasToDirs 0-0 controller\n"
     "74 ListConfigResources 0-1 broker\n"
-    "75 DescribeTopicPartitions 0-0 broker\n";
+    "75 DescribeTopicPartitions 0-0 broker\n"
+    "80 AddRaftVoter 0-1 broker controller\n"
+    "81 RemoveRaftVoter 0-0 broker controller\n"
+    "82 UpdateRaftVoter 0-0 controller\n";
 
 std::string advertised() {
   std::string text;
@@ -373,6 +377,9 @@ void ask_each(Test& test) {
   test.template each<wire::ControllerRegistrationRequest, wire::ControllerRegistrationResponse>();
   test.template each<wire::AssignReplicasToDirsRequest, wire::AssignReplicasToDirsResponse>();
   test.template each<wire::DescribeTopicPartitionsRequest, wire::DescribeTopicPartitionsResponse>();
+  test.template each<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>();
+  test.template each<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>();
+  test.template each<wire::UpdateRaftVoterRequest, wire::UpdateRaftVoterResponse>();
 }
 
 // Regression: DescribeQuorum hung up on versions 0 and 1.
@@ -474,7 +481,9 @@ constexpr std::string_view kRightsAsked =
     "UpdateFeatures: 7 of 4 kafka-cluster\n"
     "DescribeCluster: \n"
     "DescribeProducers: 3 of 2 topic\n"
-    "DescribeTopicPartitions: 8 of 2 topic\n";
+    "DescribeTopicPartitions: 8 of 2 topic\n"
+    "AddRaftVoter: 7 of 4 kafka-cluster\n"
+    "RemoveRaftVoter: 7 of 4 kafka-cluster\n";
 
 TEST_F(Rights, AreAskedForByEveryApi) {
   ask_each(*this);

@@ -119,6 +119,7 @@ void LoopRaftDriver::start() {
   scope_.spawn(feed_.run(scope_.token()));
   scope_.spawn(snapshots_.run(scope_.token()));
   scope_.spawn(clean_regularly(scope_.token()));
+  if (options_.raft.can_become_voter) scope_.spawn(keep_own_entry(scope_.token()));
 }
 
 rt::Task<> LoopRaftDriver::shut_down(base::Duration patience) {
@@ -155,6 +156,7 @@ void LoopRaftDriver::take(raft::Output out) {
   if (out.high_watermark) committed_ = std::max(committed_, *out.high_watermark);
   note_leadership();
   log_role();
+  log_voters();
   orders_.push_back(std::move(out));
   ordered_.notify_all();
   if (drained_ != nullptr && core_.drained()) drained_->set();

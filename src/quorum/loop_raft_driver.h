@@ -45,6 +45,7 @@ class LoopRaftDriver final : public RaftDriver {
                                                                 base::Offset last,
                                                                 base::Instant deadline) override;
   void resign(base::LeaderEpoch epoch) override { step(raft::input::Resign{epoch}); }
+  rt::Task<raft::VoterChangeResponse> change_voters(raft::VoterChangeRequest request) override;
 
   raft::LeaderAndEpoch leader_and_epoch() const override { return core_.leader_and_epoch(); }
   bool in_touch() const override { return core_.in_touch(loop_->now()); }
@@ -95,6 +96,10 @@ class LoopRaftDriver final : public RaftDriver {
   void note_leadership();
   void fail(std::string why);
   void log_role();
+  // loop_raft_voters.cc
+  rt::Task<raft::VoterChangeResponse> ask_change(raft::VoterChangeRequest request);
+  rt::Task<> keep_own_entry(rt::StopToken token);
+  void log_voters();
 
   rt::Loop* loop_;
   RaftDriverOptions options_;
@@ -125,6 +130,7 @@ class LoopRaftDriver final : public RaftDriver {
   base::Offset committed_{0};
   raft::Role role_ = raft::Role::kUnattached;  // last logged, with its epoch
   base::LeaderEpoch role_epoch_{-1};
+  std::optional<base::Offset> voters_logged_;
   std::string last_fault_;
   std::optional<std::string> failed_;
   rt::TimedEvent* drained_ = nullptr;  // of shut_down()

@@ -42,6 +42,7 @@ RaftDriverOptions options_of(const storage::Storage& storage, const config::Brok
   options.cluster_id = parts.cluster_id;
   options.directory = config.metadata_log.dir;
   options.raft.self = {.id = config.node_id, .directory = storage.metadata_directory().id()};
+  options.auto_join = config.quorum.auto_join;
   options.raft.can_become_voter = config.is_controller;
   for (const auto& [name, endpoint] : parts.listeners) {
     options.raft.listeners.emplace(name,

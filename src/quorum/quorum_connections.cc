@@ -4,8 +4,10 @@
 #include <type_traits>
 #include <utility>
 
+#include "metadata/metadata_version.h"
 #include "peers/close_on_stop.h"
 #include "raft/wire_messages.h"
+#include "raft/wire_voters.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -17,7 +19,56 @@ constexpr std::size_t kIdleConnectionsMax = 16;
 constexpr base::Duration kUnreachablePause = std::chrono::milliseconds(100);
 constexpr std::int16_t kPreVoteFrom = 2;
 
+template <class WireResponse, class Message>
+rt::Task<std::expected<raft::Response, raft::RpcFailure>> call_for_change(client::Channel* channel,
+                                                                          Message message,
+                                                                          base::Instant deadline) {
+  const auto response =
+      co_await channel->call<WireResponse>(std::move(message), Message::kStableVersion, deadline);
+  if (!response) {
+    co_return std::unexpected(response.error().kind == client::ClientErrorKind::kUnsupported
+                                  ? raft::RpcFailure::kUnsupportedVersion
+                                  : raft::RpcFailure::kUnreachable);
+  }
+  raft::VoterChangeResponse taken{.error = response->error_code};
+  if constexpr (requires { response->error_message; }) {
+    taken.message = response->error_message.value_or("");
+  }
+  co_return raft::Response(std::move(taken));
+}
+
 }  // namespace
+
+rt::Task<QuorumConnections::Result> QuorumConnections::change_voters(
+    client::Channel* channel, raft::VoterChangeRequest change, base::Instant deadline) {
+  const std::string& cluster = options_.cluster_id;
+  if (change.kind == raft::VoterChangeRequest::Kind::kAdd) {
+    co_return co_await call_for_change<wire::AddRaftVoterResponse>(
+        channel, raft::add_request(change, cluster), deadline);
+  }
+  if (change.kind == raft::VoterChangeRequest::Kind::kRemove) {
+    co_return co_await call_for_change<wire::RemoveRaftVoterResponse>(
+        channel, raft::remove_request(change, cluster), deadline);
+  }
+  co_return co_await call_for_change<wire::UpdateRaftVoterResponse>(
+      channel, raft::update_request(change, cluster), deadline);
+}
+
+rt::Task<std::expected<raft::KRaftVersionRange, std::string>> QuorumConnections::kraft_versions(
+    raft::HostPort address, rt::StopToken token) {
+  const auto channel = co_await take(address, token);
+  if (!channel) co_return std::unexpected(channel.error().message);
+  raft::KRaftVersionRange range;
+  for (const auto& feature : (*channel)->api_versions().supported_features) {
+    if (feature.name == metadata::kKraftVersionFeature) {
+      range = {.min = feature.min_version, .max = feature.max_version};
+    }
+  }
+  const bool votes = (*channel)->common_version(wire::ApiKey::kVote, 0, kPreVoteFrom).has_value();
+  co_await (*channel)->close_and_join();
+  if (!votes) co_return std::unexpected("its address is not that of a controller listener");
+  co_return range;
+}
 
 template <class WireResponse, class Request>
 rt::Task<QuorumConnections::Result> QuorumConnections::exchange(client::Channel* channel,
@@ -52,6 +103,9 @@ rt::Task<QuorumConnections::Result> QuorumConnections::exchange_any(client::Chan
   }
   if (const auto* own = std::get_if<raft::EndQuorumEpochRequest>(&request)) {
     co_return co_await exchange<wire::EndQuorumEpochResponse>(channel, *own, deadline);
+  }
+  if (const auto* own = std::get_if<raft::VoterChangeRequest>(&request)) {
+    co_return co_await change_voters(channel, *own, deadline);
   }
   if (const auto* own = std::get_if<raft::FetchSnapshotRequest>(&request)) {
     co_return co_await exchange<wire::FetchSnapshotResponse>(channel, *own, deadline);

@@ -29,6 +29,8 @@ class QuorumConnections final : public QuorumChannel {
 
   rt::Task<std::expected<raft::Response, raft::RpcFailure>> send(raft::Send request,
                                                                  rt::StopToken token) override;
+  rt::Task<std::expected<raft::KRaftVersionRange, std::string>> kraft_versions(
+      raft::HostPort address, rt::StopToken token) override;
   // After the last send() has ended.
   rt::Task<> close();
 
@@ -43,6 +45,8 @@ class QuorumConnections final : public QuorumChannel {
   rt::Task<> put_back(Idle idle);
   rt::Task<Result> exchange_any(client::Channel* channel, raft::Request request,
                                 base::Instant deadline, rt::StopToken token);
+  rt::Task<Result> change_voters(client::Channel* channel, raft::VoterChangeRequest change,
+                                 base::Instant deadline);
   template <class WireResponse, class Request>
   rt::Task<Result> exchange(client::Channel* channel, Request request, base::Instant deadline);
 

@@ -46,6 +46,7 @@ struct RaftDriverOptions {
   std::string cluster_id;
   std::string directory;  // metadata.log.dir: holds __cluster_metadata-0
   raft::RaftOptions raft;
+  bool auto_join = false;  // controller.quorum.auto.join.enable
 
   std::uint64_t segment_bytes = 1ULL << 30;  // metadata.log.segment.bytes
   std::chrono::milliseconds segment_time = std::chrono::hours(24 * 7);
@@ -113,6 +114,11 @@ class RaftDriver {
       base::LeaderEpoch epoch, base::Offset last, base::Instant deadline) = 0;
   // The controller cannot go on (it failed to replay): another shall lead.
   virtual void resign(base::LeaderEpoch epoch) = 0;
+
+  // Adds, removes or updates a voter, or raises kraft.version. A new voter is asked first which
+  // versions it can run.
+  [[nodiscard]] virtual rt::Task<raft::VoterChangeResponse> change_voters(
+      raft::VoterChangeRequest request) = 0;
 
   // ---- views
 

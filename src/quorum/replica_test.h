@@ -98,6 +98,10 @@ class Wire final : public QuorumChannel {
   Wire(TestQuorum& quorum, std::int32_t from) : quorum_(&quorum), from_(from) {}
   rt::Task<std::expected<raft::Response, raft::RpcFailure>> send(raft::Send request,
                                                                  rt::StopToken token) override;
+  rt::Task<std::expected<raft::KRaftVersionRange, std::string>> kraft_versions(
+      raft::HostPort, rt::StopToken) override {
+    co_return raft::kSupportedKRaftVersions;
+  }
 
  private:
   TestQuorum* quorum_;

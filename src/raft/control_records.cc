@@ -190,6 +190,22 @@ ControlBatch epoch_start_batch(const EpochStartRecords& records, const BatchPlac
   return batch;
 }
 
+ControlBatch voters_batch(const VoterSet& voters, std::optional<KRaftVersion> version,
+                          const BatchPlace& place) {
+  auto builder = builder_at(place, true, 512);
+  const auto add = [&](ControlType type, const base::SharedBytes& value) {
+    const auto key = record::control_key(type);
+    const auto added = builder.add(control_record(key, value, place.time));
+    ASSERT(added.has_value());  // kVotersMax and kVoterEndpointsMax keep it small
+  };
+  if (version) add(ControlType::kKraftVersion, encode_kraft_version(*version));
+  add(ControlType::kKraftVoters, encode_voters(voters));
+  ControlBatch batch = sealed(builder, place, true);
+  if (version) batch.summary.kraft_versions.push_back({place.base_offset, *version});
+  batch.summary.voters.push_back({batch.summary.last_offset, voters});
+  return batch;
+}
+
 std::optional<ControlBatch> data_batch(std::span<const base::SharedBytes> values,
                                        const BatchPlace& place) {
   std::size_t size = record::kBatchHeaderBytes;

@@ -41,6 +41,10 @@ struct EpochStartRecords {
 [[nodiscard]] ControlBatch epoch_start_batch(const EpochStartRecords& records,
                                              const BatchPlace& place);
 
+// New voters; with `version` also the kraft.version that they begin.
+[[nodiscard]] ControlBatch voters_batch(const VoterSet& voters, std::optional<KRaftVersion> version,
+                                        const BatchPlace& place);
+
 // One batch of a controller's records: an atomic append. Fails when it would pass
 // kRaftBatchBytesMax.
 [[nodiscard]] std::optional<ControlBatch> data_batch(std::span<const base::SharedBytes> values,

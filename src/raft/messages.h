@@ -116,10 +116,29 @@ struct DescribeQuorumResponse {
   std::vector<VoterNode> nodes;  // the voters' endpoints
 };
 
-using Request = std::variant<VoteRequest, BeginQuorumEpochRequest, EndQuorumEpochRequest,
-                             FetchRequest, FetchSnapshotRequest, DescribeQuorumRequest>;
-using Response = std::variant<VoteResponse, BeginQuorumEpochResponse, EndQuorumEpochResponse,
-                              FetchResponse, FetchSnapshotResponse, DescribeQuorumResponse>;
+// AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter, and raising kraft.version from 0 to 1.
+struct VoterChangeRequest {
+  enum class Kind : std::uint8_t { kAdd, kRemove, kUpdate, kUpgrade };
+  Kind kind = Kind::kAdd;
+  VoterNode voter;
+  base::LeaderEpoch epoch{-1};  // of kUpdate: the one in which the voter follows
+  bool validate_only = false;
+  bool ack_when_committed = true;
+  base::Duration timeout = std::chrono::seconds(20);  // for the commit
+};
+// kRequestTimedOut says that the same request may succeed later.
+struct VoterChangeResponse {
+  wire::ErrorCode error = wire::ErrorCode::kNone;
+  LeaderView view;
+  std::string message;
+};
+
+using Request =
+    std::variant<VoteRequest, BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest,
+                 FetchSnapshotRequest, DescribeQuorumRequest, VoterChangeRequest>;
+using Response =
+    std::variant<VoteResponse, BeginQuorumEpochResponse, EndQuorumEpochResponse, FetchResponse,
+                 FetchSnapshotResponse, DescribeQuorumResponse, VoterChangeResponse>;
 
 // Why a request of ours has no response.
 enum class RpcFailure : std::uint8_t {

@@ -47,6 +47,10 @@ inline constexpr base::Duration kFetchWaitMax = std::chrono::seconds(5);
 // Voters that know their leader to be gone stand one after the other, this far apart: more than a
 // round of pre-votes takes, and little beside what a client notices.
 inline constexpr base::Duration kStandingGap = std::chrono::milliseconds(40);
+// What requests to change the voters may put into the log.
+inline constexpr std::size_t kVotersMax = 32;
+inline constexpr std::size_t kVoterEndpointsMax = 16;
+inline constexpr std::size_t kEndpointTextMax = 255;
 // Observers whose progress the leader remembers; a further one is served but not listed.
 inline constexpr std::size_t kObserversMax = 10'000;
 

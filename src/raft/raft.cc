@@ -76,6 +76,8 @@ void Raft::handle(input::PeerRequest input) {
           fetch(id, request);
         } else if constexpr (std::is_same_v<T, FetchSnapshotRequest>) {
           out_.answer.push_back(fetch_snapshot(id, request));
+        } else if constexpr (std::is_same_v<T, VoterChangeRequest>) {
+          change_voters(id, request);
         } else {
           answer(describe());
         }

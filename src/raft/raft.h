@@ -9,11 +9,12 @@
 // A leader may ship records before its own sync, but counts itself only after it; a voter asks for
 // more only when what it has is durable. After a failed write the caller must stop: nothing here
 // undoes. Inputs from peers are never trusted: they meet checks, not assertions.
-// Sources: KIP-595, 630, 631, 853 (without voter changes), 996; raft/.../KafkaRaftClient.java,
+// Sources: KIP-595, 630, 631, 853, 996; raft/.../KafkaRaftClient.java,
 // QuorumState.java, LeaderState.java of Kafka 4.4. One owner, one loop.
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <map>
 #include <optional>
 #include <set>
@@ -217,6 +218,9 @@ class Raft {
   // Leads, or has heard from its leader within the fetch timeout.
   [[nodiscard]] bool in_touch(base::Instant now) const;
   [[nodiscard]] const RaftOptions& options() const [[clang::lifetimebound]] { return options_; }
+  // What a follower has to ask of its leader so that the voters list it as it is. `may_join`: also
+  // when it is no voter.
+  [[nodiscard]] std::optional<VoterChangeRequest> own_change(bool may_join) const;
   // After ShutDown: nobody is left to be told.
   [[nodiscard]] bool drained() const;
 
@@ -260,6 +264,7 @@ class Raft {
   bool poll_resigned();
   void send_votes(const internal::Votes& votes, bool pre_vote);
   [[nodiscard]] internal::Votes new_votes() const;
+  [[nodiscard]] base::Instant random_deadline();
   [[nodiscard]] base::Instant election_deadline();
   [[nodiscard]] base::Instant remaining_or_new_deadline();
 
@@ -287,6 +292,7 @@ class Raft {
   [[nodiscard]] bool on_response(base::BrokerId from, const FetchResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const FetchSnapshotResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const DescribeQuorumResponse& response);
+  [[nodiscard]] bool on_response(base::BrokerId from, const VoterChangeResponse& response);
   [[nodiscard]] bool on_failure(base::BrokerId from, RpcFailure failure);
 
   // follower.cc
@@ -319,6 +325,21 @@ class Raft {
   void update_leader_high_watermark();
   void refresh_voters();
   [[nodiscard]] std::vector<ReplicaKey> successors() const;
+
+  // voter_changes.cc
+  using NextVoters = std::expected<VoterSet, VoterChangeResponse>;
+  [[nodiscard]] VoterNode own_node() const;
+  [[nodiscard]] bool voters_committed() const;
+  [[nodiscard]] bool may_stand() const;
+  void change_voters(RequestId id, const VoterChangeRequest& request);
+  [[nodiscard]] NextVoters next_voters(const VoterChangeRequest& request) const;
+  [[nodiscard]] NextVoters upgraded_voters() const;
+  [[nodiscard]] std::expected<void, VoterChangeResponse> check_new_voter(
+      const VoterNode& voter) const;
+  // Null when the replica has not fetched within the fetch timeout.
+  [[nodiscard]] const internal::Progress* fetches(const ReplicaKey& replica) const;
+  void finish_voter_change(wire::ErrorCode error, std::string message);
+  bool poll_voter_change();
 
   RaftOptions options_;
   LogSummary log_;

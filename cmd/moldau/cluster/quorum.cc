@@ -4,8 +4,9 @@
 #include <memory>
 
 #include "client/admin.h"
-#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/cluster/cluster_facts.h"
+#include "cmd/moldau/cluster/quorum_change.h"
+#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
@@ -21,6 +22,7 @@ struct QuorumNode {
   std::int32_t id = -1;
   std::string role;
   std::string address;
+  std::string directory;
   std::int64_t end = 0;
   std::int64_t lag = 0;
   std::optional<base::Duration> behind;
@@ -46,6 +48,9 @@ std::vector<QuorumNode> quorum_nodes(const wire::DescribeQuorumResponse& answer)
     nodes.push_back({.id = replica.replica_id.value(),
                      .role = replica.replica_id == quorum.leader_id ? "leader" : role,
                      .address = address_of(answer, replica.replica_id),
+                     .directory = replica.replica_directory_id.is_zero()
+                                      ? ""
+                                      : replica.replica_directory_id.to_string(),
                      .end = replica.log_end_offset.value(),
                      .lag = std::max<std::int64_t>(0, end - replica.log_end_offset.value()),
                      .behind = time_behind(quorum, replica)});
@@ -69,6 +74,7 @@ rt::Task<int> show_quorum(client::Cluster& cluster, const QuorumOptions& options
     documents.push_back(json::object{{"node", node.id},
                                      {"role", node.role},
                                      {"address", node.address},
+                                     {"directory_id", node.directory},
                                      {"end", node.end},
                                      {"lag", node.lag},
                                      {"seconds_behind", std::move(seconds)}});
@@ -97,6 +103,7 @@ void add_quorum(CLI::App& app, Action& action) {
                                          options, &show_quorum, action);
   options->client.add_watch_to(*command);
   command->footer("Examples:\n  moldau quorum\n  moldau quorum --watch 1");
+  add_quorum_changes(*command, action);
 }
 
 }  // namespace moldau::cmd

@@ -22,7 +22,7 @@ constexpr Key kNodeRows[] = {
     {"controller.quorum.bootstrap.servers", Type::kList, "", any(), Importance::kHigh,
      Update::kReadOnly, kHonoured, "host:port,... of controllers where a node finds the quorum."},
     {"controller.quorum.auto.join.enable", Type::kBoolean, "false", any(), Importance::kLow,
-     Update::kReadOnly, kNoAutoJoin,
+     Update::kReadOnly, kHonoured,
      "Whether a controller adds itself to the voters when it starts."},
     {"controller.quorum.election.timeout.ms", Type::kInt, "750", at_least(0), Importance::kHigh,
      Update::kReadOnly, kHonoured, "How long a candidate waits for votes before it tries again."},

@@ -125,12 +125,8 @@ ApiError update_one(const View& view, const Update& update,
     return update_metadata_version(view, level, *type, records);
   }
   if (is_kraft) {
-    if (level == now) return {};
-    return refuse_level(update.feature, level,
-                        level < now
-                            ? "Can't downgrade the version of this feature."
-                            : "The quorum cannot change its kraft.version while it runs yet; "
-                              "format the directory without controller.quorum.voters.");
+    if (level >= now) return {};  // No record: the quorum raises it.
+    return refuse_level(update.feature, level, "Can't downgrade the version of this feature.");
   }
   // A record of a name that Kafka does not know would stay in the log without a meaning.
   if (metadata::known_range(update.feature) == metadata::FeatureRange{}) {

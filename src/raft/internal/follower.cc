@@ -13,7 +13,7 @@ using internal::Follower;
 bool Raft::poll_follower() {
   const auto& follower = std::get<Follower>(state_);
   if (shutting_down_) return false;
-  if (is_voter()) {
+  if (may_stand()) {
     if (now_.instant >= follower.fetch_deadline) {
       become_prospective();
       return true;

@@ -14,8 +14,9 @@ using internal::Progress;
 using wire::ErrorCode;
 
 bool Raft::poll_leader() {
+  if (poll_voter_change()) return true;
   auto& leader = std::get<Leader>(state_);
-  if (leader.voters.size() > 1) {
+  if (!voters().is_only_voter(options_.self)) {
     if (now_.instant >= leader.check_quorum_deadline) {
       // Without a majority nothing can commit, and another may already lead (KIP-595).
       become_resigned();
@@ -60,9 +61,7 @@ void Raft::append_start_of_epoch() {
   if (log_.kraft_version() >= kKRaftVersion1) {
     // Voters that only the bootstrap snapshot names must get into the log, which replicas copy; so
     // must a change of our own addresses.
-    const VoterNode self{.key = options_.self,
-                         .endpoints = options_.listeners,
-                         .supported = kSupportedKRaftVersions};
+    const VoterNode self = own_node();
     const VoterNode* logged = voters().find(options_.self.id);
     const bool only_bootstrap = log_.voters_offset() == base::Offset(-1);
     if (only_bootstrap || (logged != nullptr && logged->is(options_.self) && *logged != self)) {
@@ -99,7 +98,8 @@ void Raft::refresh_voters() {
   }
   for (auto& [id, voter] : leader.voters) {
     const auto kept = updated.find(id);
-    if (kept == updated.end() || !kept->second.node.is(voter.node.key)) {
+    if (id == options_.self.id) continue;
+    if (kept == updated.end() || !voter.node.is(kept->second.node.key)) {
       leader.observers.emplace(voter.node.key, voter.progress);
     }
   }
@@ -126,6 +126,8 @@ void Raft::update_replica(const ReplicaKey& replica, base::Offset fetch_offset) 
     progress->last_caught_up_wall =
         std::max(progress->last_caught_up_wall, progress->last_fetch_wall);
   }
+  progress->caught_up = fetch_offset >= end || (progress->last_fetch &&
+                                                fetch_offset >= progress->leader_end_at_last_fetch);
   progress->leader_end_at_last_fetch = end;
   progress->last_fetch_wall = std::max(progress->last_fetch_wall, now_.wall);
   progress->last_fetch = now_.instant;

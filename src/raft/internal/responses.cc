@@ -83,6 +83,10 @@ bool Raft::on_response(base::BrokerId, const DescribeQuorumResponse&) {
   return false;  // never asked for
 }
 
+bool Raft::on_response(base::BrokerId, const VoterChangeResponse&) {
+  return false;  // the caller sends own_change() itself
+}
+
 bool Raft::on_response(base::BrokerId, const FetchResponse& response) {
   if (!common_response(response.error, response.view)) return false;
   auto* follower = std::get_if<Follower>(&state_);

@@ -102,6 +102,7 @@ struct Progress {
   base::Timestamp last_caught_up_wall{-1};
   std::optional<base::Instant> last_fetch;
   base::Offset leader_end_at_last_fetch{-1};
+  bool caught_up = false;  // at its last fetch it had all that there was at the one before
 };
 
 struct ParkedFetch {
@@ -123,6 +124,14 @@ struct Leader {
   base::Instant check_quorum_deadline;
   base::Instant begin_epoch_at;
   std::vector<ParkedFetch> parked;
+  // With kraft.version 0: the voters as they describe themselves, for an upgrade.
+  std::map<base::BrokerId, VoterNode> announced;
+  // A request whose voters are in the log and not committed.
+  struct VoterChange {
+    RequestId id;
+    base::Instant deadline;
+  };
+  std::optional<VoterChange> voter_change;
 };
 
 // Led this epoch and will neither lead nor vote in it again.

@@ -36,6 +36,7 @@ struct TestOptions {
   milliseconds sync_max{3};
   // A crash ends the process and not the machine: its connections close, and its port refuses.
   bool ports_refuse = false;
+  bool observers_are_controllers = false;
 };
 
 // What survives a crash.
@@ -282,7 +283,8 @@ class TestQuorum {
     options.listeners = endpoints(node);
     options.default_listener = listener();
     if (options_.kraft_version == kKRaftVersion0) options.static_voters = voters_;
-    options.can_become_voter = node.key.id.value() <= options_.voters;
+    options.can_become_voter =
+        options_.observers_are_controllers || node.key.id.value() <= options_.voters;
     options.bootstrap_servers = {{"node1", 9001}, {"node2", 9002}};
     return options;
   }

@@ -24,11 +24,12 @@ void Raft::initial_state(const ElectionState& stored) {
     return;
   }
   if (stored.leader == options_.self.id) {
-    state_ = Resigned{.successors = {}, .untold = {}, .election_deadline = election_deadline()};
+    state_ = Resigned{.successors = {}, .untold = {}, .election_deadline = random_deadline()};
     for (const auto& [id, node] : voters().by_id()) {
       if (id != options_.self.id) std::get<Resigned>(state_).untold.insert(id);
     }
-  } else if (stored.voted && stored.voted->id == options_.self.id &&
+  } else if (!stored.leader && may_stand() && stored.voted &&
+             stored.voted->id == options_.self.id &&
              (stored.voted->directory.is_zero() ||
               stored.voted->directory == options_.self.directory)) {
     state_ = Candidate{.votes = new_votes(), .election_deadline = election_deadline()};
@@ -46,12 +47,12 @@ void Raft::initial_state(const ElectionState& stored) {
         .leader = stored.leader, .voted = stored.voted, .election_deadline = election_deadline()};
   }
   // Nobody else could win: do not wait for a timeout. The new election bumps the epoch.
-  const bool may_stand = role() != Role::kCandidate;
-  if (may_stand && voters().is_only_voter(options_.self)) become_prospective();
+  if (role() != Role::kCandidate && voters().is_only_voter(options_.self)) become_prospective();
 }
 
-base::Instant Raft::election_deadline() {
-  if (!is_voter()) return base::kNever;
+base::Instant Raft::election_deadline() { return may_stand() ? random_deadline() : base::kNever; }
+
+base::Instant Raft::random_deadline() {
   const auto base = options_.timeouts.election.count();
   if (base <= 0) return now_.instant;
   const auto extra = static_cast<std::int64_t>(rng_.below(static_cast<std::uint64_t>(base)));
@@ -61,7 +62,7 @@ base::Instant Raft::election_deadline() {
 // A replica that only learns of a higher epoch goes on waiting: otherwise a candidate that cannot
 // win would keep the others from standing.
 base::Instant Raft::remaining_or_new_deadline() {
-  if (!is_voter()) return base::kNever;
+  if (!may_stand()) return base::kNever;
   if (const auto* state = std::get_if<Candidate>(&state_)) return state->election_deadline;
   if (const auto* state = std::get_if<Unattached>(&state_)) return state->election_deadline;
   if (const auto* state = std::get_if<Resigned>(&state_)) return state->election_deadline;
@@ -73,7 +74,11 @@ base::Instant Raft::remaining_or_new_deadline() {
 }
 
 void Raft::enter(internal::State state) {
-  if (role() == Role::kLeader) fail_parked_fetches(wire::ErrorCode::kNotLeaderOrFollower);
+  if (role() == Role::kLeader) {
+    fail_parked_fetches(wire::ErrorCode::kNotLeaderOrFollower);
+    finish_voter_change(wire::ErrorCode::kNotLeaderOrFollower,
+                        "The leader changed before the change was committed.");
+  }
   if (const auto* follower = std::get_if<Follower>(&state_);
       follower != nullptr && follower->download && !follower->download->complete) {
     log_operation(log_op::DropPartialSnapshot{follower->download->id});
@@ -93,7 +98,7 @@ void Raft::become_unattached(base::LeaderEpoch epoch, std::optional<base::Broker
 }
 
 void Raft::become_prospective() {
-  ASSERT(is_voter());
+  ASSERT(may_stand());
   ASSERT(role() != Role::kLeader);
   const auto* follower = std::get_if<Follower>(&state_);
   Prospective state{.leader = leader_id(),
@@ -148,8 +153,7 @@ void Raft::become_follower(base::LeaderEpoch epoch, base::BrokerId leader, Endpo
 
 void Raft::become_resigned() {
   ASSERT(role() == Role::kLeader);
-  Resigned state{
-      .successors = successors(), .untold = {}, .election_deadline = election_deadline()};
+  Resigned state{.successors = successors(), .untold = {}, .election_deadline = random_deadline()};
   for (const auto& [id, node] : voters().by_id()) {
     if (id != options_.self.id) state.untold.insert(id);
   }
@@ -195,13 +199,15 @@ void Raft::send_votes(const Votes& votes, bool pre_vote) {
 }
 
 bool Raft::poll_unattached() {
-  const auto& state = std::get<Unattached>(state_);
-  if (is_voter() && !shutting_down_ && now_.instant >= state.election_deadline) {
+  auto& state = std::get<Unattached>(state_);
+  // A snapshot that was fetched earlier may have made it a voter just now.
+  if (state.election_deadline == base::kNever) state.election_deadline = election_deadline();
+  if (may_stand() && !shutting_down_ && now_.instant >= state.election_deadline) {
     become_prospective();
     return true;
   }
   if (!shutting_down_) {
-    if (is_voter()) wake_by(state.election_deadline);
+    if (may_stand()) wake_by(state.election_deadline);
     fetch_from_any_bootstrap();
   }
   return false;
@@ -210,6 +216,10 @@ bool Raft::poll_unattached() {
 bool Raft::poll_prospective() {
   const auto& state = std::get<Prospective>(state_);
   if (shutting_down_) return false;
+  if (!may_stand()) {
+    prospective_lost();
+    return true;
+  }
   if (state.votes.won()) {
     become_candidate();
     return true;
@@ -230,6 +240,10 @@ bool Raft::poll_prospective() {
 bool Raft::poll_candidate() {
   const auto& state = std::get<Candidate>(state_);
   if (shutting_down_) return false;
+  if (!may_stand()) {
+    enter(Unattached{.voted = options_.self, .election_deadline = base::kNever});
+    return true;
+  }
   if (state.votes.won()) {
     become_leader();
     return true;
@@ -245,7 +259,8 @@ bool Raft::poll_candidate() {
 
 bool Raft::poll_resigned() {
   const auto& state = std::get<Resigned>(state_);
-  if (!shutting_down_ && now_.instant >= state.election_deadline) {
+  const bool left = !is_voter() && voters_committed() && state.untold.empty();
+  if (!shutting_down_ && (left || now_.instant >= state.election_deadline)) {
     // A new epoch, since in this one we are known as leader.
     become_unattached(epoch_ + 1, std::nullopt);
     return true;
