@@ -33,7 +33,25 @@ struct Deletion {
   bool start_moved = false;
 };
 
-rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, base::Offset offset) {
+// Else a follower that becomes the leader would serve the deleted records again.
+rt::Task<wire::ErrorCode> wait_for_followers(rt::Loop* loop, Partition* partition,
+                                             base::Offset start, base::Instant deadline) {
+  for (;;) {
+    if (const auto error = partition->check_read(base::kNoLeaderEpoch);
+        error != wire::ErrorCode::kNone) {
+      co_return error;
+    }
+    if (partition->replica()->low_watermark() >= start) co_return wire::ErrorCode::kNone;
+    if (loop->now() >= deadline) co_return wire::ErrorCode::kRequestTimedOut;
+    rt::TimedEvent moved(*loop, deadline);
+    FetchWatch watch(moved);
+    partition->watch(watch);
+    co_await moved.wait();
+  }
+}
+
+rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, base::Offset offset,
+                               base::Instant deadline) {
   const auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch);
   if (!ready) co_return Deletion{.answer = deleted_none(id.partition, ready.error())};
   Partition& partition = **ready;
@@ -48,6 +66,10 @@ rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, bas
   Deletion deletion{.answer = {}, .start_moved = *start > before};
   deletion.answer.partition_index = id.partition;
   deletion.answer.low_watermark = *start;
+  if (partition.is_leader() && partition.replica()->is_sole()) co_return deletion;
+  const wire::ErrorCode error =
+      co_await wait_for_followers(&shard.loop(), &partition, offset, deadline);
+  if (error != wire::ErrorCode::kNone) deletion.answer = deleted_none(id.partition, error);
   co_return deletion;
 }
 
@@ -95,7 +117,8 @@ rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
       }
       answered.partitions.push_back(deleted_none(index, error));
       if (error != wire::ErrorCode::kNone) continue;
-      calls.add(located->shard->loop(), delete_here(*located->shard, located->id, offset));
+      calls.add(located->shard->loop(), delete_here(*located->shard, located->id, offset,
+                                                    shard.loop().now() + request.timeout_ms));
     }
   }
   auto deletions = co_await calls;

@@ -9,6 +9,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/fetch_poll.h"
+#include "apis/follower_fetch.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
 #include "replication/route.h"
@@ -21,6 +22,8 @@ namespace {
 
 // KIP-951. The current leader has its place since version 12, and is told from here on.
 constexpr std::int16_t kFetchHintVersion = 16;
+// KIP-392: from here on a consumer names its rack.
+constexpr std::int16_t kFetchRackVersion = 11;
 // A client that may not wait here hears of new records so much later at most.
 constexpr base::Milliseconds32 kPauseMax(1000);
 
@@ -55,6 +58,9 @@ class FetchOperation {
     bytes_max_ = std::min(static_cast<std::size_t>(std::max(request.max_bytes, 0)), max_of_config);
     bytes_min_ = std::min(static_cast<std::size_t>(std::max(request.min_bytes, 0)), bytes_max_);
     committed_ = request.isolation_level == kReadCommitted;
+    from_followers_ =
+        context.api_version >= kFetchRackVersion && shard.replicas().serves_from_followers();
+    if (from_followers_) rack_ = request.rack_id;
     const ImagePtr image = shard.image();
     items_.reserve(plan_.targets.size());
     bool failed = false;
@@ -110,11 +116,11 @@ class FetchOperation {
     };
     const FoundTopic found = find_topic(image, target.topic, target.topic_id,
                                         context.api_version >= kFetchTopicIdVersion);
-    if (found.topic == nullptr) return refuse(found.error);
-    if (!shard_.authorizer().authorize(context, Operation::kRead, ResourceType::kTopic,
-                                       found.topic->name.view())) {
+    if (!found.name.empty() && !shard_.authorizer().authorize(context, Operation::kRead,
+                                                              ResourceType::kTopic, found.name)) {
       return refuse(wire::ErrorCode::kTopicAuthorizationFailed);
     }
+    if (found.topic == nullptr) return refuse(found.error);
     const metadata::Partition* partition = found.topic->partitions.find(target.partition);
     if (partition == nullptr) return refuse(wire::ErrorCode::kUnknownTopicOrPartition);
     const base::TopicIdPartition id{.topic_id = found.topic->id, .partition = target.partition};
@@ -151,7 +157,11 @@ class FetchOperation {
           static_cast<double>(group.bytes_asked) / static_cast<double>(bytes_asked_);
       bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_max_) * part);
     }
-    return {.deadline = deadline_, .bytes_max = bytes_max, .committed = committed_};
+    return {.deadline = deadline_,
+            .bytes_max = bytes_max,
+            .committed = committed_,
+            .from_followers = from_followers_,
+            .rack = rack_};
   }
 
   rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
@@ -211,6 +221,8 @@ class FetchOperation {
   std::size_t bytes_min_ = 0;
   std::size_t bytes_asked_ = 0;
   bool committed_ = false;
+  bool from_followers_ = false;
+  std::string rack_;
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items
   rt::Event first_;            // a loop has answered
@@ -302,10 +314,16 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   wire::FetchRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   base::Duration waited(0);
-  wire::FetchResponse response =
-      co_await handle_fetch(shard, request.context, std::move(message), &waited);
+  const bool from_broker = is_from_broker(shard, request.context, message);
+  wire::FetchResponse response;
+  if (follower_of(message) >= base::BrokerId(0)) {
+    response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
+  } else {
+    response = co_await handle_fetch(shard, request.context, std::move(message), &waited);
+  }
   Answer answered = throttled_answer(shard, request.context, response, response.throttle_time_ms);
   answered.waiting = waited;
+  answered.to_follower = from_broker;
   co_return answered;
 }
 

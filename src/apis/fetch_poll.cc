@@ -10,53 +10,6 @@
 namespace moldau::broker {
 namespace {
 
-using PartitionData = wire::FetchResponse::PartitionData;
-
-void add_aborted(PartitionData& data, const std::vector<logstate::AbortedTxn>& aborted) {
-  if (!data.aborted_transactions) data.aborted_transactions.emplace();
-  auto& entries = *data.aborted_transactions;
-  for (const auto& txn : aborted) {
-    // A transaction that spans two reads comes with both.
-    const bool known = std::ranges::any_of(entries, [&](const auto& entry) {
-      return entry.producer_id == txn.producer_id && entry.first_offset == txn.first_offset;
-    });
-    if (known) continue;
-    auto& entry = entries.emplace_back();
-    entry.producer_id = txn.producer_id;
-    entry.first_offset = txn.first_offset;
-  }
-}
-
-void fill(PartitionData& data, ReadOutcome& outcome) {
-  if (outcome.error != wire::ErrorCode::kNone) {
-    set_error(data, outcome.error);
-    if (outcome.error == wire::ErrorCode::kNotLeaderOrFollower ||
-        outcome.error == wire::ErrorCode::kFencedLeaderEpoch) {
-      data.current_leader.leader_id = outcome.leader;
-      data.current_leader.leader_epoch = outcome.leader_epoch;
-    }
-    return;
-  }
-  data.error_code = wire::ErrorCode::kNone;
-  data.high_watermark = outcome.decision.high_watermark;
-  data.last_stable_offset = outcome.decision.last_stable_offset;
-  data.log_start_offset = outcome.decision.log_start;
-  if (outcome.decision.diverging) {
-    data.diverging_epoch.epoch = outcome.decision.diverging->epoch;
-    data.diverging_epoch.end_offset = outcome.decision.diverging->end_offset;
-  }
-  if (outcome.aborted) {
-    add_aborted(data, *outcome.aborted);
-  } else {
-    data.aborted_transactions.reset();
-  }
-  if (!data.records || data.records->empty()) {
-    data.records = std::move(outcome.records);
-  } else {
-    data.records->append(outcome.records);
-  }
-}
-
 // The reads of one poll on one loop.
 class LoopReads {
  public:
@@ -79,7 +32,8 @@ class LoopReads {
         urgent_ = true;
         continue;
       }
-      const ReadTerms terms = read_terms(item);
+      if (first_ && redirects(*partition, item)) continue;
+      const ReadTerms terms = read_terms(*partition, item);
       auto outcome = partition->try_read(terms);
       if (!outcome) {
         hold_.set(bytes_read_ + terms.bytes_max);
@@ -107,13 +61,33 @@ class LoopReads {
   }
 
  private:
-  [[nodiscard]] ReadTerms read_terms(const FetchItem& item) const {
+  [[nodiscard]] bool leader_only(const Partition& partition) const {
+    return !terms_.from_followers || !partition.serves_as_follower();
+  }
+
+  // Sends the consumer to a replica in its own rack (KIP-392).
+  bool redirects(const Partition& partition, FetchItem& item) {
+    if (!terms_.from_followers ||
+        partition.check_read(item.current_leader_epoch) != wire::ErrorCode::kNone) {
+      return false;
+    }
+    item.data.preferred_read_replica = partition.replica_in_rack(terms_.rack, item.next_offset);
+    if (item.data.preferred_read_replica == base::kNoBroker) return false;
+    item.data.high_watermark = partition.readable_end(false);
+    item.data.last_stable_offset = partition.readable_end(true);
+    item.data.log_start_offset = partition.replica()->log_start();
+    item.data.records.emplace();
+    urgent_ = true;
+    return true;
+  }
+
+  [[nodiscard]] ReadTerms read_terms(const Partition& partition, const FetchItem& item) const {
     return {.position = {.fetch_offset = item.next_offset,
                          .current_leader_epoch = item.current_leader_epoch,
                          // Where the read goes on it follows what this log has just said.
                          .last_fetched_epoch =
                              has_records(item) ? base::kNoLeaderEpoch : item.last_fetched_epoch,
-                         .leader_only = true,
+                         .leader_only = leader_only(partition),
                          .isolation = terms_.committed ? replica::Isolation::kCommitted
                                                        : replica::Isolation::kHighWatermark},
             .bytes_max = std::min(item.bytes_left, bytes_left_),
@@ -131,7 +105,7 @@ class LoopReads {
     const base::Offset upto = outcome.decision.upto;
     const bool refused = outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging;
     urgent_ = urgent_ || refused;
-    fill(item.data, outcome);
+    fill_partition_data(item.data, outcome);
     if (refused) return 0;
     item.next_offset = outcome.next_offset;
     item.seen_end = std::max(item.seen_end, upto);
@@ -151,7 +125,10 @@ class LoopReads {
   [[nodiscard]] bool has_news(const FetchItem& item) const {
     const Partition* partition = shard_.partitions().find(item.id);
     if (partition == nullptr) return true;
-    if (partition->check_read(item.current_leader_epoch) != wire::ErrorCode::kNone) return true;
+    if (partition->check_read(item.current_leader_epoch, leader_only(*partition)) !=
+        wire::ErrorCode::kNone) {
+      return true;
+    }
     return !item.full &&
            partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
   }
@@ -168,15 +145,6 @@ class LoopReads {
 };
 
 }  // namespace
-
-void set_error(PartitionData& data, wire::ErrorCode error) {
-  data.error_code = error;
-  data.high_watermark = base::kNoOffset;
-  data.last_stable_offset = base::kNoOffset;
-  data.log_start_offset = base::kNoOffset;
-  data.aborted_transactions = std::nullopt;
-  data.records.emplace();
-}
 
 rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
                                             FetchTerms terms, std::shared_ptr<FetchPoll> poll,

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -41,6 +42,9 @@ struct FetchTerms {
   // when it would be the only one (KIP-74).
   std::size_t bytes_max = 0;
   bool committed = false;
+  // The consumer may be sent to, and read from, a follower in its rack.
+  bool from_followers = false;
+  std::string rack;
 };
 
 class FetchPoll {
@@ -71,9 +75,6 @@ class FetchPoll {
   std::size_t bytes_min_;
   std::atomic<std::size_t> bytes_ = 0;
 };
-
-// An error in place of a partition's data.
-void set_error(wire::FetchResponse::PartitionData& data, wire::ErrorCode error);
 
 // The items with their data. `token` must belong to this loop; it ends the wait.
 [[nodiscard]] rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard,

@@ -73,7 +73,7 @@ std::vector<CommittedTopic> take_refused(const ApiContext& shard, const RequestC
   const ImagePtr image = shard.image();
   const bool by_id = context.api_version >= kOffsetsByIdVersion;
   for (auto& topic : std::exchange(request.topics, {})) {
-    auto [found, error] = find_topic(*image, topic.name, topic.topic_id, by_id);
+    auto [found, error, name] = find_topic(*image, topic.name, topic.topic_id, by_id);
     if (found != nullptr) {
       topic.name = found->name;
       topic.topic_id = found->id;

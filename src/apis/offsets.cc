@@ -59,7 +59,7 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
   storage::Log& log = *partition.log();
   const base::Offset end = visible_end(partition, terms);
   if (terms.timestamp == kLatest) {
-    if (partition.replica()->high_watermark_lags()) {
+    if (terms.replica == kConsumer && partition.replica()->high_watermark_lags()) {
       listed.error_code = terms.version >= kOffsetNotAvailableVersion
                               ? wire::ErrorCode::kOffsetNotAvailable
                               : wire::ErrorCode::kLeaderNotAvailable;

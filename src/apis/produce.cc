@@ -181,9 +181,8 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
                            const FoundTopic& found) {
   ProduceOutcome outcome;
   outcome.error = found.error;
-  if (found.topic == nullptr) return outcome;
-  const std::string_view name = found.topic->name.view();
-  if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, name)) {
+  if (found.name.empty()) return outcome;
+  if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
     outcome.error = wire::ErrorCode::kTopicAuthorizationFailed;
   }
   return outcome;

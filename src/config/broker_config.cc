@@ -211,10 +211,10 @@ void read_replication(ValuesReader& values, ReplicationSettings& replication,
   replication.fetch_wait_max = values.milliseconds("replica.fetch.wait.max.ms");
   replication.fetch_backoff = values.milliseconds("replica.fetch.backoff.ms");
   replication.socket_timeout = values.milliseconds("replica.socket.timeout.ms");
-  replication.fetch_bytes_min = values.int32("replica.fetch.min.bytes");
   replication.fetch_bytes_max = values.int32("replica.fetch.max.bytes");
   replication.fetch_response_bytes_max = values.int32("replica.fetch.response.max.bytes");
-  replication.fetchers = values.int32("num.replica.fetchers");
+  replication.rack_aware_reads = values.maybe_text("replica.selector.class") ==
+                                 "org.apache.kafka.common.replica.RackAwareReplicaSelector";
   replication.controlled_shutdown = values.boolean("controlled.shutdown.enable");
   fetch.bytes_max = values.int32("fetch.max.bytes");
   fetch.session_slots_max = values.int32("max.incremental.fetch.session.cache.slots");
@@ -377,6 +377,14 @@ CleanerSettings resolve_cleaner(const Layers& layers) {
 
 std::int64_t resolve_move_rate(const Layers& layers) {
   return value_in_force<std::int64_t>(layers, "replica.alter.log.dirs.io.max.bytes.per.second", 0);
+}
+
+std::int64_t resolve_leader_throttle(const Layers& layers) {
+  return value_in_force<std::int64_t>(layers, "leader.replication.throttled.rate", INT64_MAX);
+}
+
+std::int64_t resolve_follower_throttle(const Layers& layers) {
+  return value_in_force<std::int64_t>(layers, "follower.replication.throttled.rate", INT64_MAX);
 }
 
 ConnectionLimits resolve_connections(const Layers& layers) {

@@ -182,10 +182,9 @@ struct ReplicationSettings {
   Milliseconds64 fetch_wait_max{0};
   Milliseconds64 fetch_backoff{0};
   Milliseconds64 socket_timeout{0};
-  std::int32_t fetch_bytes_min = 0;
   std::int32_t fetch_bytes_max = 0;
   std::int32_t fetch_response_bytes_max = 0;
-  std::int32_t fetchers = 1;
+  bool rack_aware_reads = false;  // replica.selector.class
   bool controlled_shutdown = true;
 };
 
@@ -297,6 +296,9 @@ struct LoadedConfig {
 [[nodiscard]] CleanerSettings resolve_cleaner(const Layers& layers);
 // Bytes a second that moves of replicas between data directories may write.
 [[nodiscard]] std::int64_t resolve_move_rate(const Layers& layers);
+// Bytes a second that this broker sends to, and takes as, throttled replicas.
+[[nodiscard]] std::int64_t resolve_leader_throttle(const Layers& layers);
+[[nodiscard]] std::int64_t resolve_follower_throttle(const Layers& layers);
 
 // "address:count,..."; the error is a whole message.
 [[nodiscard]] std::expected<std::map<std::string, std::int32_t>, std::string>

@@ -64,10 +64,11 @@ struct MetadataPublisher::ShardWork {
   std::vector<coord::DeletedTopic> deleted_topics;  // whoever held them
   PartitionHost::Configs configs;
   std::optional<Quotas::LimitsPtr> quotas;
+  bool brokers_changed = false;
 
   [[nodiscard]] bool empty() const {
     return updates.empty() && removals.empty() && deleted_topics.empty() && configs.empty() &&
-           !quotas;
+           !quotas && !brokers_changed;
   }
 
   // Clients were writing to these when the node went down: they are waiting for them.
@@ -96,6 +97,7 @@ struct MetadataPublisher::ShardWork {
     for (const auto& update : work.updates) {
       host.update(*update.topic, update.partition, update.config, work.at_start);
     }
+    if (work.brokers_changed) host.brokers_changed();
     if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
     co_return;
   }
@@ -311,6 +313,7 @@ rt::Task<> MetadataPublisher::apply(Step step) {
     for (ShardWork& shard : work) shard.at_start = true;
   } else {
     collect_changes(step, work);
+    for (ShardWork& shard : work) shard.brokers_changed = !step.changes.brokers.empty();
     // The controller wants to know of all partitions where they lie.
     if (assigns_directories(*step.image) && !assigns_directories(*step.before)) {
       collect_all(step, work);

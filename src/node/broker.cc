@@ -428,6 +428,8 @@ rt::Task<> Broker::stop() {
 
 void Broker::follow_configs(const config::Layers& layers) {
   admissions_.set_limits(config::resolve_connections(layers));
+  throttles_.leader.set_rate(config::resolve_leader_throttle(layers));
+  throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
   const auto slow = config::resolve_slow_request_time(layers);
   for (const auto& shard : shards_) shard->slow_requests().set_threshold(slow);
   if (storage_ != nullptr) {

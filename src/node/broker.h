@@ -79,6 +79,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::int16_t kraft_level() const override {
     return kraft_level_.load(std::memory_order_acquire);
   }
+  [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
   [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
   [[nodiscard]] bool serving() const override { return serving_.load(std::memory_order_acquire); }
@@ -159,6 +160,7 @@ class Broker final : public BrokerServices {
   storage::LogStoreOptions store_options_;
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
+  ReplicationThrottles throttles_;
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<Processor*> processors_;  // the shards, for the listeners

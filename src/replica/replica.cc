@@ -46,13 +46,16 @@ Output Replica::step(const Registration& registration, base::Instant now) {
 void Replica::become_leader(const Registration& registration, base::Instant now, Output& out) {
   const bool was_leader = is_leader();
   const bool new_epoch = registration.leader_epoch > leader_epoch_;
+  // The metadata may only repeat what an AlterPartition response has told. A change that was
+  // proposed since can still be committed, so its new member must go on counting.
+  if (!was_leader || new_epoch || registration.partition_epoch > partition_epoch_) pending_.reset();
+  const bool was_sole = peers_.empty();
   role_ = Role::kLeader;
   leader_ = options_.self;
   leader_epoch_ = std::max(leader_epoch_, registration.leader_epoch);
   partition_epoch_ = registration.partition_epoch;
-  isr_ = registration.isr;
-  pending_.reset();
   set_peers(registration);
+  set_isr(registration.isr, out);
   out.role_changed = !was_leader || new_epoch;
   if (out.role_changed) {
     // The epoch is announced even before its first record, so that a follower which holds records
@@ -71,9 +74,22 @@ void Replica::become_leader(const Registration& registration, base::Instant now,
       }
       peer.last_caught_up = since;
     }
-    schedule_isr_check(now);
   }
+  // A reassignment brings followers without a new leader epoch.
+  if (out.role_changed || was_sole) schedule_isr_check(now);
   advance_high_watermark(now, out);
+}
+
+// A follower that was taken out of the ISR may have lost its disk. It must not hold back the high
+// watermark, or come back, on the strength of a fetch from before.
+void Replica::set_isr(const std::vector<base::BrokerId>& isr, Output& out) {
+  for (Peer& peer : peers_) {
+    if (contains(isr_, peer.id) && !contains(isr, peer.id)) {
+      peer = Peer{.id = peer.id, .log_start = peer.log_start, .status = peer.status};
+    }
+  }
+  out.isr_changed = isr != isr_;
+  isr_ = isr;
 }
 
 void Replica::become_follower(const Registration& registration, Output& out) {
@@ -83,6 +99,7 @@ void Replica::become_follower(const Registration& registration, Output& out) {
   leader_epoch_ = std::max(leader_epoch_, registration.leader_epoch);
   partition_epoch_ = registration.partition_epoch;
   epoch_start_ = base::kNoOffset;
+  if (out.role_changed) leader_high_watermark_ = base::kNoOffset;
   isr_.clear();
   peers_.clear();
   pending_.reset();
@@ -107,15 +124,47 @@ Output Replica::step(const BrokersChanged& input, base::Instant now) {
     const auto found = std::ranges::find(input.brokers, peer.id, &BrokerStatus::id);
     peer.status = found == input.brokers.end() ? std::nullopt : std::optional(*found);
   }
+  out.low_watermark_moved = true;
   advance_high_watermark(now, out);
   return out;
 }
 
-Output Replica::step(const Appended& input, base::Instant) {
-  ASSERT(is_leader());
+Output Replica::step(const Appended& input, base::Instant now) {
+  ASSERT(role_ != Role::kNone);
   ASSERT(input.log_end >= log_end_);
+  // Fetches of an idle partition are not looked at, so its followers count as caught up until now.
+  for (Peer& peer : peers_) {
+    if (peer.log_end == log_end_) peer.last_caught_up = now;
+  }
   log_end_ = input.log_end;
   return {};
+}
+
+Output Replica::step(const LeaderHighWatermark& input, base::Instant) {
+  ASSERT(role_ == Role::kFollower);
+  Output out;
+  leader_high_watermark_ = input.offset;
+  follow_high_watermark(out);
+  return out;
+}
+
+// Not beyond the durable end: a start takes whatever is missing below the checkpointed high
+// watermark for damage.
+void Replica::follow_high_watermark(Output& out) {
+  const base::Offset reached = std::min(leader_high_watermark_, durable_end_);
+  if (role_ != Role::kFollower || reached <= high_watermark_) return;
+  high_watermark_ = reached;
+  out.high_watermark_moved = true;
+}
+
+Output Replica::step(const LogChanged& input, base::Instant) {
+  ASSERT(!is_leader());
+  log_start_ = input.log.log_start;
+  log_end_ = input.log.log_end;
+  durable_end_ = input.log.durable_end;
+  high_watermark_ = std::clamp(input.log.high_watermark, log_start_, log_end_);
+  leader_high_watermark_ = base::kNoOffset;
+  return {.high_watermark_moved = true};
 }
 
 Output Replica::step(const Synced& input, base::Instant now) {
@@ -123,6 +172,7 @@ Output Replica::step(const Synced& input, base::Instant now) {
   Output out;
   if (input.durable_end <= durable_end_) return out;
   durable_end_ = input.durable_end;
+  follow_high_watermark(out);
   if (!is_leader()) return out;
   advance_high_watermark(now, out);
   release_reached(out);
@@ -174,6 +224,7 @@ Output Replica::step(const FollowerFetched& input, base::Instant now) {
     peer->last_caught_up = std::max(peer->last_caught_up, peer->last_fetch);
   }
   peer->log_end = input.fetch_offset;
+  out.low_watermark_moved = input.log_start > peer->log_start;
   peer->log_start = input.log_start;
   peer->last_fetch_leader_end = std::max(peer->last_fetch_leader_end, input.leader_end);
   peer->last_fetch = now;
@@ -190,7 +241,7 @@ Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
   switch (input.error) {
     case ErrorCode::kNone:
       if (input.leader_epoch != leader_epoch_ || input.partition_epoch < partition_epoch_) break;
-      isr_ = input.isr;
+      set_isr(input.isr, out);
       partition_epoch_ = input.partition_epoch;
       pending_.reset();
       advance_high_watermark(now, out);
@@ -481,6 +532,14 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
       return decision;
     }
   }
+  // A consumer that the leader sent here may be ahead of this follower, and must not reset itself.
+  if (position.fetch_offset > log_end_ && role_ == Role::kFollower) {
+    const bool unknown = leader_high_watermark_ == base::kNoOffset;
+    if (unknown || position.fetch_offset <= leader_high_watermark_) {
+      decision.error = ErrorCode::kOffsetNotAvailable;
+      return decision;
+    }
+  }
   if (!in_range || position.fetch_offset > log_end_) {
     decision.error = ErrorCode::kOffsetOutOfRange;
     return decision;
@@ -492,6 +551,29 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
 logstate::EpochEndOffset Replica::end_offset_for(base::LeaderEpoch requested,
                                                  const logstate::LeaderEpochCache& epochs) const {
   return epochs.end_offset_for(requested, log_end_);
+}
+
+std::vector<base::BrokerId> Replica::followers() const {
+  std::vector<base::BrokerId> ids;
+  for (const Peer& peer : peers_) ids.push_back(peer.id);
+  return ids;
+}
+
+std::vector<base::BrokerId> Replica::followers_with(base::Offset offset) const {
+  std::vector<base::BrokerId> ids;
+  for (const Peer& peer : peers_) {
+    const bool has_it = peer.log_start <= offset && offset <= peer.log_end;
+    if (has_it && contains(isr_, peer.id)) ids.push_back(peer.id);
+  }
+  return ids;
+}
+
+base::Offset Replica::low_watermark() const {
+  base::Offset lowest = log_start_;
+  for (const Peer& peer : peers_) {
+    if (peer.status && peer.status->alive) lowest = std::min(lowest, peer.log_start);
+  }
+  return lowest;
 }
 
 bool Replica::high_watermark_lags() const { return is_leader() && epoch_start_ > high_watermark_; }

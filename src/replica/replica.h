@@ -12,8 +12,7 @@
 // step's Output: assign the epoch and save its checkpoint before it appends, send the
 // AlterPartition, answer the released requests, call step(Tick) at wake_at. Errors are Kafka's
 // (wire::ErrorCode). Owned by the loop of its partition. Source: core/.../cluster/Partition.scala,
-// server/.../replica/Replica.java, KIP-101, KIP-320, KIP-392, KIP-497, KIP-841, KIP-966. Fetching
-// from a leader is not here: it comes with the fetchers.
+// server/.../replica/Replica.java, KIP-101, KIP-320, KIP-392, KIP-497, KIP-841, KIP-966.
 #pragma once
 
 #include <cstdint>
@@ -74,9 +73,17 @@ using ProduceToken = std::uint64_t;
 struct BrokersChanged {
   std::vector<BrokerStatus> brokers;
 };
-// Records were appended to the leader's log (not yet durable).
+// Records were appended to the log (not yet durable).
 struct Appended {
   base::Offset log_end;
+};
+// As a follower: what the leader's last response said.
+struct LeaderHighWatermark {
+  base::Offset offset;
+};
+// The log was truncated or has lost its tail. Never while leading.
+struct LogChanged {
+  LogOffsets log;
 };
 // The log is durable up to here.
 struct Synced {
@@ -153,6 +160,9 @@ struct Output {
   bool high_watermark_moved = false;
   // The role or the leader epoch is new: what was read or parked under the old one is void.
   bool role_changed = false;
+  bool isr_changed = false;
+  // A follower has moved its log start, or no longer counts for the low watermark.
+  bool low_watermark_moved = false;
 };
 
 // --- Queries -----------------------------------------------------------------------------------
@@ -189,6 +199,8 @@ class Replica {
   Output step(const Registration& registration, base::Instant now);
   Output step(const BrokersChanged& input, base::Instant now);
   Output step(const Appended& input, base::Instant now);
+  Output step(const LeaderHighWatermark& input, base::Instant now);
+  Output step(const LogChanged& input, base::Instant now);
   Output step(const Synced& input, base::Instant now);
   Output step(AppendsLost input, base::Instant now);
   Output step(const ParkProduce& input, base::Instant now);
@@ -242,6 +254,13 @@ class Replica {
   [[nodiscard]] bool is_sole() const { return role_ != Role::kFollower && peers_.empty(); }
   [[nodiscard]] std::size_t parked() const { return parked_all_.size() + parked_leader_.size(); }
   [[nodiscard]] bool under_min_isr() const;
+  // While leading: where the leader's epoch starts, and the brokers of the other replicas.
+  [[nodiscard]] base::Offset epoch_start() const { return epoch_start_; }
+  [[nodiscard]] std::vector<base::BrokerId> followers() const;
+  // The followers in the ISR that can serve a consumer at this offset (KIP-392).
+  [[nodiscard]] std::vector<base::BrokerId> followers_with(base::Offset offset) const;
+  // The lowest log start of this leader and its followers on live brokers; -1 while one is unknown.
+  [[nodiscard]] base::Offset low_watermark() const;
 
  private:
   struct Peer {
@@ -269,6 +288,8 @@ class Replica {
   void become_leader(const Registration& registration, base::Instant now, Output& out);
   void become_follower(const Registration& registration, Output& out);
   void set_peers(const Registration& registration);
+  void set_isr(const std::vector<base::BrokerId>& isr, Output& out);
+  void follow_high_watermark(Output& out);
   [[nodiscard]] Peer* find_peer(base::BrokerId id);
   [[nodiscard]] const Peer* find_peer(base::BrokerId id) const;
   [[nodiscard]] std::int32_t effective_min_isr() const;
@@ -297,7 +318,8 @@ class Replica {
   base::Offset log_end_;
   base::Offset durable_end_;
   base::Offset high_watermark_;
-  base::Offset epoch_start_{-1};  // of the leader's epoch, while leading
+  base::Offset leader_high_watermark_{-1};  // while following
+  base::Offset epoch_start_{-1};            // of the leader's epoch, while leading
   std::vector<base::BrokerId> isr_;
   std::vector<Peer> peers_;  // of the other replicas, while leading; sorted by id
   std::optional<PendingIsr> pending_;

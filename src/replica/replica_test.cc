@@ -107,6 +107,61 @@ TEST(Replica, StartsWithTheCheckpointBoundedToTheLog) {
   EXPECT_EQ(start(25), Offset(20));
 }
 
+// Else the high watermark could pass a replica that the controller then puts into the ISR.
+TEST(Replica, MetadataThatRepeatsAResponseLeavesAProposedMemberCounting) {
+  const Start setup = three({1, 2});
+  Fixture f(setup);
+  ASSERT_TRUE(f.fetched(3, 0).alter_partition.has_value());
+  f.replica.step(registration_of(setup), at(0));
+  f.append(5);
+  f.sync(5, 60'000);
+  f.fetched(2, 5, 60'000);
+  EXPECT_EQ(f.high_watermark(), 0);
+}
+
+TEST(Replica, AFollowerOfAnIdlePartitionIsInSyncWhenTheNextRecordComes) {
+  Fixture f(three({1, 2, 3}));
+  f.fetched(2, 0);
+  f.fetched(3, 0);
+  f.replica.step(Appended{Offset(1)}, at(100'000));
+  EXPECT_FALSE(f.replica.step(Tick{}, at(100'001)).alter_partition.has_value());
+  EXPECT_TRUE(f.replica.step(Tick{}, at(140'000)).alter_partition.has_value());
+}
+
+TEST(Replica, AFollowerThatTheControllerRemovesHoldsNothingBack) {
+  Start setup = three({1, 2, 3});
+  Fixture f(setup);
+  f.fetched(3, 0);
+  f.append(5);
+  f.sync(5);
+  f.fetched(2, 5);
+  setup.isr = ids({1, 2});
+  ++setup.partition_epoch;
+  f.replica.step(registration_of(setup), at(1));
+  EXPECT_EQ(f.high_watermark(), 5);
+}
+
+TEST(Replica, AFollowersHighWatermarkIsTheLeadersUpToItsOwnDurableEnd) {
+  Start setup = three({1, 2, 3});
+  setup.leader = 2;
+  Fixture f(setup);
+  f.append(10);
+  f.sync(4);
+  f.replica.step(LeaderHighWatermark{Offset(8)}, at(0));
+  EXPECT_EQ(f.high_watermark(), 4);
+  f.sync(10);
+  EXPECT_EQ(f.high_watermark(), 8);
+}
+
+TEST(Replica, TheLowWatermarkWaitsForFollowersOnLiveBrokers) {
+  Fixture f(three({1, 2, 3}));
+  f.fetched(2, 0);
+  EXPECT_EQ(f.replica.low_watermark(), base::kNoOffset);
+  f.replica.step(BrokersChanged{{{.id = BrokerId(2), .epoch = BrokerEpoch(102), .alive = true}}},
+                 at(0));
+  EXPECT_EQ(f.replica.low_watermark(), Offset(0));
+}
+
 TEST(Replica, ANewLeaderAnnouncesItsEpoch) {
   Fixture f({.log = {.log_end = Offset(30), .durable_end = Offset(30)}});
   EXPECT_TRUE(f.first.role_changed);

@@ -8,10 +8,6 @@
 namespace moldau::broker {
 namespace {
 
-std::int32_t epoch_after(std::int32_t epoch) {
-  return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
-}
-
 bool failed_or_diverged(const wire::FetchResponse::PartitionData& data) {
   return data.error_code != wire::ErrorCode::kNone ||
          data.diverging_epoch.epoch != base::kNoLeaderEpoch;
@@ -131,7 +127,7 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
     sessions_.erase(request.session_id);
     return FetchPlan{};
   }
-  session->next_epoch_ = epoch_after(session->next_epoch_);
+  session->next_epoch_ = next_session_epoch(session->next_epoch_);
   return FetchPlan{.targets = session->targets(), .incremental = session->id()};
 }
 

@@ -28,6 +28,10 @@ inline constexpr base::Duration kSessionEvictableAfter = std::chrono::seconds(12
 inline constexpr std::int32_t kInitialSessionEpoch = 0;
 inline constexpr std::int32_t kFinalSessionEpoch = -1;
 
+[[nodiscard]] constexpr std::int32_t next_session_epoch(std::int32_t epoch) {
+  return epoch == INT32_MAX ? 1 : epoch + 1;
+}
+
 // One partition that a fetch asks for. Names or ids are filled as the request's version has them.
 struct FetchTarget {
   base::TopicName topic;

@@ -96,6 +96,7 @@ Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::
 
 Partition::~Partition() {
   while (watches_ != nullptr) watches_->leave();
+  while (!followers_.empty()) followers_.back()->leave();
   detach();
 }
 
@@ -119,10 +120,14 @@ void Partition::opened(storage::Log& log) {
       replica::ReplicaOptions{.self = replicas_->node_id(),
                               .min_insync_replicas = config_->min_insync_replicas,
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
-      replica::LogOffsets{.log_start = log.log_start_offset(),
-                          .log_end = log.end_offset(),
-                          .durable_end = log.durable_end(),
-                          .high_watermark = log.high_watermark()});
+      log_offsets());
+}
+
+replica::LogOffsets Partition::log_offsets() const {
+  return {.log_start = log_->log_start_offset(),
+          .log_end = log_->end_offset(),
+          .durable_end = log_->durable_end(),
+          .high_watermark = log_->high_watermark()};
 }
 
 void Partition::failed_to_open() {
@@ -140,13 +145,23 @@ rt::Task<> Partition::wait_open() {
 }
 
 void Partition::set_registration(const metadata::Partition& registration) {
-  if (!replica_ || failed_) return;
+  replicated_ = registration.replicas.size() > 1;
+  follows_in_sync_ = registration.isr.contains(replicas_->node_id());
+  isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
+  if (!replica_ || failed_ || stopped_ || withdrawn_) return;
+  if (truncating_) {
+    deferred_ = std::make_unique<metadata::Partition>(registration);
+    return;
+  }
   apply(replica_->step(replica::Registration{.leader = registration.leader,
                                              .leader_epoch = registration.leader_epoch,
                                              .partition_epoch = registration.partition_epoch,
                                              .replicas = ids_of(registration.replicas),
                                              .isr = ids_of(registration.isr)},
                        now()));
+  if (replicated_) brokers_changed(*replicas_->image());
+  // A consumer that waits here has to go back to the leader.
+  if (!is_leader() && !follows_in_sync_) wake_watches();
 }
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
@@ -157,6 +172,7 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
 }
 
 void Partition::stop(wire::ErrorCode error) {
+  stopped_ = true;
   opening_done();
   if (replica_) apply(replica_->stop(error));
   wake_watches();
@@ -173,7 +189,13 @@ void Partition::apply(const replica::Output& output) {
     parked.outcome->error = released.error;
     if (--parked.wait->parked == 0) parked.wait->done.set();
   }
-  if (output.high_watermark_moved || output.role_changed) wake_watches();
+  if (output.high_watermark_moved || output.role_changed || output.low_watermark_moved) {
+    wake_watches();
+  }
+  if (output.role_changed || output.isr_changed || output.high_watermark_moved) {
+    notify_followers(output.role_changed || replicas_->serves_from_followers());
+  }
+  if (output.role_changed) change_fetcher();
   if (output.alter_partition) replicas_->alter_partition(id_, *output.alter_partition);
   if (observer_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
     observer_->partition_changed();
@@ -225,15 +247,19 @@ void Partition::wake_watches() {
 }
 
 void Partition::durable_end_moved(storage::Log&, base::Offset durable_end) {
+  if (truncating_ || withdrawn_) return;  // The core hears of all offsets afterwards.
   apply(replica_->step(replica::Synced{durable_end}, now()));
 }
 
 void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
-  if (replica_) apply(replica_->step(replica::LogStartAdvanced{log_start}, now()));
+  if (!replica_ || truncating_ || withdrawn_) return;
+  apply(replica_->step(replica::LogStartAdvanced{log_start}, now()));
+  notify_followers(true);
 }
 
 void Partition::log_failed(storage::Log& log, const storage::Error& error) {
-  if (!error.offline && log.prepared() && replica_ && replica_->is_sole()) {
+  if (!error.offline && may_withdraw()) return withdraw(error.message);
+  if (!error.offline && log.prepared() && replica_ && replica_->is_sole() && !replicated_) {
     apply(replica_->step(replica::AppendsLost{}, now()));
     if (observer_ != nullptr) observer_->records_lost();
     return;
@@ -254,10 +280,21 @@ void Partition::directory_changed(storage::Log& log) {
   replicas_->tell_directory(id_, log.directory_id());
 }
 
-wire::ErrorCode Partition::check_read(base::LeaderEpoch current_leader_epoch) const {
+wire::ErrorCode Partition::unavailable() const {
+  if (failed_) return wire::ErrorCode::kKafkaStorageError;
+  const bool serves = replica_ && !opening_ && !withdrawn_ && !truncating_;
+  return serves ? wire::ErrorCode::kNone : wire::ErrorCode::kNotLeaderOrFollower;
+}
+
+bool Partition::serves_as_follower() const {
+  return follows_in_sync_ && replicas_->serves_from_followers();
+}
+
+wire::ErrorCode Partition::check_read(base::LeaderEpoch current_leader_epoch,
+                                      bool leader_only) const {
   if (failed_) return wire::ErrorCode::kKafkaStorageError;
   if (!replica_) return wire::ErrorCode::kLeaderNotAvailable;
-  return replica_->check_read(current_leader_epoch, true);
+  return replica_->check_read(current_leader_epoch, leader_only);
 }
 
 record::ValidateOptions Partition::validate_options(const ProduceTerms& terms) const {
@@ -413,6 +450,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     if (outcome.error != wire::ErrorCode::kKafkaStorageError) {
       outcome.log_start_offset = log_->log_start_offset();
     }
+    append_failed(info.error());
     return;
   }
   outcome.base_offset = info->base_offset;
@@ -428,7 +466,10 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
 
 void Partition::park(const storage::AppendInfo& info, const ProduceTerms& terms,
                      ParkedProduce& parked) {
-  if (!info.duplicate) apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
+  if (!info.duplicate) {
+    apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
+    notify_followers(true);
+  }
   if (terms.acks == 0) return;
   ++parked.wait->parked;
   apply(replica_->step(replica::ParkProduce{.token = reinterpret_cast<std::uint64_t>(&parked),
@@ -445,11 +486,17 @@ std::expected<base::Offset, wire::ErrorCode> Partition::append_own(record::Store
                                            logstate::AppendOrigin::kCoordinator);
   if (!info) return std::unexpected(to_wire(info.error().code));
   apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
+  notify_followers(true);
   return info->last_offset + 1;
 }
 
 std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms& terms,
                                                                 ReadOutcome& outcome) const {
+  // A log that was loaded after this leader's epoch began knows only the epochs of its records.
+  if (replica_->is_leader() && log_->prepared() &&
+      log_->latest_epoch() != replica_->leader_epoch()) {
+    log_->assign_epoch_start(replica_->leader_epoch(), replica_->epoch_start());
+  }
   outcome.leader = replica_->leader();
   outcome.leader_epoch = replica_->leader_epoch();
   outcome.next_offset = terms.position.fetch_offset;
@@ -470,7 +517,11 @@ void Partition::count_refused_append() {
   for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) ++traffic->appends_refused;
 }
 
-void Partition::count(const ReadOutcome& outcome) {
+void Partition::count(const ReadTerms& terms, const ReadOutcome& outcome) {
+  if (terms.position.replica != base::kNoBroker) {
+    replicas_->traffic().replicated_out_bytes += outcome.records.size();
+    return;
+  }
   for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) {
     traffic->count_read(outcome.records.size(), outcome.error != wire::ErrorCode::kNone);
   }
@@ -488,7 +539,7 @@ std::optional<ReadOutcome> Partition::try_read(const ReadTerms& terms) {
     if (!cached) return std::nullopt;
     take(*std::move(cached), outcome);
   }
-  count(outcome);
+  count(terms, outcome);
   return outcome;
 }
 
@@ -509,9 +560,13 @@ rt::Task<ReadOutcome> Partition::read(ReadTerms terms) {
     if (const auto request = check_read_terms(terms, outcome)) {
       take(committed ? co_await log_->read_committed(*request) : co_await log_->read(*request),
            outcome);
+      // Meanwhile the log may have been truncated for a new leader, or found damaged.
+      if (replicated_ && (withdrawn_ || replica_->leader_epoch() != outcome.leader_epoch)) {
+        outcome = {.error = wire::ErrorCode::kNotLeaderOrFollower};
+      }
     }
   }
-  count(outcome);
+  count(terms, outcome);
   co_return outcome;
 }
 

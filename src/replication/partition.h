@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -24,10 +25,12 @@
 #include "server/request_stats.h"
 #include "storage/log_store.h"
 #include "wire/error_code.h"
+#include "wire/fetch_response.h"
 
 namespace moldau::broker {
 
 class Partition;
+class ReplicaFetcher;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
 struct ProduceWait {
@@ -93,6 +96,35 @@ class FetchWatch {
   FetchWatch* after_ = nullptr;
 };
 
+// A follower's session that wants to hear of each change of the partition, until it leaves.
+class FollowerWatch {
+ public:
+  FollowerWatch() = default;
+  FollowerWatch(const FollowerWatch&) = delete;
+  FollowerWatch& operator=(const FollowerWatch&) = delete;
+  // Null when it watches none, or the partition is gone.
+  [[nodiscard]] Partition* partition() const { return partition_; }
+  void leave();
+
+  // Both are called in the middle of the partition's step. `urgent`: a waiting fetch should look.
+  virtual void partition_changed(bool urgent) = 0;
+  // Another session of the same follower has taken the partition.
+  virtual void displaced() = 0;
+
+ protected:
+  ~FollowerWatch() { leave(); }
+
+ private:
+  friend class Partition;
+  Partition* partition_ = nullptr;
+  base::BrokerId follower_{-1};
+};
+
+struct Truncation {
+  base::Offset end;
+  bool everything = false;  // the log starts anew at `end`
+};
+
 struct ReadTerms {
   replica::FetchPosition position;
   std::size_t bytes_max = 0;
@@ -108,6 +140,11 @@ struct ReadOutcome {
   base::BrokerId leader{-1};
   base::LeaderEpoch leader_epoch{-1};
 };
+
+// An error in place of a partition's data.
+void set_error(wire::FetchResponse::PartitionData& data, wire::ErrorCode error);
+// Adds what was read to the partition's part of a Fetch response.
+void fill_partition_data(wire::FetchResponse::PartitionData& data, ReadOutcome& outcome);
 
 class ReplicaManager;
 
@@ -197,6 +234,31 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] PartitionObserver* observer() const { return observer_; }
   void set_observer(PartitionObserver* observer) { observer_ = observer; }
 
+  // --- As the leader of other replicas
+  void brokers_changed(const metadata::Image& image);
+  // What a read would say, without its records.
+  [[nodiscard]] ReadOutcome check_follower_fetch(const replica::FetchPosition& position);
+  // The follower has everything below the position, which check_follower_fetch() has accepted.
+  void follower_fetched(const replica::FetchPosition& position, base::Offset log_start);
+  void watch_for(base::BrokerId follower, FollowerWatch& watch);
+  [[nodiscard]] bool is_in_sync(base::BrokerId replica) const;
+  [[nodiscard]] bool throttled_as_leader() const;
+  // The follower that a consumer in this rack should read from; -1: this leader (KIP-392).
+  [[nodiscard]] base::BrokerId replica_in_rack(std::string_view rack, base::Offset offset) const;
+
+  // --- As a follower, for its fetcher
+  // Returns when the log is loaded and all of it is durable.
+  rt::Task<storage::Result<void>> prepare_to_follow();
+  [[nodiscard]] storage::Result<void> append_fetched(std::vector<record::StoredBatch> batches);
+  void set_leader_high_watermark(base::Offset offset);
+  rt::Task<storage::Result<void>> truncate(Truncation truncation);
+  [[nodiscard]] bool throttled_as_follower() const;
+  // Whether consumers may read here although another replica leads.
+  [[nodiscard]] bool serves_as_follower() const;
+
+  // The replica has told the controller that it is offline, and takes no role until it is well.
+  [[nodiscard]] bool withdrawn() const { return withdrawn_; }
+
   // The controller's answer to what the core asked of it.
   void altered(const replica::AlterPartitionAnswer& answer);
 
@@ -213,7 +275,8 @@ class Partition final : public storage::LogListener {
   void count_refused_append();
 
   // For requests that look at the log: kNone when it may be read by such a request.
-  [[nodiscard]] wire::ErrorCode check_read(base::LeaderEpoch current_leader_epoch) const;
+  [[nodiscard]] wire::ErrorCode check_read(base::LeaderEpoch current_leader_epoch,
+                                           bool leader_only = true) const;
 
   // storage::LogListener
   void durable_end_moved(storage::Log& log, base::Offset durable_end) override;
@@ -223,7 +286,28 @@ class Partition final : public storage::LogListener {
 
  private:
   friend class FetchWatch;
+  friend class FollowerWatch;
   struct Ticker;
+
+  // partition_replication.cc
+  void notify_followers(bool urgent);
+  void change_fetcher();
+  static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
+  rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
+
+  // partition_repair.cc
+  // Whether the controller can be told that this one replica is offline.
+  [[nodiscard]] bool may_withdraw() const;
+  void withdraw(std::string_view cause);
+  void append_failed(const storage::Error& error);
+  static rt::Task<> repair_of(ReplicaManager* replicas, base::TopicIdPartition id);
+  rt::Task<> repair();
+  // Nothing when the partition is about to go.
+  rt::Task<std::optional<metadata::Partition>> wait_until_offline();
+
+  // kNone when the replica has a log that it may serve.
+  [[nodiscard]] wire::ErrorCode unavailable() const;
+  [[nodiscard]] replica::LogOffsets log_offsets() const;
 
   [[nodiscard]] base::Instant now() const;
   void apply(const replica::Output& output);
@@ -239,7 +323,7 @@ class Partition final : public storage::LogListener {
   void append(Validation validation, const ProduceTerms& terms, ParkedProduce& parked);
   void park(const storage::AppendInfo& info, const ProduceTerms& terms, ParkedProduce& parked);
   void next_turn();
-  void count(const ReadOutcome& outcome);
+  void count(const ReadTerms& terms, const ReadOutcome& outcome);
   // What a read needs of the disk; nothing when `outcome` is complete without it.
   [[nodiscard]] std::optional<storage::ReadRequest> check_read_terms(const ReadTerms& terms,
                                                                      ReadOutcome& outcome) const;
@@ -251,6 +335,17 @@ class Partition final : public storage::LogListener {
   storage::Log* log_ = nullptr;
   bool opening_ = true;
   bool failed_ = false;  // it does not serve; a log that refuses appends only says so itself
+  bool stopped_ = false;
+  bool replicated_ = false;       // other brokers have replicas
+  bool follows_in_sync_ = false;  // the metadata has it in the ISR
+  bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica
+  bool loading_ = false;          // for a follower's fetch
+  bool truncating_ = false;
+  bool withdrawn_ = false;
+  base::Instant may_withdraw_at_;                  // again, because an append was refused
+  std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
+  ReplicaFetcher* fetcher_ = nullptr;
+  std::vector<FollowerWatch*> followers_;
   std::optional<replica::Replica> replica_;
   std::uint64_t next_ticket_ = 0;
   std::uint64_t serving_ticket_ = 0;

@@ -122,7 +122,20 @@ void PartitionHost::follow(Partition& partition, const metadata::Partition& regi
   const storage::Log* log = partition.log();
   if (log == nullptr || registration.directory_of(replicas_->node_id()) == log->directory_id())
     return;
+  if (partition.withdrawn()) return;
+  // A replica that was offline may lack committed records. It stays offline for the controller,
+  // which therefore does not elect it, until it has caught up with the leader.
+  const base::BrokerId self = replicas_->node_id();
+  if (registration.directory_of(self) == base::kDirectoryLost && registration.has_leader() &&
+      !registration.isr.contains(self)) {
+    return;
+  }
   replicas_->tell_directory(partition.id(), log->directory_id());
+}
+
+void PartitionHost::brokers_changed() {
+  const ImagePtr image = replicas_->image();
+  for_each([&](Partition& partition) { partition.brokers_changed(*image); });
 }
 
 // The controller takes a replica for well whose directory it does not know.
@@ -199,13 +212,15 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
     if (!opened && storage::passes(opened.error())) co_return;  // It is about to go.
   }
   if (!opened) {
-    if (opened.error().offline) {
-      tell_offline(*partition);
-    } else {
+    const ImagePtr image = replicas_->image();
+    if (!opened.error().offline) {
       LOG_ERROR(replicas_->loop().log(), "partition",
                 "cannot open the log of {topic}-{partition}: {error}", partition->topic(),
                 partition->id().partition, opened.error().message);
     }
+    const metadata::Partition* known = image->partition(partition->id());
+    if (opened.error().offline || (known != nullptr && known->replicas.size() > 1))
+      tell_offline(*partition);
     partition->failed_to_open();
     co_return;
   }

@@ -82,6 +82,10 @@ class PartitionHost {
   // Returns when the logs of all partitions that were removed until now have left their
   // directories.
   rt::Task<> removed();
+  // Brokers have registered, or were fenced or unfenced.
+  void brokers_changed();
+  // Gives the partition its role, and tells the controller where its log lies.
+  void follow(Partition& partition, const metadata::Partition& registration);
   // By topic; the others keep what they have.
   using Configs = std::map<base::TopicId, std::shared_ptr<const config::TopicConfig>>;
   void set_configs(const Configs& configs);
@@ -114,7 +118,6 @@ class PartitionHost {
   rt::Task<storage::Result<storage::Log*>> open_log(Partition& partition, bool is_new);
   rt::Task<storage::Result<storage::Log*>> open_later(Partition& partition, bool is_new,
                                                       storage::Error cause);
-  void follow(Partition& partition, const metadata::Partition& registration);
   void tell_offline(const Partition& partition);
   rt::Task<> close_and_delete(std::uint64_t removal, Partition* partition);
 

@@ -5,30 +5,12 @@
 
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
-#include "wire/alter_partition_request.h"
-#include "wire/alter_partition_response.h"
 
 namespace moldau::broker {
 namespace {
 
 // Codec memory that waits for the next job off the loop; a decoder of it can be 16 MiB.
 constexpr std::size_t kWorkContextsKeptMax = 2;
-
-using Altered = client::ClientResult<wire::AlterPartitionResponse>;
-
-rt::Task<Altered> ask_alter_partition(ReplicationServices* node,
-                                      wire::AlterPartitionRequest request) {
-  request.broker_epoch = node->broker_epoch();
-  for (auto& topic : request.topics) {
-    for (auto& partition : topic.partitions) {
-      for (auto& member : partition.new_isr_with_epochs) {
-        if (member.broker_id == node->node_id()) member.broker_epoch = request.broker_epoch;
-      }
-    }
-  }
-  co_return co_await node->alter_partition_channel().call<wire::AlterPartitionResponse>(
-      std::move(request));
-}
 
 rt::Task<> tell_on_loop0(ReplicationServices* node, base::TopicIdPartition id,
                          base::DirectoryId directory) {
@@ -42,10 +24,15 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
     : node_(&node),
       loop_(&loop),
       traffic_(&traffic),
+      serves_from_followers_(node.config().replication.rack_aware_reads),
       fetch_sessions_(
           static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),
           base::Rng(loop.rng().next())),
+      follower_sessions_(loop.index(), node.loops().size(), base::Rng(loop.rng().next())),
       partitions_(*this),
+      follower_reads_(*this),
+      fetchers_(*this),
+      alter_partitions_(*this, loop),
       background_(loop) {}
 
 record::CodecContexts ReplicaManager::take_work_contexts() {
@@ -143,11 +130,6 @@ rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
   }
 }
 
-void ReplicaManager::alter_partition(const base::TopicIdPartition& id,
-                                     const replica::AlterPartition& change) {
-  background_.spawn(send_alter_partition(id, change));
-}
-
 void ReplicaManager::tell_directory(const base::TopicIdPartition& id,
                                     const base::DirectoryId& directory) {
   const auto version = image()->metadata_version();
@@ -155,40 +137,10 @@ void ReplicaManager::tell_directory(const base::TopicIdPartition& id,
   background_.spawn(rt::call(*loop_, node_->loop0(), tell_on_loop0(node_, id, directory)));
 }
 
-rt::Task<> ReplicaManager::send_alter_partition(base::TopicIdPartition id,
-                                                replica::AlterPartition change) {
-  wire::AlterPartitionRequest request;
-  request.broker_id = node_id();
-  auto& topic = request.topics.emplace_back();
-  topic.topic_id = id.topic_id;
-  auto& asked = topic.partitions.emplace_back();
-  asked.partition_index = id.partition;
-  asked.leader_epoch = change.leader_epoch;
-  asked.partition_epoch = change.partition_epoch;
-  for (const replica::IsrMember& member : change.new_isr) {
-    auto& broker = asked.new_isr_with_epochs.emplace_back();
-    broker.broker_id = member.id;
-    broker.broker_epoch = member.epoch;
-  }
-  const Altered answer =
-      co_await rt::call(*loop_, node_->loop0(), ask_alter_partition(node_, std::move(request)));
-  replica::AlterPartitionAnswer outcome{.change_id = change.change_id,
-                                        .error = wire::ErrorCode::kNetworkException};
-  if (answer && answer->error_code != wire::ErrorCode::kNone) outcome.error = answer->error_code;
-  if (answer && answer->error_code == wire::ErrorCode::kNone && !answer->topics.empty() &&
-      !answer->topics.front().partitions.empty()) {
-    const auto& data = answer->topics.front().partitions.front();
-    outcome.error = data.error_code;
-    outcome.leader_epoch = data.leader_epoch;
-    outcome.partition_epoch = data.partition_epoch;
-    outcome.isr = data.isr;
-  }
-  Partition* partition = partitions_.find(id);
-  if (partition != nullptr) partition->altered(outcome);
-}
-
 rt::Task<> ReplicaManager::stop() {
   co_await partitions_.stop();
+  co_await fetchers_.stop();
+  co_await alter_partitions_.stop();
   co_await background_.stop_and_join();
 }
 

@@ -10,8 +10,12 @@
 #include "config/topic_config.h"
 #include "record/compression.h"
 #include "replica/replica.h"
+#include "replication/alter_partition_sender.h"
 #include "replication/fetch_session.h"
+#include "replication/follower_reads.h"
+#include "replication/follower_sessions.h"
 #include "replication/partition_host.h"
+#include "replication/replica_fetcher.h"
 #include "replication/replication_services.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
@@ -31,6 +35,13 @@ class ReplicaManager {
   [[nodiscard]] base::Duration replica_lag_time_max() const;
   [[nodiscard]] PartitionHost& partitions() { return partitions_; }
   [[nodiscard]] FetchSessionCache& fetch_sessions() { return fetch_sessions_; }
+  [[nodiscard]] FollowerSessions& follower_sessions() { return follower_sessions_; }
+  [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
+  [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
+  // Whether consumers are sent to a replica in their rack (replica.selector.class).
+  [[nodiscard]] bool serves_from_followers() const { return serves_from_followers_; }
+  // stop() waits for the task.
+  void spawn(rt::Task<> task) { background_.spawn(std::move(task)); }
   // Of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
@@ -54,7 +65,9 @@ class ReplicaManager {
   rt::Task<> clear_strays(DeletedTopics deleted);
 
   // Sends the request to the controller and brings the answer to the partition.
-  void alter_partition(const base::TopicIdPartition& id, const replica::AlterPartition& change);
+  void alter_partition(const base::TopicIdPartition& id, const replica::AlterPartition& change) {
+    alter_partitions_.send(id, change);
+  }
   // The controller shall know that the replica lies there.
   void tell_directory(const base::TopicIdPartition& id, const base::DirectoryId& directory);
 
@@ -65,15 +78,20 @@ class ReplicaManager {
   [[nodiscard]] bool is_outdated(const storage::DataDirectory& directory,
                                  const base::TopicPartition& name,
                                  const metadata::Topic& topic) const;
-  rt::Task<> send_alter_partition(base::TopicIdPartition id, replica::AlterPartition change);
 
   ReplicationServices* node_;
   rt::Loop* loop_;
   Traffic* traffic_;
+  bool serves_from_followers_;
   FetchSessionCache fetch_sessions_;
+  FollowerSessions follower_sessions_;
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   PartitionHost partitions_;
+  // After the partitions, which their frames use.
+  FollowerReads follower_reads_;
+  ReplicaFetchers fetchers_;
+  AlterPartitionSender alter_partitions_;
   rt::Scope background_;  // last: its frames use the members above
 };
 

@@ -23,15 +23,19 @@ inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
 struct FoundTopic {
   const metadata::Topic* topic = nullptr;
   wire::ErrorCode error = wire::ErrorCode::kNone;  // when there is none
+  // The name to authorize before the error is told, or the error would reveal which topics exist.
+  // Empty for an unknown id.
+  std::string_view name;
 };
 
 [[nodiscard]] inline FoundTopic find_topic(const metadata::Image& image,
                                            const base::TopicName& name, const base::TopicId& id,
                                            bool by_id) {
   const metadata::Topic* topic = by_id ? image.topic(id) : image.topic(name.view());
-  if (topic != nullptr) return {.topic = topic};
-  return {.error =
-              by_id ? wire::ErrorCode::kUnknownTopicId : wire::ErrorCode::kUnknownTopicOrPartition};
+  if (topic != nullptr) return {.topic = topic, .name = topic->name.view()};
+  return {
+      .error = by_id ? wire::ErrorCode::kUnknownTopicId : wire::ErrorCode::kUnknownTopicOrPartition,
+      .name = by_id ? std::string_view() : name.view()};
 }
 
 }  // namespace moldau::broker

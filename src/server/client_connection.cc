@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/endian.h"
@@ -114,8 +115,8 @@ rt::Task<> ClientConnection::wait_for_room() {
   while (!closing_ && (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax)) {
     co_await changed_.wait();
   }
-  // The node's own channel to its controller never waits for clients.
-  if (listener_->kind == ListenerKind::kController) co_return;
+  // Controllers and followers never wait for clients.
+  if (listener_->kind == ListenerKind::kController || of_follower_) co_return;
   while (!closing_ && processor_->answer_budget().full()) {
     co_await processor_->answer_budget().returned(scope_.token());
   }
@@ -125,6 +126,7 @@ rt::Task<bool> ClientConnection::request_alone_ends() {
   const auto begun = co_await frames_.begin();
   // The client has closed its side: it may still read the answer, but it waits for nothing more.
   if (!begun) scope_.stop();
+  if (next_request_) next_request_->request_stop();
   while (begun && alone_ && !closing_) co_await changed_.wait();
   co_return begun && !closing_;
 }
@@ -191,6 +193,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   processor_->request_began(may_wait_for_others(api->key));
   if (!api->pipelined) {
     alone_ = true;
+    request.context.next_request = rt::StopToken(next_request_.emplace());
     scope_.spawn(serve_alone(*api, std::move(request), slot));
     co_return true;
   }
@@ -219,6 +222,7 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   if (slot.answer.frame && log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
+  if (slot.answer.to_follower && !std::exchange(of_follower_, true)) frames_.prefer();
   slot.ready = true;
   slot.request.ready = processor_->loop().now();
   slot.request.committing = slot.answer.committing;

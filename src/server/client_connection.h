@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <span>
 
 #include "base/time.h"
@@ -95,9 +96,11 @@ class ClientConnection {
   std::deque<Slot> slots_;  // in order of arrival; references stay valid
   rt::Signal changed_;
   bool closing_ = false;
-  std::size_t running_ = 0;    // slots without their answer
-  bool alone_ = false;         // a request is served that others may not overlap
-  base::Instant muted_until_;  // by the last answers
+  std::size_t running_ = 0;  // slots without their answer
+  bool alone_ = false;       // a request is served that others may not overlap
+  bool of_follower_ = false;
+  std::optional<rt::StopSource> next_request_;  // of the request that is served alone
+  base::Instant muted_until_;                   // by the last answers
   std::size_t unsent_bytes_ = 0;
   std::uint64_t sent_bytes_ = 0;
   bool sending_ = false;  // it is the peer who has to go on

@@ -7,7 +7,7 @@ bool FrameBudget::Share::fits(std::size_t bytes) const {
 }
 
 rt::Task<bool> FrameBudget::Share::take(std::size_t bytes, rt::StopToken token) {
-  const bool small = bytes_ + bytes <= kSmallFrameBytes;
+  const bool small = bytes_ + bytes <= small_bytes_;
   Line& line = budget_->line_of(*this);
   const bool someone_waits = line.turn.available() == 0;
   if (!small && !over_ && (!fits(bytes) || someone_waits)) {

@@ -20,6 +20,10 @@ namespace moldau::broker {
 // A frame up to this size waits for nobody: it fits the block that a connection receives into.
 inline constexpr std::size_t kSmallFrameBytes = std::size_t{8} << 10;
 
+// Nor does a follower's frame up to this size: produces that hold the budget wait for its fetch.
+// A full fetch of 200,000 partitions fits.
+inline constexpr std::size_t kFollowerFrameBytes = std::size_t{8} << 20;
+
 class FrameBudget {
  public:
   FrameBudget(rt::Loop& loop, std::size_t bytes_max)
@@ -29,10 +33,12 @@ class FrameBudget {
   class Share {
    public:
     // `known`: the connection has sent a whole frame before.
-    Share(FrameBudget& budget, bool known) : budget_(&budget), known_(known) {}
+    Share(FrameBudget& budget, bool known, std::size_t small_bytes = kSmallFrameBytes)
+        : budget_(&budget), known_(known), small_bytes_(small_bytes) {}
     Share(Share&& other) noexcept
         : budget_(other.budget_),
           known_(other.known_),
+          small_bytes_(other.small_bytes_),
           bytes_(std::exchange(other.bytes_, 0)),
           complete_(std::exchange(other.complete_, false)),
           over_(std::exchange(other.over_, false)) {}
@@ -62,6 +68,7 @@ class FrameBudget {
 
     FrameBudget* budget_;
     bool known_;
+    std::size_t small_bytes_;
     std::size_t bytes_ = 0;
     bool complete_ = false;
     bool over_ = false;

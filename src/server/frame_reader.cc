@@ -81,7 +81,7 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   const auto frame_size = static_cast<std::size_t>(size);
   const std::size_t staged_first = std::min(frame_size, kFrameStagingBytes);
   if (staged().size() < staged_first) CO_TRY(co_await stage(staged_first));
-  Frame frame{.bytes = {}, .share = FrameBudget::Share(*budget_, known_)};
+  Frame frame{.bytes = {}, .share = FrameBudget::Share(*budget_, known_, small_bytes_)};
   const bool trusted = sends_large_ && budget_->is_ample();
   const std::size_t first = std::min(frame_size, trusted ? kFrameFirstBytes : kFrameClaimBytes);
   if (!co_await frame.share.take(first, token)) co_return std::unexpected(FrameError::kStopped);

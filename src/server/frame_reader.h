@@ -60,6 +60,8 @@ class FrameReader {
   [[nodiscard]] bool waits_for_peer() const { return receiving_ != nullptr; }
   // And it has gone over the budget: no other large one can, until it is whole.
   [[nodiscard]] bool over_budget() const { return receiving_ != nullptr && receiving_->over(); }
+  // The peer is a follower.
+  void prefer() { small_bytes_ = kFollowerFrameBytes; }
 
  private:
   [[nodiscard]] base::Bytes staged() const {
@@ -79,6 +81,7 @@ class FrameReader {
   std::int32_t refused_size_ = 0;
   std::uint64_t received_bytes_ = 0;
   bool in_frame_ = false;
+  std::size_t small_bytes_ = kSmallFrameBytes;
   bool known_ = false;                             // a whole frame has come
   bool sends_large_ = false;                       // one above kFrameClaimBytes
   const FrameBudget::Share* receiving_ = nullptr;  // while the peer has to go on with its frame

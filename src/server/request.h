@@ -24,6 +24,8 @@ struct Answer {
   // Says that this node is not the active controller: who forwarded the request looks for the one
   // that is.
   bool not_controller = false;
+  // The connection is a follower's: from now on it never waits for memory that clients hold.
+  bool to_follower = false;
   // How long the connection is not read after this: quotas, and polls that may not wait.
   base::Milliseconds32 throttle{0};
   // What it tells of errors, for the metrics.

@@ -42,6 +42,8 @@ struct RequestContext {
   // Stops when the client has closed its side: nobody waits for a long poll any more. Only on the
   // loop of the connection; empty for requests that came another way.
   rt::StopToken peer_gone;
+  // The same, and also stops when another request waits behind this one.
+  rt::StopToken next_request;
 };
 
 }  // namespace moldau::broker

@@ -24,6 +24,9 @@ struct Traffic {
   std::uint64_t reads = 0;
   std::uint64_t read_bytes = 0;
   std::uint64_t reads_refused = 0;
+  // Between replicas; counted by loop only.
+  std::uint64_t replicated_in_bytes = 0;
+  std::uint64_t replicated_out_bytes = 0;
 
   void count_append(std::size_t bytes, std::uint64_t records) {
     ++appends;
@@ -43,6 +46,8 @@ struct Traffic {
     reads += other.reads;
     read_bytes += other.read_bytes;
     reads_refused += other.reads_refused;
+    replicated_in_bytes += other.replicated_in_bytes;
+    replicated_out_bytes += other.replicated_out_bytes;
     return *this;
   }
 };

@@ -121,7 +121,7 @@ def settings_without_effect(commands):
     commands.run("topic", "create", "limited", "-p", "1")
     for kind, name, setting in (("group", "crowd", "consumer.session.timeout.ms=50000"),
                                 ("client-metrics", "slow", "interval.ms=60000"),
-                                ("topic", "limited", "follower.replication.throttled.replicas=*"),
+                                ("topic", "limited", "local.retention.ms=60000"),
                                 ("broker", "all", "num.io.threads=9")):
         key = setting.split("=")[0]
         planned, = commands.document("config", "set", kind, name, setting, "--dry-run")

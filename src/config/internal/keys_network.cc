@@ -16,10 +16,10 @@ constexpr Key kNetworkRows[] = {
      Importance::kLow, Update::kPerBroker, kHonoured,
      "Which protocol a listener name stands for, as NAME:PROTOCOL,..."},
     {"inter.broker.listener.name", Type::kString, kNull, any(), Importance::kMedium,
-     Update::kReadOnly, kNoFetchers, "The listener that brokers use among themselves."},
+     Update::kReadOnly, kHonoured, "The listener that brokers use among themselves."},
     {"security.inter.broker.protocol", Type::kString, "PLAINTEXT",
      one_of("PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL"), Importance::kMedium, Update::kReadOnly,
-     kNoFetchers, "The protocol that brokers use among themselves, when no listener name is set."},
+     kHonoured, "The protocol that brokers use among themselves, when no listener name is set."},
     {"socket.send.buffer.bytes", Type::kInt, "102400", any(), Importance::kHigh, Update::kReadOnly,
      kHonoured, "Send buffer of a connection; -1 leaves it to the system."},
     // Not Kafka's default, 102400, which ends a connection's window there: docs/decisions/0002.

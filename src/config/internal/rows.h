@@ -23,8 +23,6 @@ inline constexpr std::string_view kNoSecurity = "TLS and SASL are not served yet
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";
 inline constexpr std::string_view kNoAuthorizer = "every client may do everything, as yet";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not served yet";
-inline constexpr std::string_view kNoQuotas =
-    "only quotas for what clients write, read and ask for are enforced yet";
 inline constexpr std::string_view kSystemBuffers =
     "the system sizes the buffers of such connections";
 inline constexpr std::string_view kOwnMetrics = "metrics are read from /metrics, without samples";
@@ -46,7 +44,9 @@ inline constexpr std::string_view kEvenMoves =
     "moves between data directories keep to their rate all the time";
 inline constexpr std::string_view kUnusedByKafka = "Kafka itself does not use it any more";
 
-inline constexpr std::string_view kNoFetchers = "nothing is replicated between nodes yet";
+inline constexpr std::string_view kEagerLeader = "a leader responds as soon as it has a record";
+inline constexpr std::string_view kFetcherEachCore = "each core has one fetcher for each leader";
+inline constexpr std::string_view kEvenThrottle = "a throttle keeps to its rate all the time";
 inline constexpr std::string_view kNoQueue =
     "requests do not queue; a connection's next one is read when those before it are served";
 inline constexpr std::string_view kSteadySetup = "the time does not grow with failures";

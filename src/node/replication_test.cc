@@ -1,0 +1,209 @@
+// Replication between three whole nodes: what an acknowledgement means, and how replicas become
+// equal again.
+#include "apis/follower_fetch.h"
+#include "node/cluster_test.h"
+#include "wire/delete_records_request.h"
+#include "wire/delete_records_response.h"
+
+namespace moldau::broker::testing {
+namespace replication {
+
+using wire::ErrorCode;
+using Ids = TestCluster::Ids;
+
+void expect_equal_replicas(TestCluster& cluster, int leader) {
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(leader, "t") == Ids{1, 2, 3}; }));
+  const std::string bytes = cluster.bytes(leader, "t");
+  EXPECT_FALSE(bytes.empty());
+  for (const int id : {1, 2, 3}) EXPECT_TRUE(cluster.bytes(id, "t") == bytes) << "node " << id;
+}
+
+void fill(TestCluster& cluster, int leader, int batches, const BatchSpec& batch = {}) {
+  for (int i = 0; i < batches; ++i)
+    ASSERT_EQ(cluster.produce(leader, "t", batch), ErrorCode::kNone);
+}
+
+ErrorCode delete_below(TestCluster& cluster, int leader, std::int64_t offset) {
+  wire::DeleteRecordsRequest request;
+  request.timeout_ms = 20s;
+  request.topics.emplace_back().name = base::TopicName("t");
+  request.topics.back().partitions.emplace_back().offset = base::Offset(offset);
+  const auto response = cluster.ask<wire::DeleteRecordsResponse>(leader, request);
+  return response.topics.at(0).partitions.at(0).error_code;
+}
+
+void set_config(TestCluster& cluster, std::int8_t type, const std::string& name,
+                const std::string& key, const std::string& value) {
+  wire::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = type;
+  resource.resource_name = name;
+  resource.configs.emplace_back().name = key;
+  resource.configs.back().value = value;
+  const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(1, request);
+  ASSERT_EQ(response.responses.at(0).error_code, ErrorCode::kNone);
+}
+
+TEST(Replication, AnAcknowledgedRecordIsDurableOnEveryInSyncReplica) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  cluster.machine(3).disk_faults().slowness = 20;
+  for (int i = 1; i <= 10; ++i) {
+    ASSERT_EQ(cluster.produce(1, "t"), ErrorCode::kNone);
+    for (const int id : {1, 2, 3}) EXPECT_EQ(cluster.durable_end(id, "t"), i) << "node " << id;
+  }
+  expect_equal_replicas(cluster, 1);
+  EXPECT_EQ(cluster.produce(2, "t"), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(part_of(cluster.fetch(2, "t", 0), 0).error_code, ErrorCode::kNotLeaderOrFollower);
+}
+
+TEST(Replication, ANewPartitionDoesNotWaitForTheLongPollOfOthers) {
+  TestCluster cluster({{"replica.fetch.wait.max.ms", "20000"}});
+  cluster.create("earlier", {1, 2, 3}, {}, 2);
+  cluster.world.run_for(1s);
+  cluster.create("t", {1, 2, 3});
+  EXPECT_EQ(cluster.produce(1, "t", {}, -1, 5s), ErrorCode::kNone);
+}
+
+TEST(Replication, AFormerLeaderDropsWhatOnlyItHad) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 3);
+  cluster.isolate(1);
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(cluster.produce(1, "t", {}, 1), ErrorCode::kNone);
+  EXPECT_EQ(cluster.produce(1, "t", {}, -1, 1s), ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(offsets_of(cluster.fetch(1, "t", 0), 0).size(), 3U) << "only what is committed";
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(2, "t") == Ids{2, 3}; }));
+  fill(cluster, 2, 2, {.value_bytes = 77});
+  cluster.isolate(1, false);
+  expect_equal_replicas(cluster, 2);
+  EXPECT_EQ(cluster.durable_end(1, "t"), 5);
+}
+
+TEST(Replication, BelowMinIsrAcksAllIsRefusedUntilAFollowerIsBack) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2});
+  fill(cluster, 1, 1);
+  cluster.crash(2, sim::CrashKind::kPower);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(1, "t") == Ids{1}; }));
+  EXPECT_EQ(cluster.produce(1, "t"), ErrorCode::kNotEnoughReplicas);
+  cluster.restart(2);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(1, "t") == Ids{1, 2}; }));
+  EXPECT_EQ(cluster.produce(1, "t"), ErrorCode::kNone);
+}
+
+TEST(Replication, TheNextLeaderRecognisesAProducersRetry) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  const BatchSpec batch{.records = 4, .producer_id = 7, .sequence = 0};
+  fill(cluster, 1, 1, batch);
+  cluster.crash(1);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(2, "t") == Ids{2, 3}; }));
+  fill(cluster, 2, 1, batch);
+  EXPECT_EQ(cluster.durable_end(2, "t"), 4);
+}
+
+TEST(Replication, DeleteRecordsWaitsForFollowersAndOneThatWasAwayStartsAnew) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 1, {.records = 10});
+  cluster.stop(3);
+  fill(cluster, 1, 3, {.records = 10});
+  // Inside a batch, which the follower then gets whole.
+  ASSERT_EQ(delete_below(cluster, 1, 25), ErrorCode::kNone);
+  EXPECT_EQ(cluster.partition(2, "t")->log()->log_start_offset(), base::Offset(25));
+  cluster.restart(3);
+  expect_equal_replicas(cluster, 1);
+  EXPECT_TRUE(cluster.eventually(
+      [&] { return cluster.partition(3, "t")->log()->log_start_offset() == base::Offset(25); }));
+}
+
+TEST(Replication, AConsumerIsSentToTheReplicaInItsRack) {
+  TestCluster cluster(TestCluster::Settings{
+      {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}});
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 2);
+  const wire::FetchResponse redirected = cluster.fetch(1, "t", 0, "rack3");
+  EXPECT_EQ(part_of(redirected, 0).preferred_read_replica, base::BrokerId(3));
+  EXPECT_EQ(bytes_of(redirected, 0), 0U);
+  cluster.world.run_for(100ms);
+  EXPECT_EQ(offsets_of(cluster.fetch(3, "t", 0, "rack3"), 0).size(), 2U);
+  for (const char* rack : {"rack1", "elsewhere", ""}) {
+    EXPECT_EQ(offsets_of(cluster.fetch(1, "t", 0, rack), 0).size(), 2U) << rack;
+  }
+}
+
+TEST(Replication, AThrottleSlowsOnlyAReplicaThatIsOutOfSync) {
+  for (const std::string side : {"leader", "follower"}) {
+    TestCluster cluster(TestCluster::Settings{{"replica.fetch.max.bytes", "20000"}});
+    cluster.create("t", {1, 2, 3}, {{side + ".replication.throttled.replicas", "*"}});
+    set_config(cluster, 4, "", side + ".replication.throttled.rate", "10000");
+    cluster.stop(3);
+    const base::Instant began = cluster.world.now();
+    fill(cluster, 1, 40, {.value_bytes = 10'000});
+    EXPECT_LT(cluster.world.now() - began, 10s) << side;
+    cluster.restart(3);
+    ASSERT_TRUE(cluster.eventually([&] { return cluster.durable_end(3, "t") > 0; }));
+    cluster.world.run_for(10s);
+    EXPECT_GE(cluster.durable_end(3, "t"), 8) << side;
+    EXPECT_LE(cluster.durable_end(3, "t"), 15) << side;
+    set_config(cluster, 4, "", side + ".replication.throttled.rate", "100000000");
+    EXPECT_TRUE(cluster.eventually([&] { return cluster.durable_end(3, "t") == 40; }, 5s)) << side;
+  }
+}
+
+TEST(Replication, AnIdlePartitionCostsAFetchNothing) {
+  TestCluster cluster;
+  cluster.create("idle", {1, 2, 3}, {}, 50);
+  cluster.create("t", {1, 2, 3});
+  cluster.world.run_for(2s);
+  wire::FetchRequest request = TestNode::fetch_request("t", {{0, 0}});
+  auto& idle = request.topics.emplace_back();
+  idle.topic = base::TopicName("idle");
+  for (int i = 0; i < 50; ++i) idle.partitions.emplace_back().partition = base::PartitionIndex(i);
+  request.replica_id = base::BrokerId(3);
+  request.session_epoch = kInitialSessionEpoch;
+  cluster.isolate(3);  // The test fetches in its name.
+  const auto ask = [&] {
+    request.max_wait_ms = 10ms;
+    RequestContext context{.listener = cluster.broker(1).listener("PLAINTEXT"),
+                           .api_version = kTestedFetchVersion};
+    base::Duration waited(0);
+    const wire::FetchResponse response = sim::run_task(
+        cluster.world, cluster.machine(1).loop(0),
+        handle_follower_fetch(&cluster.broker(1).shard(0), std::move(context), request, &waited));
+    EXPECT_EQ(response.error_code, ErrorCode::kNone);
+    request.session_id = response.session_id;
+    ++request.session_epoch;
+    request.topics.clear();
+    std::size_t partitions = 0;
+    for (const auto& topic : response.responses) partitions += topic.partitions.size();
+    return partitions;
+  };
+  EXPECT_EQ(ask(), 51U);
+  EXPECT_EQ(ask(), 0U);
+  ASSERT_EQ(cluster.produce(1, "t", {}, 1), ErrorCode::kNone);
+  EXPECT_EQ(ask(), 1U);
+}
+
+TEST(Replication, ALeaderWithAFullDiskHandsOverAndCatchesUpLater) {
+  TestCluster cluster(TestCluster::Settings{{"moldau.disk.reserve.bytes", "4194304"}});
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 1);
+  sim::Node& full = cluster.machine(1);
+  const auto space = sim::run_task(cluster.world, full.loop(0), full.disk().space("/data")).value();
+  full.disk_options().capacity_bytes =
+      space.total_bytes - space.free_bytes + (std::uint64_t{5} << 20);
+  cluster.world.run_for(6s);
+  const BatchSpec large{.value_bytes = 200'000};
+  for (int i = 0; i < 100 && cluster.produce(1, "t", large) == ErrorCode::kNone;) ++i;
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.leads(2, "t"); }, 5s));
+  const base::Instant began = cluster.world.now();
+  fill(cluster, 2, 3, large);
+  EXPECT_LT(cluster.world.now() - began, 5s) << "the full replica does not hold up producers";
+  full.disk_options().capacity_bytes.reset();
+  expect_equal_replicas(cluster, 2);
+}
+
+}  // namespace replication
+}  // namespace moldau::broker::testing

@@ -1,0 +1,269 @@
+#include "replication/follower_reads.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "replication/replica_manager.h"
+#include "rt/timed_event.h"
+
+namespace moldau::broker {
+
+// The partitions of one session on one loop.
+class FollowerSlice {
+ public:
+  explicit FollowerSlice(ReplicaManager& replicas) : replicas_(&replicas) {}
+
+  rt::Task<FollowerNews> fetch(FollowerFetch asked);
+  void end_wait() {
+    ended_ = true;
+    if (waiting_ != nullptr) waiting_->set();
+  }
+  [[nodiscard]] bool lost() const { return lost_; }
+  [[nodiscard]] bool idle_since(base::Instant then) const { return used_at_ < then; }
+
+ private:
+  // kTaken: the entry is being looked at or waits for its read, which will see any further change.
+  enum class Stage : std::uint8_t { kUnchanged, kChanged, kTaken };
+
+  struct Entry final : FollowerWatch {
+    Entry(FollowerSlice& of, const base::TopicIdPartition& named) : slice(&of), id(named) {}
+    void partition_changed(bool urgent) override { slice->mark_changed(*this, urgent); }
+    void displaced() override {
+      slice->lost_ = true;
+      slice->end_wait();
+    }
+
+    FollowerSlice* slice;
+    base::TopicIdPartition id;
+    replica::FetchPosition position;
+    base::Offset log_start{-1};  // the follower's
+    std::size_t bytes_max = 0;
+    base::Offset sent_high_watermark{-1};
+    base::Offset sent_log_start{-1};
+    std::uint64_t counted_in = 0;  // the last fetch that counted as the follower's progress
+    std::uint64_t listed_in = 0;   // the last fetch whose response has an item of it
+    std::size_t item = 0;
+    Stage stage = Stage::kUnchanged;
+  };
+
+  void take_changes(const FollowerFetch& asked);
+  void mark_changed(Entry& entry, bool urgent);
+  rt::Task<> read_changed();
+  // The read that the entry needs; nothing when it is done with.
+  [[nodiscard]] std::optional<ReadTerms> look_at(Entry& entry);
+  void take(Entry& entry, ReadOutcome outcome);
+  [[nodiscard]] wire::FetchResponse::PartitionData& item_of(Entry& entry);
+
+  ReplicaManager* replicas_;
+  std::map<base::TopicIdPartition, Entry> entries_;
+  std::deque<base::TopicIdPartition> changed_;
+  // For the next fetch: first those whose records did not fit, so that all get their turn.
+  std::vector<base::TopicIdPartition> held_back_;
+  std::vector<base::TopicIdPartition> again_;
+  bool lost_ = false;
+  base::Instant used_at_ = base::kNever;  // kNever during a fetch
+
+  // Of the fetch that is under way.
+  std::uint64_t fetch_number_ = 0;
+  FollowerNews news_;
+  base::Instant deadline_;
+  std::size_t bytes_left_ = 0;
+  bool has_records_ = false;
+  bool ended_ = false;
+  rt::TimedEvent* waiting_ = nullptr;
+};
+
+rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
+  rt::Loop& loop = replicas_->loop();
+  used_at_ = base::kNever;
+  ++fetch_number_;
+  deadline_ = asked.deadline;
+  bytes_left_ = asked.bytes_max;
+  has_records_ = false;
+  ended_ = false;
+  take_changes(asked);
+  replicas_->log_store().reader_came();
+  for (;;) {
+    co_await read_changed();
+    if (ended_ || lost_ || loop.now() >= deadline_) break;
+    rt::TimedEvent event(loop, deadline_);
+    const base::Instant since = loop.now();
+    waiting_ = &event;
+    co_await event.wait();
+    waiting_ = nullptr;
+    news_.waited += loop.now() - since;
+  }
+  replicas_->log_store().reader_left();
+  used_at_ = loop.now();
+  news_.session_lost = lost_;
+  co_return std::exchange(news_, {});
+}
+
+void FollowerSlice::take_changes(const FollowerFetch& asked) {
+  for (const base::TopicIdPartition& id : asked.forgotten) entries_.erase(id);
+  for (auto* ids : {&held_back_, &again_}) {
+    for (const base::TopicIdPartition& id : *ids) {
+      if (const auto found = entries_.find(id); found != entries_.end()) {
+        mark_changed(found->second, false);
+      }
+    }
+    ids->clear();
+  }
+  for (const FetchTarget& target : asked.changed) {
+    const base::TopicIdPartition id{.topic_id = target.topic_id, .partition = target.partition};
+    Entry& entry = entries_.try_emplace(id, *this, id).first->second;
+    entry.position = {.fetch_offset = target.fetch_offset,
+                      .current_leader_epoch = target.current_leader_epoch,
+                      .last_fetched_epoch = target.last_fetched_epoch,
+                      .replica = asked.follower,
+                      .broker_epoch = asked.broker_epoch,
+                      .isolation = replica::Isolation::kLogEnd};
+    entry.log_start = target.log_start_offset;
+    entry.bytes_max = static_cast<std::size_t>(std::max(target.bytes_max, 0));
+    // The follower may have ignored the last response about this partition.
+    entry.sent_high_watermark = base::kNoOffset;
+    entry.sent_log_start = base::kNoOffset;
+    mark_changed(entry, false);
+  }
+}
+
+void FollowerSlice::mark_changed(Entry& entry, bool urgent) {
+  if (entry.stage == Stage::kUnchanged) {
+    entry.stage = Stage::kChanged;
+    changed_.push_back(entry.id);
+  }
+  if (urgent && waiting_ != nullptr) waiting_->set();
+}
+
+rt::Task<> FollowerSlice::read_changed() {
+  // First the progress of all: it releases producers, who should not wait for reads from the disk.
+  std::vector<std::pair<Entry*, ReadTerms>> reads;
+  while (!changed_.empty() && !lost_) {
+    while (!changed_.empty()) {
+      const auto found = entries_.find(changed_.front());
+      changed_.pop_front();
+      if (found == entries_.end() || found->second.stage != Stage::kChanged) continue;
+      found->second.stage = Stage::kTaken;
+      if (const auto terms = look_at(found->second)) reads.emplace_back(&found->second, *terms);
+    }
+    for (auto& [entry, terms] : reads) {
+      entry->stage = Stage::kUnchanged;
+      terms.bytes_max = std::min(terms.bytes_max, bytes_left_);
+      terms.at_least_one_batch = !has_records_;
+      Partition* partition = entry->partition();
+      std::optional<ReadOutcome> outcome =
+          ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
+      if (partition != nullptr) outcome = partition->try_read(terms);
+      take(*entry, outcome ? std::move(*outcome) : co_await partition->read(terms));
+    }
+    reads.clear();
+    if (ended_) break;
+  }
+}
+
+std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
+  Partition* partition = replicas_->partitions().find_awake(entry.id);
+  ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
+  if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
+  if (outcome.error == wire::ErrorCode::kNone && !outcome.decision.diverging) {
+    partition->watch_for(entry.position.replica, entry);
+    // Only a request shows where the follower is. Once for each, or a wait would count as one.
+    if (std::exchange(entry.counted_in, fetch_number_) != fetch_number_) {
+      partition->follower_fetched(entry.position, entry.log_start);
+      outcome = partition->check_follower_fetch(entry.position);
+    }
+    const bool in_sync = partition->is_in_sync(entry.position.replica);
+    // Each fetch is its next chance to join the ISR.
+    if (!in_sync) again_.push_back(entry.id);
+    if (outcome.decision.upto > entry.position.fetch_offset) {
+      const base::Instant free_at = replicas_->node().throttles().leader.free_at();
+      if (in_sync || !partition->throttled_as_leader() || free_at <= replicas_->loop().now()) {
+        return ReadTerms{.position = entry.position, .bytes_max = entry.bytes_max};
+      }
+      deadline_ = std::min(deadline_, free_at);
+      held_back_.push_back(entry.id);
+      outcome.decision.upto = entry.position.fetch_offset;
+    }
+  }
+  entry.stage = Stage::kUnchanged;
+  take(entry, std::move(outcome));
+  return std::nullopt;
+}
+
+void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
+  const replica::FetchDecision& decision = outcome.decision;
+  if (outcome.error != wire::ErrorCode::kNone) {
+    fill_partition_data(item_of(entry), outcome);
+    ended_ = true;
+    entries_.erase(base::TopicIdPartition(entry.id));
+    return;
+  }
+  const std::size_t bytes = outcome.records.size();
+  const bool high_watermark_moved =
+      std::exchange(entry.sent_high_watermark, decision.high_watermark) != decision.high_watermark;
+  const bool start_moved =
+      std::exchange(entry.sent_log_start, decision.log_start) != decision.log_start;
+  if (bytes > 0 || decision.diverging) {
+    // Should the follower drop the response, it gets the same again.
+    again_.push_back(entry.id);
+    ended_ = true;
+  } else if (decision.upto > entry.position.fetch_offset) {
+    held_back_.push_back(entry.id);
+  }
+  // DeleteRecords waits for the follower's start, and consumers may for its high watermark.
+  if (start_moved && entry.log_start < decision.log_start) ended_ = true;
+  if (high_watermark_moved && replicas_->serves_from_followers()) ended_ = true;
+  if (bytes == 0 && !decision.diverging && !high_watermark_moved && !start_moved) return;
+  const Partition* partition = entry.partition();
+  if (bytes > 0 && partition != nullptr && partition->throttled_as_leader() &&
+      !partition->is_in_sync(entry.position.replica)) {
+    replicas_->node().throttles().leader.charge(bytes, replicas_->loop().now());
+  }
+  has_records_ = has_records_ || bytes > 0;
+  bytes_left_ -= std::min(bytes_left_, bytes);
+  fill_partition_data(item_of(entry), outcome);
+}
+
+wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {
+  if (std::exchange(entry.listed_in, fetch_number_) != fetch_number_) {
+    entry.item = news_.items.size();
+    FollowerNews::Item& item = news_.items.emplace_back();
+    item.topic_id = entry.id.topic_id;
+    item.data.partition_index = entry.id.partition;
+  }
+  return news_.items[entry.item].data;
+}
+
+FollowerReads::FollowerReads(ReplicaManager& replicas) : replicas_(&replicas) {}
+FollowerReads::~FollowerReads() = default;
+
+rt::Task<FollowerNews> FollowerReads::fetch(FollowerFetch asked) {
+  const FollowerSessionKey key = asked.session;
+  const bool last = asked.last;
+  if (asked.first) {
+    drop_idle();
+    slices_.emplace(key, std::make_unique<FollowerSlice>(*replicas_));
+  }
+  const auto found = slices_.find(key);
+  if (found == slices_.end()) co_return FollowerNews{.session_lost = true};
+  FollowerNews news{.session_lost = true};
+  if (!found->second->lost()) news = co_await found->second->fetch(std::move(asked));
+  if (last || news.session_lost) slices_.erase(key);
+  co_return news;
+}
+
+void FollowerReads::end_wait(const FollowerSessionKey& session) {
+  if (const auto found = slices_.find(session); found != slices_.end()) found->second->end_wait();
+}
+
+void FollowerReads::drop_idle() {
+  const base::Instant now = replicas_->loop().now();
+  std::erase_if(slices_, [&](const auto& named) {
+    const FollowerSlice& slice = *named.second;
+    return slice.idle_since(slice.lost() ? base::kNever : now - kFollowerSessionIdleMax);
+  });
+}
+
+}  // namespace moldau::broker

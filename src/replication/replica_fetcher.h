@@ -1,0 +1,118 @@
+// ReplicaFetcher copies the partitions of one loop that one other broker leads, over one connection
+// and one incremental fetch session. It asks for an offset only when everything below is durable
+// here, because the leader counts a fetch as the acknowledgement. A partition that has to be
+// loaded, truncated or tried again later leaves the session meanwhile, so it delays no other one.
+// One loop. Behaviour: KIP-101, KIP-227, KIP-320, KIP-595 (truncation by the fetch response).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "client/channel.h"
+#include "replication/partition.h"
+#include "rt/scope.h"
+#include "rt/sync.h"
+#include "rt/timed_event.h"
+#include "server/paced_log.h"
+#include "wire/fetch_request.h"
+#include "wire/fetch_response.h"
+
+namespace moldau::broker {
+
+class ReplicaFetcher {
+ public:
+  ReplicaFetcher(ReplicaManager& replicas, base::BrokerId leader);
+
+  // The partition follows this leader in its current leader epoch, until remove().
+  void add(Partition& partition);
+  void remove(const base::TopicIdPartition& id);
+  // After all partitions were removed.
+  rt::Task<> stop();
+
+ private:
+  struct Followed {
+    Partition* partition = nullptr;
+    std::uint64_t serial = 0;  // another one after each add()
+    bool ready = false;        // it may be fetched
+    bool in_session = false;
+    bool moving_start = false;
+    base::Offset leader_start{0};
+    base::Duration backoff{0};
+  };
+  // Names a partition across a wait, during which it may leave and come again.
+  struct Ticket {
+    base::TopicIdPartition id;
+    std::uint64_t serial = 0;
+  };
+  using PartitionData = wire::FetchResponse::PartitionData;
+
+  // replica_fetcher.cc: the connection and the session.
+  rt::Task<> run();
+  rt::Task<bool> connect();
+  rt::Task<bool> fetch_once();
+  rt::Task<> pause(base::Duration time);
+  rt::Task<> end_long_poll();
+  [[nodiscard]] wire::FetchRequest empty_request() const;
+  [[nodiscard]] wire::FetchRequest next_request();
+  void reset_session();
+  void report_connection(std::string_view error);
+  [[nodiscard]] Followed* find(const Ticket& ticket);
+  [[nodiscard]] static Ticket ticket_of(const Followed& followed);
+  void changed(const base::TopicIdPartition& id);
+  void leave_session(Followed& followed);
+
+  // replica_fetcher_partitions.cc: what a response means for a partition.
+  rt::Task<> take_response(wire::FetchResponse response);
+  // True when records were appended.
+  bool take_partition(Followed& followed, const PartitionData& data);
+  bool append(Followed& followed, const base::ByteChain& records);
+  void take_error(Followed& followed, wire::ErrorCode error);
+  void retry_later(Followed& followed, std::string_view error);
+  // Lets the partition join the session once its log is loaded and durable, not before `delay`.
+  rt::Task<> make_ready(Ticket ticket, base::Duration delay);
+  rt::Task<> truncate(Ticket ticket, Truncation truncation,
+                      std::vector<record::StoredBatch> then_append);
+  rt::Task<> return_into_range(Ticket ticket);
+  rt::Task<std::optional<base::Offset>> ask_offset(Ticket ticket, base::Timestamp which);
+  rt::Task<> follow_log_start(Ticket ticket);
+
+  ReplicaManager* replicas_;
+  base::BrokerId leader_;
+  std::map<base::TopicIdPartition, Followed> followed_;
+  std::uint64_t serial_ = 0;
+  // What the next request has to tell the leader.
+  std::set<base::TopicIdPartition> changed_;
+  std::set<base::TopicIdPartition> forgotten_;
+  std::size_t in_session_ = 0;
+  std::int32_t session_id_ = 0;
+  std::int32_t session_epoch_ = 0;
+  base::BrokerEpoch broker_epoch_{-1};
+  std::shared_ptr<client::Channel> channel_;
+  bool polling_ = false;  // the leader may be waiting for records, and nothing hurries it
+  rt::TimedEvent* paused_ = nullptr;
+  rt::Semaphore loads_;
+  PacedLog connection_log_;
+  PacedLog partition_log_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+// The fetchers of one loop, one for each broker that has led a partition of it.
+class ReplicaFetchers {
+ public:
+  explicit ReplicaFetchers(ReplicaManager& replicas) : replicas_(&replicas) {}
+
+  [[nodiscard]] ReplicaFetcher& of_leader(base::BrokerId leader);
+  rt::Task<> stop();
+
+ private:
+  ReplicaManager* replicas_;
+  std::map<base::BrokerId, std::unique_ptr<ReplicaFetcher>> fetchers_;
+};
+
+}  // namespace moldau::broker

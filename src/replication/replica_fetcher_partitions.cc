@@ -1,0 +1,267 @@
+// The half of ReplicaFetcher that acts on single partitions: appends, truncation, and the way back
+// into the session after an error.
+#include <algorithm>
+#include <chrono>
+#include <expected>
+#include <string>
+#include <utility>
+
+#include "replication/replica_fetcher.h"
+#include "replication/replica_manager.h"
+#include "rt/sleep.h"
+#include "wire/list_offsets_request.h"
+#include "wire/list_offsets_response.h"
+
+namespace moldau::broker {
+namespace {
+
+// After a change of leader most errors say only that one side has not seen it yet.
+constexpr base::Duration kPartitionBackoffMin = std::chrono::milliseconds(5);
+constexpr base::Timestamp kLatestOffset{-1};
+constexpr base::Timestamp kEarliestOffset{-2};
+
+bool is_metadata_lag(wire::ErrorCode error) {
+  using enum wire::ErrorCode;
+  return error == kNotLeaderOrFollower || error == kFencedLeaderEpoch ||
+         error == kUnknownLeaderEpoch || error == kUnknownTopicId ||
+         error == kUnknownTopicOrPartition || error == kLeaderNotAvailable;
+}
+
+// The whole batches; Apache Kafka may end with a part of one.
+std::expected<std::vector<record::StoredBatch>, std::string> checked_batches(
+    const base::ByteChain& records) {
+  std::vector<record::StoredBatch> batches;
+  record::BatchIterator iterator(records.flatten());
+  for (;;) {
+    const auto next = iterator.next();
+    if (!next) return std::unexpected("the leader sent a malformed batch");
+    const std::optional<record::BatchView>& batch = *next;
+    if (!batch) return batches;
+    if (batch->magic() != record::kMagic2) {
+      return std::unexpected(
+          "the leader has records in a format older than Kafka 0.11's, which "
+          "cannot be copied; wait until retention has removed them");
+    }
+    if (!batch->check_crc())
+      return std::unexpected("the leader sent a batch with a wrong checksum");
+    batches.push_back(batch->stored());
+  }
+}
+
+// Where the two logs last agree. When this log lacks the leader's epoch, the next fetch may find
+// that they part even earlier.
+base::Offset common_end(const storage::Log& log, base::LeaderEpoch epoch, base::Offset leader_end) {
+  const base::Offset own_end = log.end_offset_for_epoch(epoch).end_offset;
+  return std::min(leader_end, own_end == base::kNoOffset ? log.end_offset() : own_end);
+}
+
+}  // namespace
+
+rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
+  storage::LogStore& store = replicas_->log_store();
+  std::vector<Ticket> appended;
+  for (const auto& topic : response.responses) {
+    for (const PartitionData& data : topic.partitions) {
+      while (data.records && !data.records->empty() && !store.has_room()) {
+        co_await store.room(scope_.token());
+        if (scope_.stop_requested()) co_return;
+      }
+      // What left the session since the request is of a log that may have changed.
+      const auto found = followed_.find({topic.topic_id, data.partition_index});
+      if (found == followed_.end() || !found->second.in_session) continue;
+      if (take_partition(found->second, data)) appended.push_back(ticket_of(found->second));
+    }
+  }
+  response = {};
+  for (const Ticket& ticket : appended) {
+    Followed* followed = find(ticket);
+    if (followed == nullptr) continue;
+    const Partition::Use use(*followed->partition);
+    storage::Log& log = *followed->partition->log();
+    const auto durable = co_await log.wait_durable(log.end_offset());
+    followed = find(ticket);
+    if (followed == nullptr) continue;
+    if (!durable) {
+      retry_later(*followed, durable.error().message);
+    } else if (followed->ready) {
+      changed(ticket.id);
+    }
+  }
+}
+
+bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& data) {
+  if (data.error_code != wire::ErrorCode::kNone) {
+    take_error(followed, data.error_code);
+    return false;
+  }
+  Partition& partition = *followed.partition;
+  const Ticket ticket = ticket_of(followed);
+  if (data.diverging_epoch.end_offset != base::kNoOffset) {
+    leave_session(followed);
+    const base::Offset end =
+        common_end(*partition.log(), data.diverging_epoch.epoch, data.diverging_epoch.end_offset);
+    scope_.spawn(truncate(ticket, {.end = end}, {}));
+    return false;
+  }
+  followed.leader_start = data.log_start_offset;
+  const bool appended = data.records && !data.records->empty() && append(followed, *data.records);
+  if (find(ticket) == nullptr || !followed.ready) return false;
+  followed.backoff = base::Duration(0);
+  partition.set_leader_high_watermark(data.high_watermark);
+  if (followed.leader_start > partition.log()->log_start_offset() &&
+      !std::exchange(followed.moving_start, true)) {
+    scope_.spawn(follow_log_start(ticket));
+  }
+  if (!appended || !partition.throttled_as_follower()) return appended;
+  ReplicationThrottle& throttle = replicas_->node().throttles().follower;
+  const base::Instant now = replicas_->loop().now();
+  throttle.charge(data.records->size(), now);
+  if (throttle.free_at() <= now) return true;
+  leave_session(followed);
+  scope_.spawn(make_ready(ticket, base::Duration(0)));
+  return false;
+}
+
+bool ReplicaFetcher::append(Followed& followed, const base::ByteChain& records) {
+  auto batches = checked_batches(records);
+  if (!batches) retry_later(followed, batches.error());
+  if (!batches || batches->empty()) return false;
+  const Ticket ticket = ticket_of(followed);
+  const base::Offset first = batches->front().header.base_offset;
+  if (first < followed.partition->log()->end_offset()) {
+    // DeleteRecords has put the leader's log start, where this log began, inside a batch.
+    leave_session(followed);
+    scope_.spawn(truncate(ticket, {.end = first}, std::move(*batches)));
+    return false;
+  }
+  const auto appended = followed.partition->append_fetched(std::move(*batches));
+  // A replica that cannot append may have left this fetcher.
+  if (!appended && find(ticket) != nullptr) retry_later(followed, appended.error().message);
+  return appended.has_value();
+}
+
+void ReplicaFetcher::take_error(Followed& followed, wire::ErrorCode error) {
+  if (error == wire::ErrorCode::kOffsetOutOfRange) {
+    leave_session(followed);
+    scope_.spawn(return_into_range(ticket_of(followed)));
+    return;
+  }
+  retry_later(followed, is_metadata_lag(error) ? "" : wire::to_string(error));
+}
+
+void ReplicaFetcher::retry_later(Followed& followed, std::string_view error) {
+  if (!error.empty()) {
+    partition_log_.write(base::LogLevel::kWarn,
+                         "cannot copy {}-{} from broker {}: {}; trying again",
+                         {followed.partition->topic().view(),
+                          followed.partition->id().partition.value(), leader_.value(), error});
+  }
+  const base::Duration longest = replicas_->node().config().replication.fetch_backoff;
+  followed.backoff = std::max(kPartitionBackoffMin, std::min(2 * followed.backoff, longest));
+  leave_session(followed);
+  scope_.spawn(make_ready(ticket_of(followed), followed.backoff));
+}
+
+rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
+  rt::Loop& loop = replicas_->loop();
+  if (delay.count() > 0) co_await rt::sleep_for(loop, delay, scope_.token());
+  // In short steps, since the throttle may be lifted or the replica get in sync.
+  const ReplicationThrottle& throttle = replicas_->node().throttles().follower;
+  while (find(ticket) != nullptr && find(ticket)->partition->throttled_as_follower() &&
+         throttle.free_at() > loop.now()) {
+    co_await rt::sleep_until(
+        loop, std::min(throttle.free_at(), loop.now() + std::chrono::seconds(1)), scope_.token());
+  }
+  if (!co_await loads_.acquire(1, scope_.token())) co_return;
+  storage::Result<void> prepared;
+  if (const Followed* followed = find(ticket)) {
+    prepared = co_await followed->partition->prepare_to_follow();
+  }
+  loads_.release(1);
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  if (!prepared) co_return retry_later(*followed, prepared.error().message);
+  followed->ready = true;
+  changed(ticket.id);
+}
+
+rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
+                                    std::vector<record::StoredBatch> then_append) {
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  auto done = co_await followed->partition->truncate(truncation);
+  followed = find(ticket);
+  if (followed != nullptr && done && !then_append.empty()) {
+    done = followed->partition->append_fetched(std::move(then_append));
+    followed = find(ticket);
+  }
+  if (followed == nullptr) co_return;
+  if (!done) co_return retry_later(*followed, done.error().message);
+  // With the backoff growing, a truncation that changes nothing cannot spin.
+  retry_later(*followed, "");
+}
+
+rt::Task<std::optional<base::Offset>> ReplicaFetcher::ask_offset(Ticket ticket,
+                                                                 base::Timestamp which) {
+  const Followed* followed = find(ticket);
+  const std::shared_ptr<client::Channel> channel = channel_;
+  if (followed == nullptr || channel == nullptr || channel->closed()) co_return std::nullopt;
+  wire::ListOffsetsRequest request;
+  request.replica_id = replicas_->node_id();
+  auto& topic = request.topics.emplace_back();
+  topic.name = followed->partition->topic();
+  auto& asked = topic.partitions.emplace_back();
+  asked.partition_index = ticket.id.partition;
+  asked.current_leader_epoch = followed->partition->replica()->leader_epoch();
+  asked.timestamp = which;
+  const auto response = co_await channel->call<wire::ListOffsetsResponse>(std::move(request));
+  if (!response || response->topics.empty() || response->topics.front().partitions.empty()) {
+    co_return std::nullopt;
+  }
+  const auto& listed = response->topics.front().partitions.front();
+  if (listed.error_code != wire::ErrorCode::kNone || listed.offset < base::Offset(0)) {
+    co_return std::nullopt;
+  }
+  co_return listed.offset;
+}
+
+// Either retention on the leader has passed this log's end, or an unclean leader has less than it.
+rt::Task<> ReplicaFetcher::return_into_range(Ticket ticket) {
+  const std::optional<base::Offset> start = co_await ask_offset(ticket, kEarliestOffset);
+  const std::optional<base::Offset> end = co_await ask_offset(ticket, kLatestOffset);
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  const base::Offset own_end = followed->partition->log()->end_offset();
+  if (start && own_end < *start) {
+    co_await truncate(ticket, {.end = *start, .everything = true}, {});
+  } else if (end && own_end > *end) {
+    co_await truncate(ticket, {.end = *end}, {});
+  } else {
+    retry_later(*followed, "");
+  }
+}
+
+rt::Task<> ReplicaFetcher::follow_log_start(Ticket ticket) {
+  Followed* followed = find(ticket);
+  while (followed != nullptr) {
+    const Partition::Use use(*followed->partition);
+    storage::Log& log = *followed->partition->log();
+    // The rest follows with the response that raises the high watermark.
+    const base::Offset start = std::min(followed->leader_start, log.high_watermark());
+    const bool moves = start > log.log_start_offset();
+    const bool moved = moves && co_await log.delete_records_to(start);
+    followed = find(ticket);
+    if (!moved) break;
+  }
+  if (followed == nullptr) co_return;
+  followed->moving_start = false;
+  // The leader hears of the new start with the next fetch. An append under way asks for that
+  // itself.
+  const storage::Log& log = *followed->partition->log();
+  if (followed->ready && log.durable_end() == log.end_offset() &&
+      log.log_start_offset() >= followed->leader_start) {
+    changed(ticket.id);
+  }
+}
+
+}  // namespace moldau::broker
