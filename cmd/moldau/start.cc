@@ -147,7 +147,7 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded)
   co_await scope.stop_and_join();
   co_await node.stop();
   LOG_INFO(loop.log(), "server", "stopped");
-  co_return well ? kExitDone : kExitFailed;
+  co_return well && !node.left_unclean() ? kExitDone : kExitFailed;
 }
 
 int start(const StartOptions& options) {

@@ -355,6 +355,7 @@ rt::Task<> Broker::stop() {
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
         lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());
+    left_unclean_ = !closed;
     if (!closed) {
       LOG_ERROR(loop0().log(), "server",
                 "the data directories are not left clean: {error}; the next start recovers them",

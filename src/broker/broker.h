@@ -58,6 +58,8 @@ class Broker {
   void abort_start() { scope_.stop(); }
   // After start(), also one that failed.
   [[nodiscard]] rt::Task<> stop();
+  // After stop(): a data directory could not be closed cleanly.
+  [[nodiscard]] bool left_unclean() const { return left_unclean_; }
   // Ends when something happened that the node cannot go on with; says what.
   [[nodiscard]] rt::Task<std::string> failure(rt::StopToken token);
 
@@ -155,6 +157,7 @@ class Broker {
   std::atomic<bool> serving_ = false;
   std::atomic<std::int16_t> kraft_level_ = 0;
   bool storage_usable_ = false;  // recovered: may be closed with a clean marker
+  bool left_unclean_ = false;
   rt::Scope scope_;
 };
 

@@ -23,6 +23,7 @@
 #include "io/internal/open_file.h"
 #include "io/internal/shared.h"
 #include "io/internal/testing.h"
+#include "io/internal/transfer.h"
 #include "io/runtime.h"
 #include "rt/call.h"
 #include "rt/scope.h"
@@ -662,6 +663,25 @@ rt::Task<> close_at_once(Runtime& runtime, std::string folder) {
   EXPECT_EQ(::fcntl(descriptor, F_GETFD), -1);
 }
 TEST_P(DiskBackends, WhatWasOnlyReadIsClosedAtOnce) { run(1, close_at_once); }
+
+ssize_t read_nothing(int, const iovec*, int, off_t, int) { return 0; }
+
+// As Linux 5.9 and 5.10 may. Taken for the file's end, that made sound records look damaged.
+TEST_P(DiskBackends, ACachedReadOfNothingIsBelievedAtTheEndOfTheFileOnly) {
+  run(1, [](Runtime& runtime, std::string folder) -> rt::Task<> {
+    rt::Loop& loop = runtime.loop(0);
+    const rt::FileRef file = co_await open(loop, folder + "/file");
+    std::vector<std::byte> bytes = pattern(100);
+    EXPECT_TRUE(co_await loop.disk().write_at(file, 0, base::Bytes(bytes)));
+    for (const std::uint64_t position : {0U, 99U, 100U, 101U}) {
+      rt::DiskOperation operation;
+      operation.file = file;
+      operation.position = position;
+      operation.into = bytes;
+      EXPECT_EQ(internal::try_read(operation, &read_nothing), position >= 100) << position;
+    }
+  });
+}
 
 }  // namespace
 }  // namespace moldau::io

@@ -115,7 +115,10 @@ std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(
     return std::unexpected("its checksum is " + std::to_string(stored) + ", computed " +
                            std::to_string(computed));
   }
-  wire::Reader in(base::SharedBytes::copy_of(file.subspan(kSnapshotVersionBytes)));
+  // The file's size bounds what it decodes to; the budget of a request is too small.
+  static_assert(kProducersMax <= wire::kElementsMax);
+  wire::Reader in(base::SharedBytes::copy_of(file.subspan(kSnapshotVersionBytes)),
+                  wire::kDecodedBytesDefault + 4 * file.size());
   wire::ProducerSnapshot snapshot;
   const auto decoded = wire::decode(snapshot, version, in);
   if (!decoded) return std::unexpected(std::string(wire::to_string(decoded.error())));

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "storage/format.h"
 #include "storage/internal/checkpoint_file.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/random_id.h"
 #include "storage/internal/text.h"
 
@@ -38,7 +39,7 @@ base::BrokerEpoch parse_broker_epoch(std::string_view text) {
 }
 
 rt::Task<Result<std::string>> read_optional_file(rt::Disk& disk, std::string path) {
-  const auto content = co_await rt::read_file(disk, path);
+  const auto content = co_await internal::read_own_file(disk, path);
   if (content) co_return std::string(content->text());
   if (content.error().code == rt::IoErrorCode::kNotFound) co_return std::string();
   co_return io_error("read", path, content.error());
@@ -165,7 +166,7 @@ rt::Task<Result<void>> DataDirectory::make_durable() {
 
 rt::Task<Result<void>> DataDirectory::load_clean_shutdown() {
   const std::string path = path_ + "/" + std::string(internal::kCleanShutdownName);
-  const auto content = co_await rt::read_file(loop_->disk(), path);
+  const auto content = co_await internal::read_own_file(loop_->disk(), path);
   if (!content && content.error().code == rt::IoErrorCode::kNotFound) co_return Result<void>();
   if (!content) co_return io_error("read", path, content.error());
   clean_shutdown_ = CleanShutdown{.broker_epoch = parse_broker_epoch(content->text())};
@@ -179,6 +180,8 @@ rt::Task<Result<void>> DataDirectory::list_partitions() {
     if (!entry.is_directory || entry.name == kRemoteIndexCacheName) continue;
     if (entry.name == kMetadataLogName && options_.is_metadata_directory) continue;
     const auto name = parse_directory_name(entry.name);
+    // File systems and their snapshot tools make these. A topic's name may begin with a dot, too.
+    if (!name.has_value() && (entry.name == "lost+found" || entry.name.starts_with('.'))) continue;
     if (!name.has_value() || name->partition.topic.view() == kMetadataTopic) {
       co_return error(ErrorCode::kKafkaStorageError,
                       "data directory " + path_ + " holds " + entry.name +
@@ -188,6 +191,10 @@ rt::Task<Result<void>> DataDirectory::list_partitions() {
     const std::string path = path_ + "/" + entry.name;
     if (name->kind == PartitionDirectoryKind::kDelete) to_delete_.push_back(path);
     if (name->kind == PartitionDirectoryKind::kFuture) futures_.emplace(name->partition, path);
+    if (name->kind == PartitionDirectoryKind::kDelete ||
+        name->kind == PartitionDirectoryKind::kStray) {
+      renamed_away_.insert(name->partition);
+    }
   }
   co_return Result<void>();
 }
@@ -218,6 +225,7 @@ rt::Task<Result<void>> DataDirectory::load_checkpoints() {
         if (name == internal::kHighWatermarkName) metadata_high_watermark_ = offset;
       } else if (at == partitions_.end()) {
         checkpoints_name_others_ = true;
+        absent_[partition].*member = offset;
       } else {
         at->second.*member = offset;
       }

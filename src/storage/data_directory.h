@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -75,6 +76,10 @@ struct FoundPartition {
   bool outdated = false;
   // Another data directory has files of the log that cannot be read, and may be the newer ones.
   bool doubted = false;
+  // The checkpoints name it, and its directory is gone.
+  bool missing = false;
+  // It was a "-future" until this start, and no clean stop speaks for it.
+  bool promoted = false;
 };
 
 // .kafka_cleanshutdown as it was found at start.
@@ -103,7 +108,8 @@ struct DataDirectoryOptions {
 class DataDirectory {
  public:
   // Takes the lock and reads everything; writes nothing. Leftover "-delete" directories are listed
-  // in to_delete(). Refuses sub-directories that are no partitions, as Kafka does. The
+  // in to_delete(). Refuses sub-directories that are no partitions, as Kafka does, but not
+  // lost+found and hidden ones. The
   // clean-shutdown marker stays until Storage::recover() has used it.
   [[nodiscard]] static rt::Task<Result<std::unique_ptr<DataDirectory>>> open(
       rt::Loop& loop, DataDirectoryOptions options);
@@ -176,9 +182,12 @@ class DataDirectory {
   std::atomic<bool> cordoned_ = false;
   std::vector<std::string> to_delete_;
   std::multimap<base::TopicPartition, std::string> futures_;
-  bool checkpoints_name_others_ = false;  // partitions that are not there
-  bool recovery_points_lost_ = false;     // their file is damaged, or there is none
-  bool checkpoints_damaged_ = false;      // one of them
+  // What the checkpoints say of partitions without a directory, until recovery has decided.
+  std::map<base::TopicPartition, FoundPartition> absent_;
+  std::set<base::TopicPartition> renamed_away_;  // there is a "-delete" or "-stray" of the name
+  bool checkpoints_name_others_ = false;         // partitions that are not there
+  bool recovery_points_lost_ = false;            // their file is damaged, or there is none
+  bool checkpoints_damaged_ = false;             // one of them
 };
 
 }  // namespace moldau::storage

@@ -14,6 +14,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/index_check.h"
 #include "storage/internal/log_files.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/quarantine.h"
 #include "storage/internal/segment_scan.h"
 #include "storage/snapshot_files.h"
@@ -127,7 +128,7 @@ class LogCheck {
     const bool is_id = name == internal::kPartitionMetadataName;
     if (!snapshot && !is_txn_index && !is_epochs && !is_id) co_return Result<void>();
     const std::string path = path_of(name);
-    const auto content = co_await rt::read_file(disk(), path);
+    const auto content = co_await internal::read_own_file(disk(), path);
     if (!content) co_return io_error("read", path, content.error());
     std::string wrong;
     if (snapshot) {
@@ -242,8 +243,8 @@ class LogCheck {
         path_of(internal::file_name(bounds.base, internal::kOffsetIndexSuffix));
     const std::string times_path =
         path_of(internal::file_name(bounds.base, internal::kTimeIndexSuffix));
-    const auto offsets_file = co_await rt::read_file(disk(), offsets_path);
-    const auto times_file = co_await rt::read_file(disk(), times_path);
+    const auto offsets_file = co_await internal::read_own_file(disk(), offsets_path);
+    const auto times_file = co_await internal::read_own_file(disk(), times_path);
     std::vector<internal::OffsetEntry> offsets;
     std::vector<internal::TimeEntry> times;
     bool readable = offsets_file.has_value() && times_file.has_value();
@@ -396,7 +397,7 @@ rt::Task<Result<DirectoryNotes>> read_notes(rt::Disk& disk, std::string path) {
       {internal::kHighWatermarkName, &FoundPartition::high_watermark}};
   for (const auto& [name, member] : files) {
     const std::string file = path + "/" + std::string(name);
-    const auto content = co_await rt::read_file(disk, file);
+    const auto content = co_await internal::read_own_file(disk, file);
     if (!content && content.error().code == rt::IoErrorCode::kNotFound) continue;
     if (!content) co_return io_error("read", file, content.error());
     const auto entries = internal::decode_checkpoint(content->text());

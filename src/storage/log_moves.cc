@@ -234,6 +234,15 @@ rt::Task<> LogStore::continue_move(Log& log) {
     const auto [from, upto] = directory.futures().equal_range(partition);
     for (auto at = from; at != upto && directory.outage().cause() == nullptr; ++at) {
       const auto id = co_await internal::read_topic_id(state_->loop->disk(), at->second);
+      // A start that could not promote it leaves it to the next one, or to the operator.
+      if (id == log.topic_id() && !log.state_->directory_exists &&
+          (co_await internal::has_segments(&state_->loop->disk(), at->second)).value_or(true)) {
+        LOG_ERROR(state_->loop->log(), "storage",
+                  "{path} has records of {partition}, which is served without them; to have them "
+                  "back, stop the node and rename it to {partition_name}",
+                  at->second, partition.to_string(), partition.to_string());
+        continue;
+      }
       internal::delete_directory_later(*state_, at->second);
       if (id == log.topic_id()) move(log, directory);
     }

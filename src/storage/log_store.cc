@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/result.h"
@@ -75,7 +76,19 @@ rt::Task<> give_back_pages(StoreState& store) {
   store.forgetting = false;
 }
 
+rt::Task<> sync_for_closing(StoreState* store, rt::FileRef file, Outage* outage) {
+  if (outage->cause() != nullptr) co_return;
+  const PendingSyncs::Sync sync(store->syncs);
+  const auto synced = co_await store->loop->disk().sync(file);
+  if (!synced) std::ignore = outage->sync_error(file->path(), synced.error());
+}
+
 }  // namespace
+
+void StoreState::sync_and_close(rt::FileRef file, Outage& outage) {
+  loop->mark("synced before closing");
+  scope.spawn(sync_for_closing(this, std::move(file), &outage));
+}
 
 void StoreState::forget_pages() {
   if (forgetting || !page_window.has_next()) return;
@@ -162,8 +175,30 @@ rt::Task<Result<bool>> check_topic_id(LogState& log, bool noted) {
 // What a log without files is: empty, at offset 0.
 void begin_empty(LogState& log) { log.prepared = true; }
 
+// The directory is made anew, and the loader reports its records as lost and keeps their offsets
+// taken, as when all segments are missing.
+rt::Task<Result<void>> load_missing(LogState* log, FoundPartition found) {
+  const base::Offset start = found.log_start_offset.value_or(base::Offset(0));
+  base::Offset end = std::max(start, found.recovery_point.value_or(start));
+  if (log->synced_writes()) end = std::max(end, found.high_watermark.value_or(end));
+  if (end == base::Offset(0)) {
+    begin_empty(*log);
+    co_return Result<void>();
+  }
+  LOG_ERROR(log->store->loop->log(), "storage",
+            "{path} is missing, and the checkpoints say that it ended at offset {end_offset}. The "
+            "partition goes on there; to have its records back, stop the node and restore the "
+            "directory from a backup",
+            log->path, end);
+  log->store->loop->mark("partition directory missing");
+  CO_TRY(co_await internal::make_directory_anew(log));
+  found.end = end;
+  co_return co_await internal::load_mended(*log, found, true, true);
+}
+
 rt::Task<Result<void>> load_log(LogState& log, std::optional<FoundPartition> found, bool clean,
                                 bool trusted) {
+  if (found && found->missing) co_return co_await load_missing(&log, *found);
   if (!found && !log.is_metadata) {
     begin_empty(log);
     co_return Result<void>();
@@ -280,6 +315,7 @@ bool is_deleted(const DataDirectory& directory, const Stray& stray, const base::
 struct ClearedStrays {
   std::size_t deleted = 0;
   std::size_t set_aside = 0;
+  std::size_t missing = 0;
 };
 
 // Copies that were to take the place of a log that is none any more.
@@ -293,6 +329,15 @@ void delete_futures(StoreState& store, const base::TopicPartition& partition) {
 rt::Task<Result<void>> clear_stray(StoreState& store, const DataDirectory& directory, Stray stray,
                                    ClearedStrays& cleared) {
   const std::string path = directory.partition_path(stray.partition);
+  const auto at = directory.partitions().find(stray.partition);
+  if (at != directory.partitions().end() && at->second.missing) {
+    // After a clean stop the checkpoints are those of the topic that has the name now.
+    if (stray.name_in_use && directory.clean_shutdown().has_value()) co_return Result<void>();
+    store.opened_before.insert(store.key_of(directory, stray.partition));
+    --directory.log_count();
+    ++cleared.missing;
+    co_return Result<void>();
+  }
   const base::TopicId found = CO_TRY(co_await internal::read_topic_id(store.loop->disk(), path));
   if (!stray.name_in_use) delete_futures(store, stray.partition);
   if (is_deleted(directory, stray, found)) {
@@ -349,13 +394,14 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   if (reopened) found = FoundPartition{.cleaned_upto = base::kNoOffset};
   // What the failed one changed may be in memory only, and the journal does not have it.
   if (found && state_->opened_in_vain.contains(key)) found->journal_region.reset();
-  const bool clean = directory.clean_shutdown().has_value() && !reopened;
+  const bool clean =
+      directory.clean_shutdown().has_value() && !reopened && !(found && found->promoted);
   Outage& outage = directory.outage();
   Result<void> loaded;
   co_await state_->opening.acquire(1);
   if (outage.cause() == nullptr) {
-    loaded = outage.checked(
-        co_await load_log(*log, found, clean, directory.stopped_by_us() && !reopened));
+    loaded =
+        outage.checked(co_await load_log(*log, found, clean, clean && directory.stopped_by_us()));
   }
   state_->opening.release(1);
   if (outage.cause() != nullptr) loaded = std::unexpected(*outage.cause());
@@ -424,13 +470,13 @@ rt::Task<Result<void>> LogStore::remove(Log& log) {
         co_await rename_away(*state_, directory, state.partition, "-delete"));
     if (!renamed) outcome = std::unexpected(renamed.error());
   }
-  if (outcome && !renamed->empty()) {
-    internal::delete_directory_later(*state_, *renamed, internal::deletion_delay(state));
-  }
+  const base::Duration delay = internal::deletion_delay(state);
   drop(log, outcome.has_value());
   --directory.log_count();
   // Checkpoints go by name: what they say of this log would be taken for the next one's.
   const auto forgotten = co_await state_->write_checkpoints(directory);
+  // Not sooner: until then the renamed directory tells a start that nothing is lost.
+  if (outcome && !renamed->empty()) internal::delete_directory_later(*state_, *renamed, delay);
   if (outcome && !forgotten) outcome = forgotten;
   co_return outcome;
 }
@@ -462,7 +508,7 @@ rt::Task<Result<void>> LogStore::clear_strays(DataDirectory& directory, std::vec
              "ended while it deleted their topics",
              cleared.deleted, directory.path());
   }
-  if (cleared.deleted + cleared.set_aside == 0) co_return Result<void>();
+  if (cleared.deleted + cleared.set_aside + cleared.missing == 0) co_return Result<void>();
   co_return co_await state_->write_checkpoints(directory);
 }
 

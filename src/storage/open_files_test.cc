@@ -65,5 +65,42 @@ TEST(OpenFiles, AreClosedWhenTheirLogsAreIdle) {
   ten.expect_usable();
 }
 
+// The kernel forgets a failed write-back once nobody has the file open, and the next sync succeeds.
+TEST(OpenFiles, AreSyncedBeforeTheyAreClosed) {
+  for (const std::size_t files_max : {2U, 100U}) {
+    TenLogs ten({.open_files_max = files_max});
+    ASSERT_GT(ten.world.storage->store(0).stats().journaled_bytes, 0U);
+    ten.world.node->disk_faults().odd_path = "/t-9/00000000000000000000.log";
+    ten.world.node->disk_faults().odd_sync_fails = true;
+    if (files_max == 2) {
+      for (const std::size_t other : {0U, 1U}) {
+        ASSERT_TRUE(ten.world.append(*ten.logs[other], {}).has_value());
+      }
+    }
+    ten.world.simulation.run_for(files_max == 2 ? 1s : 200s);
+    EXPECT_NE(ten.world.storage->directories()[0]->outage().cause(), nullptr) << files_max;
+  }
+}
+
+TEST(OpenFiles, OfAReplayStayOpenOrAreSynced) {
+  World world(1, {.store = {.open_files_max = 100}}, 1);
+  world.start();
+  world.simulation.run_for(2s);  // The journal gets ready.
+  const std::size_t other_files = world.node->open_files();
+  for (int i = 0; i < 10; ++i) fill(world, *world.open("t", i), 1);
+  world.crash(sim::CrashKind::kProcess);
+  world.start();
+  EXPECT_GE(world.node->open_files(), other_files + 10);
+
+  world.crash(sim::CrashKind::kProcess);
+  world.options().store.open_files_max = 0;
+  world.node->disk_faults().odd_path = "/t-9/00000000000000000000.log";
+  world.node->disk_faults().odd_sync_fails = true;
+  world.storage = world.run(0, Storage::open(world.node->loops(), world.options())).value();
+  const auto recovered = world.run(0, world.storage->recover({.quorum_epoch = world.quorum_epoch}));
+  ASSERT_FALSE(recovered.has_value());
+  EXPECT_NE(recovered.error().message.find("cannot sync /data/t-9/"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace moldau::storage

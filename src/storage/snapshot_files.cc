@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/own_file.h"
 
 namespace moldau::storage {
 
@@ -73,7 +74,7 @@ rt::Task<Result<std::vector<SnapshotFile>>> list_snapshots(rt::Disk& disk, std::
 rt::Task<Result<base::SharedBytes>> read_snapshot(rt::Disk& disk, std::string directory,
                                                   SnapshotName name) {
   const std::string path = path_of(directory, name);
-  auto content = co_await rt::read_file(disk, path, std::size_t{1} << 30);
+  auto content = co_await internal::read_own_file(disk, path);
   if (!content) co_return io_error("read", path, content.error());
   co_return std::move(*content);
 }

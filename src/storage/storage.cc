@@ -88,6 +88,7 @@ rt::Task<Result<std::vector<JournalOutcome>>> Storage::recover(JournalEvidence e
       co_return std::unexpected(outcome.error());
     }
   }
+  co_await state_->settle_missing();
   co_await state_->tell_apart_same_names();
   co_return std::move(outcomes);
 }
@@ -112,6 +113,8 @@ void Storage::start() {
   state.scope.spawn(state.in_stores_every(options.retention_interval, &LogStore::apply_retention));
   state.scope.spawn(state.in_stores_every(kIdleFilesPeriod, &LogStore::close_idle_files));
   state.scope.spawn(state.in_stores_every(kCheckpointPeriod, &LogStore::end_checkpoint_period));
+  constexpr base::Duration kRemovedLogsPeriod = std::chrono::seconds(5);
+  state.scope.spawn(state.in_stores_every(kRemovedLogsPeriod, &LogStore::stop_removed_logs));
   if (options.sync == LogSync::kOs) {
     state.scope.spawn(state.in_stores_every(kFlushPeriod, &LogStore::flush_due));
   }

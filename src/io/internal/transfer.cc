@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -25,6 +26,12 @@ void read_rest(rt::DiskOperation& operation) {
     if (count < 0) return fail(operation);
     if (advance_read(operation, static_cast<std::size_t>(count))) return;
   }
+}
+
+bool ends_before(const OpenFile& file, std::uint64_t position) {
+  struct stat status{};
+  return ::fstat(file.descriptor(), &status) == 0 &&
+         static_cast<std::uint64_t>(status.st_size) <= position;
 }
 
 void sync_data(rt::DiskOperation& operation) {
@@ -97,18 +104,20 @@ bool advance_read(rt::DiskOperation& operation, std::size_t count) {
   return count == 0 || operation.into.empty();
 }
 
-bool try_read(rt::DiskOperation& operation) {
+bool try_read(rt::DiskOperation& operation, ReadCall read) {
   auto& file = static_cast<OpenFile&>(*operation.file);
   if (!file.reads_cached()) return false;
   while (!operation.into.empty()) {
     const iovec part{.iov_base = operation.into.data(), .iov_len = operation.into.size()};
     const ssize_t count =
-        ::preadv2(file.descriptor(), &part, 1, static_cast<off_t>(operation.position), RWF_NOWAIT);
+        read(file.descriptor(), &part, 1, static_cast<off_t>(operation.position), RWF_NOWAIT);
+    // Linux 5.9 and 5.10 also say 0 where the read would have to start the read-ahead.
+    if (count == 0 && !ends_before(file, operation.position)) return false;
     if (count >= 0) {
       if (advance_read(operation, static_cast<std::size_t>(count))) return true;
     } else if (errno == EAGAIN) {
       return false;
-    } else if (errno == EOPNOTSUPP || errno == ENOSYS) {
+    } else if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM) {
       file.reads_cached(false);
       return false;
     } else if (errno != EINTR) {

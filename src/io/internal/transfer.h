@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <sys/uio.h>
 
 #include "rt/disk.h"
 
@@ -13,7 +14,9 @@ void transfer(rt::DiskOperation& operation);
 
 // True when the read is complete. Else `position`, `into` and `result` say what is left and what
 // was read.
-[[nodiscard]] bool try_read(rt::DiskOperation& operation);
+// `read` is preadv2(), unless a test plays another kernel.
+using ReadCall = ssize_t (*)(int, const iovec*, int, off_t, int);
+[[nodiscard]] bool try_read(rt::DiskOperation& operation, ReadCall read = &::preadv2);
 
 // After `count` bytes of a read: true when it is complete (full, or the file ended).
 [[nodiscard]] bool advance_read(rt::DiskOperation& operation, std::size_t count);

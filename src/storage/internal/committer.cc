@@ -77,6 +77,7 @@ void Committer::start() {
 rt::Task<> Committer::stop() { co_await scope_.stop_and_join(); }
 
 void Committer::appended(LogState& log, std::size_t count) {
+  was_written_ = was_written_ || !log.is_metadata;
   if (log.synced_writes() && !log.is_metadata &&
       log.pending_bytes < store_->options.in_place_bytes) {
     LogTail& tail = log.tail();
@@ -329,6 +330,10 @@ void Committer::note_written(Round& round, std::size_t index, WriteKind kind) {
   log.written_end = write.end_offset;
   if (kind == WriteKind::kDirectWrite) note_direct(round, index);
   if (kind != WriteKind::kWrite) note_synced(log, write.segment, write.segment->written);
+  // It was closed while this write was under way, which no sync has covered.
+  if (kind == WriteKind::kWrite && write.segment->file == nullptr) {
+    store_->sync_and_close(write.file, log.outage());
+  }
   reserve_ahead(log, write.segment);
 }
 

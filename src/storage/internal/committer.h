@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "rt/loop.h"
@@ -86,6 +87,8 @@ class Committer final : public JournalParticipant {
 
   // The log's newest batches have just come.
   void appended(LogState& log, std::size_t count);
+  // Whether a partition's batches have come since the last call.
+  [[nodiscard]] bool take_was_written() { return std::exchange(was_written_, false); }
   // The log has batches to write.
   void enqueue(LogState& log);
   // The log's gate was closed and is open again.
@@ -154,6 +157,7 @@ class Committer final : public JournalParticipant {
   std::uint64_t synced_bytes_ = 0;  // since the recovery points were written
   bool writing_points_ = false;
   bool started_ = false;
+  bool was_written_ = false;
   std::uint64_t submissions_started_ = 0;
   std::uint64_t submissions_finished_ = 0;
   rt::Signal work_;

@@ -6,6 +6,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/log_files.h"
 #include "storage/internal/log_mending.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/segment_scan.h"
 #include "storage/internal/store_state.h"
 
@@ -15,8 +16,6 @@ namespace {
 
 // Entries of an active segment that stay in memory after they were saved.
 constexpr std::size_t kEntriesKept = 1024;
-// An index file is never larger: segment.index.bytes is at most this, and it bounds a lookup.
-constexpr std::size_t kIndexFileBytesMax = std::size_t{64} << 20;
 
 // What the index files do not have yet.
 struct UnsavedEntries {
@@ -150,10 +149,10 @@ rt::Task<Result<void>> finish_index(LogState& log, SegmentRef segment,
 
 rt::Task<Result<void>> load_index(LogState& log, SegmentRef segment) {
   if (segment->index_loaded) co_return Result<void>();
-  const auto offsets_file = co_await rt::read_file(
-      disk_of(log), log.file_path(segment->base_offset, kOffsetIndexSuffix), kIndexFileBytesMax);
-  const auto times_file = co_await rt::read_file(
-      disk_of(log), log.file_path(segment->base_offset, kTimeIndexSuffix), kIndexFileBytesMax);
+  const auto offsets_file =
+      co_await read_own_file(disk_of(log), log.file_path(segment->base_offset, kOffsetIndexSuffix));
+  const auto times_file =
+      co_await read_own_file(disk_of(log), log.file_path(segment->base_offset, kTimeIndexSuffix));
   if (segment->index_loaded) co_return Result<void>();  // Another reader was faster.
   if (offsets_file && times_file) {
     auto offsets = decode_offset_entries(offsets_file->span(), segment->written);
@@ -197,7 +196,7 @@ rt::Task<Result<std::uint64_t>> position_for(LogState& log, SegmentRef segment,
     co_return *position;
   }
   const std::string path = log.file_path(segment->base_offset, kOffsetIndexSuffix);
-  const auto file = co_await rt::read_file(disk_of(log), path, kIndexFileBytesMax);
+  const auto file = co_await read_own_file(disk_of(log), path);
   if (!file) co_return io_error("read", path, file.error());
   const auto entries = decode_offset_entries(file->span(), segment->size);
   if (!entries) co_return std::uint64_t{0};  // Damaged: look from the front.
@@ -215,7 +214,7 @@ rt::Task<Result<std::optional<TimeEntry>>> time_entry_before(LogState& log, Segm
   if (in_memory.has_value()) co_return segment->index.times()[*in_memory];
   if (segment->index.times_dropped() == 0) co_return std::nullopt;
   const std::string path = log.file_path(segment->base_offset, kTimeIndexSuffix);
-  const auto file = co_await rt::read_file(disk_of(log), path, kIndexFileBytesMax);
+  const auto file = co_await read_own_file(disk_of(log), path);
   if (!file) co_return io_error("read", path, file.error());
   const auto entries = decode_time_entries(file->span());
   if (!entries) co_return std::nullopt;

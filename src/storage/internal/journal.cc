@@ -565,7 +565,12 @@ rt::Task<bool> Journal::flush_touched() {
 
 rt::Task<> Journal::flush_file(const std::string& touched, rt::Semaphore& turns, bool& ok) {
   co_await turns.acquire(1);
-  const auto file = co_await loop_->disk().open(touched, rt::OpenMode::kReadWrite);
+  rt::IoResult<rt::FileRef> file;
+  if (const auto open = touched_.open.find(touched); open != touched_.open.end()) {
+    file = open->second;
+  } else {
+    file = co_await loop_->disk().open(touched, rt::OpenMode::kReadWrite);
+  }
   if (file) {
     const auto synced = co_await loop_->disk().sync(*file);
     if (!synced) ok = lose(touched, synced.error());
@@ -677,6 +682,7 @@ rt::Task<Result<void>> Journal::seal(bool clean) {
   }
   co_await scope_.stop_and_join();
   co_await freeing_->stop_and_join();
+  touched_ = {};
   file_.reset();
   co_return outcome;
 }

@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -84,6 +85,9 @@ struct JournalOptions {
 struct TouchedFiles {
   std::vector<std::string> files;
   std::vector<std::string> directories;
+  // Those of `files` that the replay has not synced. They stay open, so that the kernel remembers a
+  // failed write-back.
+  std::map<std::string, rt::FileRef> open;
 };
 
 // What replaying left: regions that stay live until the touched files are synced.

@@ -14,8 +14,6 @@ namespace moldau::storage::internal {
 
 namespace {
 
-// Segment files kept open during the replay.
-constexpr std::size_t kOpenFilesMax = 256;
 constexpr std::size_t kLogsAtOnceMax = 128;
 // Of entries that are compared with their file and written anew as one.
 constexpr std::size_t kRunBytesMax = std::size_t{1} << 20;
@@ -74,7 +72,8 @@ rt::Task<Result<ReplayOutcome>> JournalReplay::run() {
   const auto twice = std::ranges::unique(touched_files_);
   touched_files_.erase(twice.begin(), twice.end());
   outcome_.adopted.touched = {.files = std::move(touched_files_),
-                              .directories = std::move(touched_directories_)};
+                              .directories = std::move(touched_directories_),
+                              .open = std::move(open_files_)};
   co_return std::move(outcome_);
 }
 
@@ -128,6 +127,7 @@ rt::Task<Result<void>> JournalReplay::publish() {
   for (const auto& [key, plan] : plans_) {
     if (plan.ghost) continue;
     const base::TopicPartition name{base::TopicName(plan.topic), key.partition};
+    if (plan.removed) outcome_.removed.push_back(name);
     if (plan.removed && !directory_->partitions().contains(name)) continue;
     if (plan.entries.empty()) {
       rt::FileRef file;
@@ -306,7 +306,8 @@ rt::Task<Result<void>> JournalReplay::rewrite_run(std::span<const LogEntry> run)
     same_from = first.position + end;
   }
   if (base::planted(base::PlantedBug::kReplayedTwice)) same_from = first.position + size;
-  co_return co_await write(file, same_from, same);
+  CO_TRY(co_await write(file, same_from, same));
+  co_return co_await sync_unless_kept(file);
 }
 
 rt::Task<Result<void>> JournalReplay::write(rt::FileRef file, std::uint64_t position,
@@ -378,7 +379,7 @@ rt::Task<Result<void>> JournalReplay::keep_refused(const EntryHeader& header, Pl
   const auto written = co_await loop_->disk().write_at(file, plan.refused_bytes, body.span());
   if (!written) co_return io_error("write", path, written.error());
   plan.refused_bytes += body.size();
-  co_return Result<void>();
+  co_return co_await sync_unless_kept(file);
 }
 
 rt::Task<Result<std::optional<base::TopicId>>> JournalReplay::id_in_directory(
@@ -458,10 +459,17 @@ rt::Task<Result<rt::FileRef>> JournalReplay::open_file(std::string path, rt::Ope
   if (!file && mode == rt::OpenMode::kReadWrite && file.error().code == rt::IoErrorCode::kNotFound)
     co_return rt::FileRef();
   if (!file) co_return io_error("open", path, file.error());
-  if (open_files_.size() >= kOpenFilesMax) open_files_.clear();
-  open_files_[path] = *file;
+  if (open_files_.size() < open_files_max_) open_files_[path] = *file;
   touched_files_.push_back(std::move(path));
   co_return std::move(*file);
+}
+
+// Once a file is closed the kernel may forget that it could not write it.
+rt::Task<Result<void>> JournalReplay::sync_unless_kept(rt::FileRef file) {
+  if (open_files_.contains(file->path())) co_return Result<void>();
+  const auto synced = co_await loop_->disk().sync(file);
+  if (!synced) co_return directory_->outage().sync_error(file->path(), synced.error());
+  co_return Result<void>();
 }
 
 // The whole batch of which `begin` was read at `position` of a file: another's may be larger than
@@ -515,7 +523,7 @@ rt::Task<Result<void>> JournalReplay::put_in_place(const EntryHeader& header, Pl
   const auto written = co_await loop_->disk().write_at(file, header.position, body.span());
   if (!written) co_return io_error("write", path, written.error());
   outcome_.bytes_written += body.size() - same;
-  co_return Result<void>();
+  co_return co_await sync_unless_kept(file);
 }
 
 }  // namespace moldau::storage::internal

@@ -41,8 +41,9 @@ struct ReplayOutcome {
   std::map<base::TopicPartition, ReplayedLog> logs;
   // Directories without a topic id, where a log of their name was removed: they may be that log's.
   std::vector<base::TopicPartition> maybe_removed;
-  bool damaged = false;       // entries are missing
-  std::uint64_t entries = 0;  // that counted
+  std::vector<base::TopicPartition> removed;  // a log of the name was
+  bool damaged = false;                       // entries are missing
+  std::uint64_t entries = 0;                  // that counted
   std::uint64_t bytes = 0;
   std::uint64_t bytes_written = 0;  // were not in the files
   std::uint64_t refused = 0;        // entries that did not fit
@@ -50,8 +51,10 @@ struct ReplayOutcome {
 
 class JournalReplay {
  public:
-  JournalReplay(rt::Loop& loop, Journal& journal, const DataDirectory& directory)
-      : loop_(&loop), journal_(&journal), directory_(&directory) {}
+  // So many files stay open until the journal syncs them; the replay syncs the others itself.
+  JournalReplay(rt::Loop& loop, Journal& journal, const DataDirectory& directory,
+                std::size_t open_files_max)
+      : loop_(&loop), journal_(&journal), directory_(&directory), open_files_max_(open_files_max) {}
 
   [[nodiscard]] rt::Task<Result<ReplayOutcome>> run();
 
@@ -123,6 +126,7 @@ class JournalReplay {
                                                     base::SharedBytes body);
   [[nodiscard]] std::string segment_path(const EntryHeader& header) const;
   [[nodiscard]] rt::Task<Result<rt::FileRef>> open_file(std::string path, rt::OpenMode mode);
+  [[nodiscard]] rt::Task<Result<void>> sync_unless_kept(rt::FileRef file);
   [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_batch(rt::FileRef file,
                                                                std::uint64_t position,
                                                                std::uint64_t file_bytes,
@@ -133,6 +137,7 @@ class JournalReplay {
   rt::Loop* loop_;
   Journal* journal_;
   const DataDirectory* directory_;
+  std::size_t open_files_max_;
   std::vector<JournalRegion> regions_;  // ascending
   std::map<base::TopicIdPartition, Plan> plans_;
   std::map<std::string, rt::FileRef> open_files_;

@@ -268,7 +268,7 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
     if (!written) co_return std::unexpected(written.error());
     co_return false;
   }
-  log_->store->open_files.add(*output.segment, output.file);
+  log_->store->open_files.add(*output.segment, output.file, log_->outage());
   const auto replaced =
       co_await replace_segments(*log_, std::move(group), output.segment, range_.truncations);
   // Its file was opened under another name.

@@ -198,6 +198,19 @@ rt::Task<Result<base::TopicId>> read_topic_id(rt::Disk& disk, std::string direct
   co_return parse_partition_metadata(content->text()).value_or(base::TopicId());
 }
 
+rt::Task<Result<bool>> has_segments(rt::Disk* disk, std::string path) {
+  const auto entries = co_await disk->list(path);
+  if (!entries) co_return io_error("list", path, entries.error());
+  co_return std::ranges::any_of(
+      *entries, [](const rt::DirectoryEntry& entry) { return entry.name.ends_with(kLogSuffix); });
+}
+
+rt::Task<Result<void>> make_directory_anew(LogState* log) {
+  CO_TRY(co_await create_directory(*log));
+  CO_TRY(co_await sync_metadata(*log));
+  co_return co_await sync_names(*log, true);
+}
+
 bool files_ready(const LogState& log) {
   bool first_is_open = true;
   for (auto at = log.segments.rbegin(); at != log.segments.rend(); ++at) {
@@ -245,7 +258,7 @@ rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
     segment->exists = true;
     ++log.names_version;
   }
-  if (segment->file == nullptr) log.store->open_files.add(*segment, *file);
+  if (segment->file == nullptr) log.store->open_files.add(*segment, *file, log.outage());
   co_return std::move(*file);
 }
 

@@ -59,6 +59,10 @@ void doubt_names(LogState& log);
 [[nodiscard]] bool may_be_id(const base::TopicId& found, const base::TopicId& wanted);
 // Of the log in that directory; zero when the file is missing or holds none.
 [[nodiscard]] rt::Task<Result<base::TopicId>> read_topic_id(rt::Disk& disk, std::string directory);
+// Whether there is a segment's file in that directory.
+[[nodiscard]] rt::Task<Result<bool>> has_segments(rt::Disk* disk, std::string path);
+// With partition.metadata, durably.
+[[nodiscard]] rt::Task<Result<void>> make_directory_anew(LogState* log);
 
 // Their content is durable, the file's new name after the next sync of the log.
 [[nodiscard]] rt::Task<Result<void>> write_epochs(LogState& log);

@@ -10,6 +10,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/log_change.h"
 #include "storage/internal/log_files.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/segment_swap.h"
 #include "storage/internal/space_ahead.h"
 #include "storage/internal/store_state.h"
@@ -158,7 +159,7 @@ rt::Task<Result<void>> LogLoader::remove_orphans() {
 rt::Task<Result<void>> LogLoader::load_epochs() {
   if (!has_epoch_file_) co_return Result<void>();
   const std::string path = log_->path + "/" + std::string(kLeaderEpochName);
-  const auto content = co_await rt::read_file(disk_of(*log_), path);
+  const auto content = co_await read_own_file(disk_of(*log_), path);
   if (!content) co_return io_error("read", path, content.error());
   const auto entries = logstate::decode_leader_epochs(content->text());
   if (!entries) {
@@ -198,7 +199,7 @@ rt::Task<Result<void>> LogLoader::load_producers(base::Offset upto) {
 rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
   LogState& log = *log_;
   const std::string path = log.file_path(offset, kProducerSnapshotSuffix);
-  const auto content = co_await rt::read_file(disk_of(log), path);
+  const auto content = co_await read_own_file(disk_of(log), path);
   if (!content) co_return io_error("read", path, content.error());
   const auto entries = logstate::decode_producer_snapshot(content->span());
   if (!entries) {
@@ -395,9 +396,9 @@ rt::Task<Result<std::uint64_t>> LogLoader::trusted_start(SegmentRef segment, bas
   LogState& log = *log_;
   const auto none = std::uint64_t{0};
   const auto offsets_file =
-      co_await rt::read_file(disk_of(log), log.file_path(segment->base_offset, kOffsetIndexSuffix));
+      co_await read_own_file(disk_of(log), log.file_path(segment->base_offset, kOffsetIndexSuffix));
   const auto times_file =
-      co_await rt::read_file(disk_of(log), log.file_path(segment->base_offset, kTimeIndexSuffix));
+      co_await read_own_file(disk_of(log), log.file_path(segment->base_offset, kTimeIndexSuffix));
   if (!offsets_file || !times_file) co_return none;
   auto offsets = decode_offset_entries(offsets_file->span(), segment->size);
   auto times = decode_time_entries(times_file->span());

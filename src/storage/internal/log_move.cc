@@ -12,6 +12,7 @@
 #include "storage/internal/log_append.h"
 #include "storage/internal/log_files.h"
 #include "storage/internal/log_loader.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/pace.h"
 #include "storage/internal/random_id.h"
 #include "storage/internal/store_state.h"
@@ -255,7 +256,7 @@ rt::Task<Result<void>> LogMove::copy_snapshots() {
 
 rt::Task<Result<void>> LogMove::copy_small(std::string name) {
   const std::string path = log_->path + "/" + name;
-  auto content = co_await rt::read_file(disk_of(*log_), path);
+  auto content = co_await read_own_file(disk_of(*log_), path);
   if (!content && content.error().code == rt::IoErrorCode::kNotFound) co_return Result<void>();
   if (!content) co_return io_error("read", path, content.error());
   co_return co_await write_small(std::move(name), std::move(*content));

@@ -10,6 +10,7 @@
 #include "logstate/aborted_txn.h"
 #include "record/control.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/own_file.h"
 
 namespace moldau::storage::internal {
 
@@ -75,7 +76,7 @@ rt::Task<Result<std::vector<LostMarker>>> find_lost_markers(rt::Disk& disk, rt::
   Markers markers = CO_TRY(co_await read_markers(disk, segment, range));
   std::string path = segment->path();
   path.replace(path.size() - kLogSuffix.size(), kLogSuffix.size(), kTxnIndexSuffix);
-  const auto index = co_await rt::read_file(disk, path);
+  const auto index = co_await read_own_file(disk, path);
   std::vector<logstate::AbortedTxn> aborted;
   if (index) {
     // One that is damaged is written anew from the batches.

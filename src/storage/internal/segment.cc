@@ -11,14 +11,15 @@ Segment::~Segment() {
   if (open_in != nullptr) open_in->close(*this);
 }
 
-void OpenFiles::add(Segment& segment, rt::FileRef file) {
+void OpenFiles::add(Segment& segment, rt::FileRef file, Outage& outage) {
   if (segment.file != nullptr) close(segment);
   segment.file = std::move(file);
   segment.open_in = this;
+  segment.outage = &outage;
   segment.used_in = period_;
   link_newest(segment);
   ++count_;
-  if (count_ > files_max_ && oldest_ != &segment) close(*oldest_);
+  if (count_ > files_max_ && oldest_ != &segment) close_oldest();
 }
 
 void OpenFiles::touch(Segment& segment) {
@@ -37,8 +38,14 @@ void OpenFiles::close(Segment& segment) {
 }
 
 void OpenFiles::close_idle() {
-  while (oldest_ != nullptr && oldest_->used_in + 1 < period_) close(*oldest_);
+  while (oldest_ != nullptr && oldest_->used_in + 1 < period_) close_oldest();
   ++period_;
+}
+
+void OpenFiles::close_oldest() {
+  Segment& segment = *oldest_;
+  if (segment.synced < segment.written) sync_and_close_(segment.file, *segment.outage);
+  close(segment);
 }
 
 void OpenFiles::unlink(Segment& segment) {

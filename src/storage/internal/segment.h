@@ -8,13 +8,19 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "rt/disk.h"
 #include "storage/internal/sparse_index.h"
+
+namespace moldau::storage {
+class Outage;
+}
 
 namespace moldau::storage::internal {
 
@@ -69,6 +75,7 @@ struct Segment {
 
   rt::FileRef file;
   OpenFiles* open_in = nullptr;  // while the file is open
+  Outage* outage = nullptr;      // of its directory, while the file is open
   std::uint32_t used_in = 0;     // OpenFiles' period
   Segment* newer = nullptr;
   Segment* older = nullptr;
@@ -78,11 +85,16 @@ using SegmentRef = std::shared_ptr<Segment>;
 
 // The open segment files of one loop, least recently used first to go. Closing is letting go of the
 // reference: an operation in flight keeps its file open until it is done.
+// The kernel remembers a failed write-back only while somebody has the file open, so a file with
+// unsynced bytes that is idle, or one too many, goes to `sync_and_close`.
 class OpenFiles {
  public:
-  explicit OpenFiles(std::size_t files_max) : files_max_(files_max) {}
+  using SyncAndClose = std::function<void(rt::FileRef, Outage&)>;
 
-  void add(Segment& segment, rt::FileRef file);
+  OpenFiles(std::size_t files_max, SyncAndClose sync_and_close)
+      : files_max_(files_max), sync_and_close_(std::move(sync_and_close)) {}
+
+  void add(Segment& segment, rt::FileRef file, Outage& outage);
   void touch(Segment& segment);
   void close(Segment& segment);
   // Closes what was not used since the call before the last one.
@@ -90,10 +102,12 @@ class OpenFiles {
   [[nodiscard]] std::size_t count() const { return count_; }
 
  private:
+  void close_oldest();
   void unlink(Segment& segment);
   void link_newest(Segment& segment);
 
   std::size_t files_max_;
+  SyncAndClose sync_and_close_;
   std::size_t count_ = 0;
   std::uint32_t period_ = 2;
   Segment* newest_ = nullptr;

@@ -189,6 +189,7 @@ rt::Task<Result<void>> StorageState::close(base::BrokerEpoch broker_epoch) {
   }
   for (const auto& store : stores) {
     co_await rt::call(loop(), store->loop(), store->end_cleaning());
+    co_await rt::call(loop(), store->loop(), store->stop_removed_logs());
   }
   co_await scope.stop_and_join();
   rt::CallAll<std::vector<const DataDirectory*>> closing(loop());

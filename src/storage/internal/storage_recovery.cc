@@ -125,6 +125,7 @@ rt::Task<Result<JournalOutcome>> StorageState::recover_directory(std::size_t ind
   CO_TRY(co_await doubt_recovery_points(index, evidence));
   JournalOutcome outcome = CO_TRY(
       co_await rt::call(loop(), states[index]->journal.loop(), recover_one(index, evidence)));
+  keep_missing(index);
   CO_TRY(co_await remove_marker(*directories[index]));
   CO_TRY(co_await clean_checkpoints(index));
   directories[index]->log_count().store(std::ssize(directories[index]->partitions()));
@@ -220,7 +221,7 @@ rt::Task<Result<JournalOutcome>> StorageState::discard_one(std::size_t index,
 rt::Task<Result<JournalOutcome>> StorageState::replay_one(std::size_t index,
                                                           JournalEvidence evidence) {
   Journal& journal = states[index]->journal;
-  JournalReplay replay(journal.loop(), journal, *directories[index]);
+  JournalReplay replay(journal.loop(), journal, *directories[index], options.store.open_files_max);
   ReplayOutcome outcome = CO_TRY(co_await replay.run());
   take_over(index, outcome);
   if (outcome.entries > 0) {
@@ -248,7 +249,13 @@ void StorageState::take_over(std::size_t index, const ReplayOutcome& outcome) {
     partitions.at(name).high_watermark.reset();
     states[index]->checkpoints_behind = true;
   }
+  auto& absent = directories[index]->absent_;
+  for (const base::TopicPartition& name : outcome.removed) {
+    if (!outcome.logs.contains(name)) absent.erase(name);
+  }
   for (const auto& [name, log] : outcome.logs) {
+    // The journal may have only a part of what the checkpoints know.
+    if (log.created && absent.contains(name)) partitions.insert(absent.extract(name));
     if (!log.created && !partitions.contains(name)) continue;
     FoundPartition& found = partitions[name];
     // Until it is in the checkpoints the journal is the only one that knows.

@@ -89,6 +89,13 @@ struct StorageState final : CheckpointWriter {
                                                                  base::TopicPartition name);
   [[nodiscard]] rt::Task<> make_stores();
 
+  // Partitions without a directory.
+  void keep_missing(std::size_t index);
+  [[nodiscard]] bool has_files_of(const base::TopicPartition& name) const;
+  [[nodiscard]] rt::Task<Result<void>> promote_futures(std::size_t index);
+  [[nodiscard]] rt::Task<Result<void>> forget_found_elsewhere(std::size_t index);
+  [[nodiscard]] rt::Task<> settle_missing();
+
   [[nodiscard]] Result<DataDirectory*> holder_of(const LogSpec& spec,
                                                  const ReplicaOrigin& origin) const;
   [[nodiscard]] bool is_left_out(const base::DirectoryId& assigned) const;

@@ -71,7 +71,9 @@ struct StoreState {
         options(with),
         tail_cache(with.tail_cache_bytes_max),
         metadata_tail_cache(std::min(with.tail_cache_bytes_max, kMetadataTailBytesMax)),
-        open_files(with.open_files_max),
+        open_files(
+            with.open_files_max,
+            [this](rt::FileRef file, Outage& outage) { sync_and_close(std::move(file), outage); }),
         page_window(with.page_cache_bytes_max),
         opening(on, with.opening_max),
         settling(on, kSettlingMax),
@@ -103,6 +105,8 @@ struct StoreState {
   void await_flush(LogState& log);
   // Gives back what the page window does not keep, in the background.
   void forget_pages();
+  // Keeps the file open until a sync in the background has told whether its writes have failed.
+  void sync_and_close(rt::FileRef file, Outage& outage);
   // Of the logs that close_all() has closed.
   [[nodiscard]] std::vector<LogOffsets> closed_offsets(const DataDirectory* directory) const;
   // Writes the directory's checkpoints now.

@@ -9,6 +9,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/log_files.h"
 #include "storage/internal/log_mending.h"
+#include "storage/internal/own_file.h"
 #include "storage/internal/segment_scan.h"
 #include "storage/internal/store_state.h"
 
@@ -73,7 +74,7 @@ rt::Task<logstate::ProducerState> take_on(LogState& log, logstate::ProducerState
     if (at <= producers.end_offset()) break;
     if (at > offset) continue;
     const auto content =
-        co_await rt::read_file(disk_of(log), log.file_path(at, kProducerSnapshotSuffix));
+        co_await read_own_file(disk_of(log), log.file_path(at, kProducerSnapshotSuffix));
     if (!content) continue;
     const auto entries = logstate::decode_producer_snapshot(content->span());
     if (!entries) continue;
@@ -145,7 +146,7 @@ base::SharedBytes encode_txn_index(std::span<const AbortedTxn> txns) {
 
 rt::Task<Result<std::vector<AbortedTxn>>> read_txn_index(LogState& log, SegmentRef segment) {
   const std::string path = txn_index_path(log, segment);
-  const auto content = co_await rt::read_file(disk_of(log), path);
+  const auto content = co_await read_own_file(disk_of(log), path);
   if (!content) co_return io_error("read", path, content.error());
   auto txns = logstate::decode_aborted_txns(content->span());
   std::string fault = txns ? fault_of(*txns, segment) : txns.error();
