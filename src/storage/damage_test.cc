@@ -479,6 +479,31 @@ TEST(Damage, FilesThatAreGoneTakeTheirRecordsOnly) {
   }
 }
 
+// Regression (seed 912580 of the scenario damage): without its journal the directory passed for
+// Apache Kafka's, whose high watermarks prove nothing, and records were gone without a word.
+TEST(Damage, WhatOnlyALostJournalHadIsTold) {
+  for (const bool removed : {false, true}) {
+    SCOPED_TRACE(removed ? "removed" : "cut within its first header");
+    World world(3);
+    world.start();
+    world.simulation.run_for(2s);  // The journal gets ready.
+    write_records(world, *world.open("t"), now_of(world));
+    world.simulation.run_for(6s);  // The high watermark is noted.
+    world.crash(sim::CrashKind::kProcess);
+    const auto cut = [&](const std::string& name, std::size_t size) {
+      const auto rest = base::SharedBytes::copy_of(world.file(name).substr(0, size));
+      world.run(0, rt::write_file_atomically(world.node->disk(), "/data/" + name, rest)).value();
+    };
+    const std::string segment = "t-0/00000000000000000000.log";
+    cut(segment, **record::peek_batch_size(base::as_bytes(world.file(segment))));
+    cut("moldau.journal", 100);
+    if (removed) world.run(0, world.node->disk().remove("/data/moldau.journal")).value();
+    world.start();
+    EXPECT_EQ(world.open("t")->end_offset(), Offset(kWritten)) << "offsets are given out again";
+    EXPECT_EQ(world.storage->store(0).stats().lost_offsets, std::uint64_t{kWritten - 1});
+  }
+}
+
 TEST(LogCheck, FindsWhatARepairTakesOut) {
   World world(4);
   world.start();

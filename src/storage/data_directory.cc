@@ -219,6 +219,9 @@ rt::Task<Result<void>> DataDirectory::load_checkpoints() {
       checkpoints_damaged_ = true;
       continue;
     }
+    if (name == internal::kHighWatermarkName) {
+      own_high_watermarks_ = internal::is_own_checkpoint(text);
+    }
     for (const auto& [partition, offset] : *entries) {
       const auto at = partitions_.find(partition);
       if (partition.to_string() == kMetadataLogName && options_.is_metadata_directory) {

@@ -188,6 +188,7 @@ class DataDirectory {
   bool checkpoints_name_others_ = false;         // partitions that are not there
   bool recovery_points_lost_ = false;            // their file is damaged, or there is none
   bool checkpoints_damaged_ = false;             // one of them
+  bool own_high_watermarks_ = false;             // their file has our checksum
 };
 
 }  // namespace moldau::storage

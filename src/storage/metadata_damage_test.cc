@@ -89,5 +89,29 @@ TEST(MetadataDamage, LeavesTheOtherFilesOfALogThatIsTooShort) {
   EXPECT_EQ(world.list(std::string(kMetadataLogName)), before);
 }
 
+// Regression (seeds 900086 and 912422 of the scenario damage): the log looked older than its
+// snapshot and was dropped, so that a block of producer ids was given out again.
+TEST(MetadataDamage, OfItsLeaderEpochsIsMendedFromTheBatches) {
+  const std::string name = "__cluster_metadata-0/leader-epoch-checkpoint";
+  for (const std::string_view entries : {"1 0\n0 10", "1 0\n6 10", "3 0\n2 10", "0 0\n2 10",
+                                         "1 0\n2 00", "1 0\n2 11", "1 4\n2 10"}) {
+    SCOPED_TRACE(entries);
+    World world(1);
+    decide(world);
+    world.crash(sim::CrashKind::kProcess);
+    world.start();
+    fill(world, *open_decisions(world).value(), 5, LeaderEpoch(2));
+    ASSERT_TRUE(world.stop().has_value());
+    const std::string right = world.file(name);
+    ASSERT_EQ(right, "0\n2\n1 0\n2 10\n");
+    const auto wrong = base::SharedBytes::copy_of("0\n2\n" + std::string(entries) + "\n");
+    world.run(0, rt::write_file_atomically(world.node->disk(), "/data/" + name, wrong)).value();
+    world.start();
+    EXPECT_EQ(open_decisions(world).value()->latest_epoch(), LeaderEpoch(2));
+    ASSERT_TRUE(world.stop().has_value());
+    EXPECT_EQ(world.file(name), right);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::storage

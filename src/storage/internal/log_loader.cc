@@ -562,6 +562,13 @@ bool LogLoader::visit(const ScannedBatch& batch) {
                         static_cast<std::uint64_t>(log.options->index_interval_bytes));
     }
   }
+  // The file of epochs has no checksum. With a digit turned in it, the metadata log would look
+  // older than its snapshot and be dropped; all of it is walked, so its batches decide.
+  if (log.is_metadata && header.base_offset >= log.log_start &&
+      log.epochs.epoch_for_offset(header.base_offset) != header.partition_leader_epoch &&
+      log.epochs.truncate_from_end(header.base_offset)) {
+    ++log.epochs_version;
+  }
   const auto latest = log.epochs.latest();
   if (header.magic == record::kMagic2 && header.partition_leader_epoch >= base::LeaderEpoch(0) &&
       (!latest.has_value() || header.partition_leader_epoch > latest->epoch)) {

@@ -185,8 +185,11 @@ rt::Task<Result<void>> StorageState::doubt_recovery_points(std::size_t index,
 rt::Task<Result<JournalOutcome>> StorageState::recover_one(std::size_t index,
                                                            JournalEvidence evidence) {
   const Journal& journal = states[index]->journal;
-  directories[index]->left_by_others_ = !journal.found().has_value();
   if (!journal.found().has_value()) {
+    // Apache Kafka rewrites the high watermarks every few seconds. Where they are still ours, the
+    // journal was lost or removed, and they alone tell which records went with it.
+    directories[index]->left_by_others_ =
+        options.sync != LogSync::kAck || !directories[index]->own_high_watermarks_;
     co_return co_await discard_one(index, evidence, {});
   }
   const std::string reason = objection(index, evidence);
