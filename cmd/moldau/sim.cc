@@ -31,6 +31,7 @@ struct SimOptions {
   std::string scenario{kAll};
   std::string seeds = "1";
   std::size_t jobs = 0;
+  std::uint64_t steps_max = sim::kWorldStepsMax;
   bool trace = false;
   bool json = false;
 };
@@ -125,7 +126,7 @@ class SimRun {
   // In another process. A text is a line of the log; an object comes last and is the report.
   void live(std::size_t piece, const io::Say& say) {
     const sim::Scenario& scenario = *report_of(piece).scenario;
-    sim::WorldOptions world{.seed = seed_of(piece), .on_log = {}};
+    sim::WorldOptions world{.seed = seed_of(piece), .steps_max = options_->steps_max, .on_log = {}};
     if (options_->trace) {
       world.on_log = [&say](std::string_view line) { say(json::serialize(json::string(line))); };
     }
@@ -237,6 +238,11 @@ void add_sim(CLI::App& app, Action& action) {
       ->type_name("A..B")
       ->capture_default_str();
   command->add_option("--jobs", options->jobs, "Worlds at a time (0: one a core)")
+      ->capture_default_str();
+  command
+      ->add_option("--max-steps", options->steps_max,
+                   "Steps after which a world fails as one that spins")
+      ->check(CLI::PositiveNumber)
       ->capture_default_str();
   command->add_flag("--trace", options->trace, "Print every log line of the worlds");
   command->add_flag("--json", options->json, "Print one JSON document; log lines go to stderr");

@@ -43,6 +43,7 @@ class DamageWorld {
   explicit DamageWorld(const WorldOptions& options)
       : rng_(options.seed ^ kDamageStream),
         trial_({.seed = options.seed,
+                .steps_max = options.steps_max,
                 .on_log =
                     [this, told = options.on_log](std::string_view line) {
                       if (told) told(line);

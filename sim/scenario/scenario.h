@@ -21,8 +21,12 @@ inline constexpr std::string_view kServerName = "server";
 inline constexpr std::uint16_t kServerPort = 9092;
 inline constexpr std::string_view kDataDirectory = "/data";
 
+// A world that takes more steps than this spins somewhere: it aborts and names its seed.
+inline constexpr std::uint64_t kWorldStepsMax = 20'000'000;
+
 struct WorldOptions {
   std::uint64_t seed = 1;
+  std::uint64_t steps_max = kWorldStepsMax;
   // Sees every log line; changes nothing else.
   std::function<void(std::string_view line)> on_log;
 };

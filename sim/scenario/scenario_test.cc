@@ -35,6 +35,11 @@ TEST_P(EachScenario, IsTheSameWorldAgain) {
   EXPECT_EQ(first.marks, second.marks);
 }
 
+TEST_P(EachScenario, EndsAtItsBudgetOfSteps) {
+  EXPECT_DEATH(static_cast<void>(GetParam().run({.seed = 3, .steps_max = 500, .on_log = {}})),
+               "seed 3 took 501 steps");
+}
+
 std::string name_of_test(const ::testing::TestParamInfo<Scenario>& info) {
   std::string name(info.param.name);
   std::ranges::replace(name, '-', '_');

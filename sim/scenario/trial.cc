@@ -42,7 +42,10 @@ storage::LogStoreOptions draw_store_options(base::Rng& rng) {
 
 Trial::Trial(const WorldOptions& world, TrialOptions options, base::Rng rng)
     : rng_(rng),
-      world_({.seed = world.seed, .net = options.net, .on_log = world.on_log}),
+      world_({.seed = world.seed,
+              .scheduling = {.steps_max = world.steps_max},
+              .net = options.net,
+              .on_log = world.on_log}),
       server_(world_.add_node({.name = std::string(kServerName), .loops = options.loops})),
       broker_(world_, server_, std::move(options.broker), {}, draw_store_options(rng_)) {
   watch_limits();

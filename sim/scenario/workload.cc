@@ -24,6 +24,10 @@ constexpr int kBatchesOfOneWrite = 5;
 constexpr std::int32_t kOthers = 1'000;
 // More than a record and its batch take beside key and value.
 constexpr std::size_t kOverheadBytesMax = 100;
+// Nothing holds back a producer that waits for no response, and its batches bring the world no
+// nearer to its end: with large records it would write gigabytes, which readers read again and
+// again.
+constexpr std::size_t kUnacknowledgedBytesMax = std::size_t{32} << 20;
 
 std::string text_of(const client::ClientError& error) { return error.message; }
 
@@ -184,6 +188,10 @@ rt::Task<> Workload::produce(std::int32_t number, base::Rng rng) {
   std::optional<base::ProducerId> id;
   bool well = true;
   while (well && !enough()) {
+    if (kind.promise == Promise::kNothing) {
+      unacknowledged_bytes_ += options_.value_bytes_max / 2;
+      if (unacknowledged_bytes_ > kUnacknowledgedBytesMax) break;
+    }
     const WorkloadTopic& topic = options_.topics[rng.below(options_.topics.size())];
     well = co_await send(producer, topic, sending, rng);
     if (rng.chance(1, 2)) {

@@ -166,6 +166,7 @@ class Workload {
   std::size_t running_ = 0;
   std::size_t producing_ = 0;
   std::uint64_t batches_ = 0;
+  std::size_t unacknowledged_bytes_ = 0;  // about what was sent with acks=0
   bool created_ = false;
   bool deleting_ = false;
 };
