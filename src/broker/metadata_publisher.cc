@@ -143,6 +143,13 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
   auto config = std::make_shared<const config::TopicConfig>(
       config::resolve_topic(layers_, {values.begin(), values.end()}));
   overrides_.emplace(topic.id, config);
+  if (values.contains(config->unreadable_key)) {
+    LOG_ERROR(
+        loop_->log(), "metadata",
+        "the stored value of {key} for topic {topic} cannot be read; retention and compaction "
+        "of the topic are suspended until you set or unset that key",
+        config->unreadable_key, topic.name);
+  }
   return config;
 }
 
@@ -270,6 +277,12 @@ void MetadataPublisher::follow_broker_configs(const metadata::Image& image) {
 void MetadataPublisher::warn_of_broker_configs(const metadata::Image& image) {
   for (const std::string& resource : {std::to_string(options_.node_id.value()), std::string()}) {
     for (const auto& [name, value] : image.configs(metadata::ResourceType::kBroker, resource)) {
+      if (!config::is_readable(name, value)) {
+        LOG_ERROR(loop_->log(), "metadata",
+                  "the stored value of the broker setting {key} cannot be read; topics that depend "
+                  "on it keep all records until you set or unset that key",
+                  name);
+      }
       const auto reason = config::no_stored_effect(name);
       if (!reason || !warned_of_.insert(name).second) continue;
       LOG_WARN(loop_->log(), "metadata",

@@ -69,6 +69,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   // A topic's settings as of the current image. Loop 0.
   [[nodiscard]] std::shared_ptr<const config::TopicConfig> topic_config(
       const metadata::Topic& topic);
+  // The file's settings and the stored ones. Loop 0.
+  [[nodiscard]] const config::Layers& layers() const { return layers_; }
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
   // RaftListener

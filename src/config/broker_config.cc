@@ -319,7 +319,9 @@ LoadedConfig load(const Properties& properties) {
 LoadedConfig load_anew(const Layers& layers) {
   Properties properties;
   for (const Values* layer : {&layers.file, &layers.dynamic_default, &layers.dynamic_broker}) {
-    for (const auto& [name, text] : *layer) properties.set(name, text);
+    for (const auto& [name, text] : *layer) {
+      if (layer == &layers.file || is_readable(name, text)) properties.set(name, text);
+    }
   }
   return load(properties);
 }

@@ -40,7 +40,7 @@ struct Check {
     kRange,              // low <= value <= high
     kOneOf,              // one of the words
     kOneOfAnyCase,       // the same, upper or lower case
-    kWords,              // a list: no word twice, each one of the words (any, when there are none)
+    kWords,              // a list of the words (any, when there are none); repeats are dropped
     kNotEmpty,           // a text that is not empty, when it is set
     kLevelOrDefault,     // low <= value <= high, or -1
     kThrottledReplicas,  // "*", or a list of partition:broker

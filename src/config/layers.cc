@@ -14,18 +14,16 @@ std::optional<std::string_view> value_in(const Values& values, std::string_view 
   return at->second;
 }
 
-bool counts(const std::string& name, const std::string& text, bool for_all) {
+bool counts(const std::string& name, bool for_all) {
   const Update update = update_of(name);
   if (update == Update::kReadOnly || is_listener_only(name)) return false;
-  if (for_all && update == Update::kPerBroker) return false;
-  const Key* key = find_broker_key(name);
-  return key == nullptr || parse_value(*key, text).has_value();
+  return !for_all || update != Update::kPerBroker;
 }
 
 Values counting(const Values& stored, bool for_all) {
   Values taken;
   for (const auto& [name, text] : stored) {
-    if (counts(name, text, for_all)) taken.emplace(name, text);
+    if (counts(name, for_all)) taken.emplace(name, text);
   }
   return taken;
 }
@@ -37,10 +35,24 @@ void Layers::set_dynamic(const Values& for_this_broker, const Values& for_all) {
   dynamic_default = counting(for_all, true);
 }
 
-std::optional<std::string_view> Layers::get(std::string_view key) const {
-  for (const Values* layer : {&dynamic_broker, &dynamic_default, &file}) {
-    if (const auto value = value_in(*layer, key)) return value;
+bool is_readable(std::string_view broker_name, std::string_view text) {
+  const Key* key = find_broker_key(broker_name);
+  return key == nullptr || parse_value(*key, text).has_value();
+}
+
+bool Layers::is_unreadable(std::string_view key) const {
+  for (const Values* layer : {&dynamic_broker, &dynamic_default}) {
+    if (const auto value = value_in(*layer, key)) return !is_readable(key, *value);
   }
+  return false;
+}
+
+std::optional<std::string_view> Layers::get(std::string_view key) const {
+  for (const Values* layer : {&dynamic_broker, &dynamic_default}) {
+    const auto value = value_in(*layer, key);
+    if (value && is_readable(key, *value)) return value;
+  }
+  if (const auto value = value_in(file, key)) return value;
   const Key* known = find_key(Scope::kBroker, key);
   return known == nullptr ? std::nullopt : known->default_text();
 }

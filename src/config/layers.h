@@ -40,16 +40,22 @@ struct Layers {
   Values file;             // the properties file
 
   // Takes what the cluster stores for this broker and for all. As in Kafka a name that cannot
-  // change while a broker runs, a value that does not parse, and a per-broker name among those for
-  // all are passed over: another version may have stored them, or a client that asked a controller.
+  // change while a broker runs, and a per-broker name among those for all, are passed over: another
+  // version may have stored them, or a client that asked a controller.
   void set_dynamic(const Values& for_this_broker, const Values& for_all);
 
-  // The value in force for exactly this key: nothing when it is null or unknown.
+  // Whether the strongest stored value of the key does not parse.
+  [[nodiscard]] bool is_unreadable(std::string_view key) const;
+  // The value in force for exactly this key: nothing when it is null or unknown. A stored value
+  // that does not parse gives way to the next layer.
   [[nodiscard]] std::optional<std::string_view> get(std::string_view key) const
       [[clang::lifetimebound]];
   // All values of a key and of the keys that mean the same, strongest first. As in Kafka the list
   // begins with the first value under the key's own name, and is empty when there is none.
   [[nodiscard]] std::vector<Synonym> synonyms(std::string_view key) const;
 };
+
+// Whether a broker key of that name takes the text. An unknown name takes any.
+[[nodiscard]] bool is_readable(std::string_view broker_name, std::string_view text);
 
 }  // namespace moldau::config

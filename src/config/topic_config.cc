@@ -156,6 +156,20 @@ void read_replicas(const TopicReader& values, TopicConfig& topic) {
   values.read_of_broker("producer.id.expiration.ms", topic.producer_id_expiration);
 }
 
+std::string find_unreadable(const Layers& broker, const Values& overrides) {
+  for (const Key& key : keys(Scope::kTopic)) {
+    if (const auto own = overrides.find(key.name); own != overrides.end()) {
+      if (!parse_value(key, own->second)) return own->first;
+      continue;
+    }
+    for (const BrokerSynonym& synonym : broker_synonyms(key.name)) {
+      if (broker.is_unreadable(synonym.broker_key)) return std::string(synonym.broker_key);
+      if (broker.get(synonym.broker_key)) break;
+    }
+  }
+  return {};
+}
+
 std::expected<void, std::string> check_remote(const TopicConfig& topic, const Values& before) {
   if (topic.remote_storage) {
     return std::unexpected(
@@ -186,6 +200,12 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_segments(values, topic);
   read_records(values, topic);
   read_replicas(values, topic);
+  topic.unreadable_key = find_unreadable(broker, overrides);
+  if (topic.unreadable_key.ends_with("cleanup.policy")) {
+    // The default's rules, such as "records need a key", may not be this topic's.
+    topic.cleanup_compact = false;
+    topic.cleanup_delete = false;
+  }
   return topic;
 }
 

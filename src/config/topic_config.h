@@ -67,6 +67,10 @@ struct TopicConfig {
   std::int64_t local_retention_bytes = -2;        // -2: as retention_bytes
   // The broker's, for all topics; here so that a change reaches the logs like any other.
   base::Milliseconds64 producer_id_expiration{86'400'000};
+  // A key of the topic, or of the broker in its place, whose stored value does not parse; empty
+  // when all do. Nobody knows then what the topic shall keep: retention and compaction must not
+  // run.
+  std::string unreadable_key;
 
   // How long a segment may stay active: compaction may ask for less than segment.ms.
   [[nodiscard]] base::Milliseconds64 segment_time_max() const;
@@ -74,8 +78,7 @@ struct TopicConfig {
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };
 
-// Resolves a topic's settings. A stored override that no longer parses counts as not set: it was
-// checked when it was stored, by us or by another Kafka.
+// Resolves a topic's settings. A stored value that does not parse is named in `unreadable_key`.
 [[nodiscard]] TopicConfig resolve_topic(const Layers& broker, const Values& overrides);
 
 // Whether a topic may have these overrides, all of them (the outcome of a change, not the change).

@@ -58,11 +58,29 @@ TEST(TopicConfig, ReadsEachKind) {
   EXPECT_EQ(topic.segment_time_max(), Milliseconds64(1000));
 }
 
-TEST(TopicConfig, AStoredValueThatDoesNotParseCountsAsNotSet) {
+TEST(TopicConfig, NamesAStoredValueThatDoesNotParse) {
+  Layers broker;
+  EXPECT_EQ(resolve_topic(broker, {{"retention.ms", "rubbish"}}).unreadable_key, "retention.ms");
+  EXPECT_EQ(resolve_topic(broker, {{"message.format.version", "2.8"}}).unreadable_key, "");
+  const TopicConfig repeated = resolve_topic(broker, {{"cleanup.policy", "compact,compact"}});
+  EXPECT_EQ(repeated.unreadable_key, "");
+  EXPECT_TRUE(repeated.cleanup_compact);
+  EXPECT_FALSE(repeated.cleanup_delete);
+}
+
+TEST(TopicConfig, AnUnreadableBrokerValueCountsWhereItIsInForce) {
   Layers broker;
   broker.file["log.retention.ms"] = "77";
-  EXPECT_EQ(resolve_topic(broker, {{"retention.ms", "rubbish"}}).retention_time,
-            Milliseconds64(77));
+  const Values bad{{"log.retention.ms", "forever"}};
+  const Values good{{"log.retention.ms", "5"}};
+  broker.set_dynamic({}, bad);
+  EXPECT_EQ(resolve_topic(broker, {}).unreadable_key, "log.retention.ms");
+  EXPECT_EQ(resolve_topic(broker, {{"retention.ms", "5"}}).unreadable_key, "");
+  EXPECT_EQ(broker.get("log.retention.ms"), "77");
+  broker.set_dynamic(good, bad);
+  EXPECT_EQ(resolve_topic(broker, {}).unreadable_key, "");
+  broker.set_dynamic(bad, good);
+  EXPECT_EQ(resolve_topic(broker, {}).unreadable_key, "log.retention.ms");
 }
 
 TEST(TopicConfig, ChecksNamesValuesAndTheirFit) {

@@ -9,10 +9,10 @@
 #include <system_error>
 #include <utility>
 
+#include "config/internal/java_numbers.h"
+
 namespace moldau::config {
 namespace {
-
-constexpr std::string_view kBlanks = " \t\n\v\f\r";
 
 std::string invalid(const Key& key, std::string_view value, std::string_view why) {
   return "Invalid value " + std::string(key.sensitive() ? "[hidden]" : value) +
@@ -50,7 +50,7 @@ std::optional<T> parse_number(std::string_view text) {
 }
 
 std::optional<std::int64_t> parse_integer(Type type, std::string_view text) {
-  const auto number = parse_number<std::int64_t>(text);
+  const auto number = internal::parse_java_long(text);
   if (!number) return std::nullopt;
   const auto fits = [&]<class T>(T) {
     return *number >= std::numeric_limits<T>::min() && *number <= std::numeric_limits<T>::max();
@@ -99,6 +99,7 @@ bool is_digits(std::string_view text) {
 }
 
 bool is_throttled_replica(std::string_view text) {
+  if (text.empty()) return true;
   const auto colon = text.find(':');
   if (colon == std::string_view::npos) return false;
   return is_digits(text.substr(0, colon)) && is_digits(text.substr(colon + 1));
@@ -162,7 +163,7 @@ std::optional<std::string> check_list(const Key& key, std::string_view text,
   const std::string named = "Configuration '" + std::string(key.name) + "'";
   const Check& check = key.check;
   if (check.kind == Check::Kind::kThrottledReplicas) {
-    const bool all = values.size() == 1 && trim(values.front()) == "*";
+    const bool all = joined(values, "") == "*";
     if (values.empty() || all || std::ranges::all_of(values, is_throttled_replica)) {
       return std::nullopt;
     }
@@ -174,9 +175,6 @@ std::optional<std::string> check_list(const Key& key, std::string_view text,
   if (!check.may_be_empty && values.empty()) {
     return named + " must not be empty. Valid values include: " +
            (check.words.empty() ? "any non-empty value" : allowed_values(key));
-  }
-  if (std::set<std::string_view>(values.begin(), values.end()).size() != values.size()) {
-    return named + " values must not be duplicated.";
   }
   const auto words = split_list(check.words);
   for (const auto& value : values) {
@@ -238,7 +236,7 @@ std::expected<Value, std::string> parse_typed(const Key& key, std::string_view t
       return Value(*number);
     }
     case Type::kDouble: {
-      const auto number = parse_number<double>(text);
+      const auto number = internal::parse_java_double(text);
       if (!number) return not_a_number();
       if (key.check.kind == Check::Kind::kRange) {
         if (auto why = out_of_range(key.check, *number)) {
@@ -249,6 +247,10 @@ std::expected<Value, std::string> parse_typed(const Key& key, std::string_view t
     }
     case Type::kList: {
       auto values = split_list(text);
+      if (key.check.kind == Check::Kind::kWords) {
+        std::set<std::string> seen;
+        std::erase_if(values, [&](const std::string& word) { return !seen.insert(word).second; });
+      }
       if (auto message = check_list(key, text, values)) return std::unexpected(*message);
       return Value(std::move(values));
     }
@@ -262,9 +264,11 @@ std::expected<Value, std::string> parse_typed(const Key& key, std::string_view t
 }  // namespace
 
 std::string_view trim(std::string_view text) {
-  const auto first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
+  // As Java's String.trim(): control characters count as blanks.
+  const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
+  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+  return text;
 }
 
 std::vector<std::string> split_list(std::string_view text) {

@@ -45,8 +45,6 @@ TEST(Value, SaysWhatIsWrongAsKafkaDoes) {
       topic("cleanup.policy", "delete,remove"),
       "Invalid value remove for configuration cleanup.policy: String must be one of: compact, "
       "delete");
-  EXPECT_EQ(topic("cleanup.policy", "delete,delete"),
-            "Configuration 'cleanup.policy' values must not be duplicated.");
   EXPECT_EQ(
       topic("compression.gzip.level", "0"),
       "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 "
@@ -90,6 +88,29 @@ TEST(Value, AcceptsWhatKafkaAccepts) {
       text_of(Scope::kBroker, "log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308"),
       "1.7976931348623157E308");
   EXPECT_EQ(text_of(Scope::kBroker, "group.consumer.migration.policy", "Upgrade"), "Upgrade");
+}
+
+TEST(Value, AcceptsWhatOnlyJavaParses) {
+  const auto topic = [](std::string_view key, std::string_view text) {
+    return text_of(Scope::kTopic, key, text);
+  };
+  EXPECT_EQ(topic("cleanup.policy", "compact,compact"), "compact");
+  EXPECT_EQ(topic("cleanup.policy", "delete, compact,delete"), "delete,compact");
+  EXPECT_EQ(topic("retention.ms", "-\uff11"), "-1");
+  EXPECT_EQ(topic("retention.ms", "\u0661\u0662\u09693"), "1233");
+  EXPECT_EQ(topic("retention.ms", std::string_view("\x01"
+                                                   "7\0",
+                                                   3)),
+            "7");
+  for (const auto* half : {"0.5d", "0.5F", ".5", "5.E-1", "0x1p-1", "0X.8P0f", "+0.5"}) {
+    EXPECT_EQ(topic("min.cleanable.dirty.ratio", half), "0.5") << half;
+  }
+  EXPECT_EQ(topic("min.cleanable.dirty.ratio", "1e-999"), "0.0");
+  EXPECT_EQ(text_of(Scope::kBroker, "log.cleaner.io.max.bytes.per.second", "1e999"), "Infinity");
+  EXPECT_EQ(topic("leader.replication.throttled.replicas", "0:1,,0:1,"), "0:1,,0:1,");
+  for (const auto* bad : {"", "d", "0.5dd", "0x1", "0,5", "0.5 d", "1e"}) {
+    EXPECT_NE(message(Scope::kTopic, "min.cleanable.dirty.ratio", bad), "ok") << bad;
+  }
 }
 
 TEST(Value, RefusesNumbersThatOnlyBeginWell) {

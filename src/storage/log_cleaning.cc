@@ -24,7 +24,7 @@ constexpr std::int64_t kWithoutSpaceMs = 300'000;
 constexpr std::size_t kLookedAtInTurn = 256;
 
 bool is_compacted(const internal::LogState& log) {
-  return log.options->cleanup_compact && !log.is_metadata;
+  return log.options->cleanup_compact && !log.options->compaction_suspended && !log.is_metadata;
 }
 
 struct DirtyTotals {

@@ -3,13 +3,15 @@
 namespace moldau::storage {
 
 LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
+  const bool suspended = !topic.unreadable_key.empty();
   return {.segment_bytes = topic.segment_bytes,
           .segment_time = topic.segment_time_max(),
           .segment_jitter = topic.segment_jitter,
           .index_interval_bytes = topic.index_interval_bytes,
           .segment_index_bytes = topic.segment_index_bytes,
-          .cleanup_delete = topic.cleanup_delete,
-          .cleanup_compact = topic.cleanup_compact,
+          .cleanup_delete = topic.cleanup_delete && !suspended,
+          .cleanup_compact = topic.cleanup_compact || suspended,
+          .compaction_suspended = suspended,
           .min_dirty_ratio = topic.min_cleanable_dirty_ratio,
           .min_compaction_lag = topic.min_compaction_lag,
           .max_compaction_lag = topic.max_compaction_lag,

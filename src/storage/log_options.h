@@ -26,6 +26,7 @@ struct LogOptions {
   std::int32_t segment_index_bytes = 10 << 20;
   bool cleanup_delete = true;
   bool cleanup_compact = false;
+  bool compaction_suspended = false;  // the log may have a compacted one's gaps, and gets no more
   double min_dirty_ratio = 0.5;
   base::Milliseconds64 min_compaction_lag{0};
   base::Milliseconds64 max_compaction_lag{INT64_MAX};
