@@ -7,6 +7,7 @@
 #include "cmd/moldau/config.h"
 #include "config/describe.h"
 #include "config/layers.h"
+#include "wire/describe_log_dirs_request.h"
 
 namespace moldau::cmd {
 namespace {
@@ -92,6 +93,23 @@ rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckF
   co_return {};
 }
 
+// A broker of Apache Kafka ignores the field, and reports nothing.
+rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts) {
+  for (const BrokerFacts& asked : facts.cluster.brokers) {
+    if (asked.fenced || !asked.problem.empty()) continue;
+    wire::DescribeLogDirsRequest request;
+    request.topics.emplace();
+    request.unknown_tags.push_back({.tag = broker::kHealthTag, .bytes = {}});
+    const auto response = CO_TRY(
+        co_await cluster.call_broker<wire::DescribeLogDirsResponse>(asked.id, std::move(request)));
+    for (const wire::UnknownTag& field : response.unknown_tags) {
+      if (field.tag != broker::kHealthTag) continue;
+      facts.health[asked.id] = broker::Health::decode(base::as_text(field.bytes.span()));
+    }
+  }
+  co_return {};
+}
+
 // Ends of each topic that some group has committed offsets for, asked once.
 class TopicEnds {
  public:
@@ -172,7 +190,8 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
 rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
   CheckFacts facts;
   facts.cluster = CO_TRY(co_await cluster_facts(cluster));
-  for (const auto add : {&add_settings, &add_unused_settings, &add_voters, &add_groups}) {
+  for (const auto add :
+       {&add_health, &add_settings, &add_unused_settings, &add_voters, &add_groups}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
   }

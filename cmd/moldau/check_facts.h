@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/health.h"
 #include "client/group_admin.h"
 #include "cmd/moldau/cluster_facts.h"
 #include "config/properties.h"
@@ -51,6 +52,7 @@ struct CheckFacts {
   std::map<std::string, config::Values, std::less<>> topics;  // settings in force, by topic
   std::map<base::BrokerId, BrokerSettings> brokers;           // of those that answered
   std::map<UnusedSetting, std::vector<std::string>> unused;  // "topic orders", "group billing", ...
+  std::map<base::BrokerId, broker::Health> health;           // as the brokers report it themselves
   std::vector<VoterFacts> voters;
   std::vector<GroupFacts> groups;
   std::vector<std::string> not_seen;  // why something is missing here

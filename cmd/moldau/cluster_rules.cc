@@ -69,6 +69,55 @@ void disks(const CheckFacts& facts, Findings& found) {
   }
 }
 
+struct HealthRule {
+  broker::HealthKind kind;
+  Gravity gravity;
+  std::string_view why;
+  std::string_view fix;
+};
+
+// The other kinds have rules of their own, which also work for Apache Kafka.
+constexpr HealthRule kHealthRules[] = {
+    {broker::HealthKind::kNoQuorumLeader, Gravity::kDanger,
+     "No leader of a partition can change, and no topic can be created.",
+     "start the controllers: more than half of them must run and reach each other"},
+    {broker::HealthKind::kDiskFull, Gravity::kDanger, "Records for its partitions are refused.",
+     "shorten retention, delete topics, or add room; the broker goes on by itself"},
+    {broker::HealthKind::kPartitionNotServed, Gravity::kDanger,
+     "This broker can neither read nor write them.",
+     "remove the cause; restart the broker unless its log says that it tries again"},
+    {broker::HealthKind::kPartitionReadOnly, Gravity::kDanger,
+     "A write has failed; what was acknowledged can still be read.",
+     "remove the cause; restart the broker unless its log says that it tries again"},
+    {broker::HealthKind::kCoordinatorFailed, Gravity::kDanger,
+     "The groups of these partitions can neither join nor commit.",
+     "look at the partition with `moldau log check`, then restart the broker"},
+    {broker::HealthKind::kGroupMisplaced, Gravity::kDanger,
+     "__consumer_offsets has got more partitions, so their consumers start over.",
+     "set their offsets with `moldau group reset`; `moldau log dump` shows the old ones"},
+    {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
+     "No record is deleted, so the disk fills.",
+     "set that key again with `moldau config set`, or remove it with `moldau config unset`"},
+    {broker::HealthKind::kSettingUnreadable, Gravity::kWarning,
+     "The broker goes on with the value of its file.",
+     "set it again with `moldau config set broker`, or remove it with `moldau config unset`"},
+};
+
+void health_of_brokers(const CheckFacts& facts, Findings& found) {
+  for (const auto& [id, health] : facts.health) {
+    for (const HealthRule& rule : kHealthRules) {
+      if (health.of(rule.kind).count == 0) continue;
+      const auto& info = broker::kHealthKinds.at(static_cast<std::size_t>(rule.kind));
+      found.push_back({.gravity = rule.gravity,
+                       .rule = std::string(info.name),
+                       .where = "broker " + id_text(id),
+                       .what = health.sentence(rule.kind),
+                       .why = std::string(rule.why),
+                       .fix = std::string(rule.fix)});
+    }
+  }
+}
+
 // What has to differ between brokers, or does no harm.
 bool may_differ(std::string_view key) {
   constexpr std::array<std::string_view, 12> kOwn{"node.id",
@@ -223,8 +272,9 @@ void groups_left_behind(const CheckFacts& facts, Findings& found) {
 
 using ClusterRule = void (*)(const CheckFacts&, Findings&);
 constexpr ClusterRule kClusterRules[] = {
-    brokers_away,  disks,        brokers_that_differ, settings_of_brokers, settings_without_effect,
-    quorum_health, old_features, groups_left_behind};
+    brokers_away,        health_of_brokers,   disks,
+    brokers_that_differ, settings_of_brokers, settings_without_effect,
+    quorum_health,       old_features,        groups_left_behind};
 
 }  // namespace
 

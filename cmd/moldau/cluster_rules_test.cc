@@ -64,6 +64,16 @@ TEST(ClusterRules, ASoundClusterHasNoFindings) {
   EXPECT_EQ(rules_of(facts), Rules());
 }
 
+TEST(ClusterRules, WhatABrokerDoesNotServeIsADanger) {
+  CheckFacts facts = sound_cluster();
+  facts.health[BrokerId(2)].add(broker::HealthKind::kPartitionNotServed, "orders-1", "EACCES");
+  const Findings findings = check_cluster(facts);
+  ASSERT_EQ(rules_of(facts), Rules{"partition-not-served"});
+  EXPECT_EQ(findings[0].gravity, Gravity::kDanger);
+  EXPECT_EQ(findings[0].where, "broker 2");
+  EXPECT_EQ(findings[0].what, "1 partition is not served (orders-1): EACCES");
+}
+
 TEST(ClusterRules, ASettingWithoutEffectIsANoteWithTheReason) {
   CheckFacts facts = sound_cluster();
   facts.unused[{.key = "flush.ms", .reason = "nobody flushes"}] = {"topic a", "topic b"};

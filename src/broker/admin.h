@@ -12,6 +12,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "broker/health.h"
 #include "broker/request_stats.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
@@ -140,6 +141,8 @@ class Admin {
   [[nodiscard]] virtual rt::Task<TopicsSnapshot> topics() = 0;
   // Of the groups that this node coordinates, in partitions that it leads.
   [[nodiscard]] virtual rt::Task<GroupLags> group_lags() = 0;
+  // What is not served, or is at risk.
+  [[nodiscard]] virtual rt::Task<Health> health() = 0;
   // Clients are served; a node without a broker takes part in its quorum.
   [[nodiscard]] virtual bool ready() const = 0;
   // What the node is at until then: "opening the data directories".

@@ -4,6 +4,7 @@
 
 #include "base/result.h"
 #include "broker/foreign_transactions.h"
+#include "broker/move_groups.h"
 #include "broker/quorum/open_quorum.h"
 #include "broker/random_uuid.h"
 #include "controller/bootstrap.h"
@@ -303,6 +304,13 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   co_await publisher_->wait_applied();
   lifecycle_->set_ready();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRunning, scope_.token()));
+  // A consumer that finds no offset starts over, so clients wait where a move is to be expected.
+  if (offsets_topic_may_have_grown(*this)) {
+    stage_ = "looking for committed offsets that have to move";
+    co_await move_misplaced_groups(this);
+  } else {
+    scope_.spawn(move_misplaced_groups(this));
+  }
   co_await listeners_.serve(ListenerKind::kBroker);
   serving_.store(true, std::memory_order_release);
   follow_listeners();

@@ -21,6 +21,7 @@
 #include "broker/controller_driver.h"
 #include "broker/groups/group_count.h"
 #include "broker/groups/offsets_topic.h"
+#include "broker/health.h"
 #include "broker/lifecycle.h"
 #include "broker/metadata_publisher.h"
 #include "broker/network/admissions.h"
@@ -101,6 +102,15 @@ class Broker {
   [[nodiscard]] ProducerIds& producer_ids() { return *producer_ids_; }
   [[nodiscard]] ReplicaDirectories& replica_directories() { return *replica_directories_; }
   [[nodiscard]] OffsetsTopic& offsets_topic() { return *offsets_topic_; }
+  // What is not served, or is at risk; empty until clients are served.
+  [[nodiscard]] rt::Task<Health> health();
+  // Groups whose offsets this start could not move to their coordinators (move_groups.h).
+  [[nodiscard]] const std::vector<base::GroupId>& misplaced_groups() const {
+    return misplaced_groups_;
+  }
+  void set_misplaced_groups(std::vector<base::GroupId> groups) {
+    misplaced_groups_ = std::move(groups);
+  }
   // Where a listener was bound: tests and tools ask for port 0.
   [[nodiscard]] const ListenerInfo* listener(std::string_view name) const {
     return listeners_.find(name);
@@ -151,6 +161,7 @@ class Broker {
   std::unique_ptr<ReplicaDirectories> replica_directories_;
   std::unique_ptr<OffsetsTopic> offsets_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
+  std::vector<base::GroupId> misplaced_groups_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
   bool changing_listeners_ = false;

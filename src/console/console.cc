@@ -105,6 +105,7 @@ rt::Task<std::string> Console::metrics(std::string names) {
   NodeMetrics metrics{.node = co_await admin_->snapshot(),
                       .topics = co_await admin_->topics(),
                       .groups = co_await admin_->group_lags(),
+                      .health = co_await admin_->health(),
                       .load = {},
                       .process = std::nullopt};
   metrics.load = recent_.look(metrics.node, loop_->now());
@@ -149,6 +150,13 @@ rt::Task<std::string> Console::readiness() {
     text += "; " + space.path + " has only " + std::to_string(space.free_bytes) +
             " bytes left: records are refused until " + std::to_string(space.enough_bytes) +
             " are free";
+  }
+  // These leave the status alone: one failed broker must not empty a load balancer.
+  const broker::Health health = co_await admin_->health();
+  for (const broker::HealthKindInfo& info : broker::kHealthKinds) {
+    const bool named_above = info.kind == broker::HealthKind::kDirectoryOffline ||
+                             info.kind == broker::HealthKind::kDiskFull;
+    if (!named_above && health.of(info.kind).count > 0) text += "; " + health.sentence(info.kind);
   }
   co_return http_response(200, kPlain, text + "\n");
 }

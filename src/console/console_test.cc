@@ -88,6 +88,25 @@ TEST_F(ConsoleTest, SaysWhatAStartIsAt) {
       "the log\n"));
 }
 
+TEST_F(ConsoleTest, ListsWhatIsNotServedAndStaysReady) {
+  admin_.is_ready = true;
+  for (const char* name : {"t-0", "t-1", "t-2", "t-3"}) {
+    admin_.findings.add(broker::HealthKind::kPartitionNotServed, name, "it broke");
+  }
+  admin_.findings.add(broker::HealthKind::kGroupMisplaced, "a\n\xff");
+  const std::string page = get("/readyz");
+  EXPECT_TRUE(page.starts_with("HTTP/1.1 200 "));
+  EXPECT_TRUE(page.ends_with(
+      "\nready; 4 partitions are not served (t-0, t-1, t-2, ...): it broke; 1 group has offsets "
+      "that its coordinator does not see (a\ufffd\ufffd)\n"))
+      << page;
+  const std::string text = get("/metrics");
+  EXPECT_NE(text.find("moldau_problems{kind=\"partition-not-served\"} 4\n"), std::string::npos);
+  EXPECT_NE(text.find("moldau_problems{kind=\"under-replicated\"} 0\n"), std::string::npos);
+  EXPECT_EQ(broker::Health::decode("of-the-future\t1\t\n" + admin_.findings.encode()),
+            admin_.findings);
+}
+
 TEST_F(ConsoleTest, TellsWhichDiskIsFull) {
   admin_.is_ready = true;
   admin_.node.directories = {

@@ -10,6 +10,7 @@ class FakeAdmin final : public broker::Admin {
   rt::Task<broker::NodeSnapshot> snapshot() override { co_return node; }
   rt::Task<broker::TopicsSnapshot> topics() override { co_return seen; }
   rt::Task<broker::GroupLags> group_lags() override { co_return groups; }
+  rt::Task<broker::Health> health() override { co_return findings; }
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] std::string_view stage() const override { return "recovering its logs"; }
   [[nodiscard]] std::string_view api_name(std::int16_t) const override { return "Produce"; }
@@ -18,6 +19,7 @@ class FakeAdmin final : public broker::Admin {
   broker::NodeSnapshot node;
   broker::TopicsSnapshot seen;
   broker::GroupLags groups;
+  broker::Health findings;
 };
 
 }  // namespace moldau::console

@@ -18,6 +18,7 @@ struct NodeMetrics {
   broker::NodeSnapshot node;
   broker::TopicsSnapshot topics;
   broker::GroupLags groups;
+  broker::Health health;
   Load load;
   std::optional<rt::ProcessStats> process;
 };

@@ -29,6 +29,18 @@ void node_part(MetricsText& text, const NodeSnapshot& node) {
               static_cast<double>(node.partitions));
 }
 
+void health_part(MetricsText& text, const broker::Health& health) {
+  text.describe("moldau_problems", "gauge",
+                "Partitions, topics or directories that are not served or at risk; see /readyz.");
+  for (const broker::HealthKindInfo& info : broker::kHealthKinds) {
+    text.value("moldau_problems", {{"kind", info.name}},
+               static_cast<double>(health.of(info.kind).count));
+  }
+  text.single("moldau_partitions_not_served", "gauge",
+              "Replicas on this node whose log cannot be opened or read.",
+              static_cast<double>(health.of(broker::HealthKind::kPartitionNotServed).count));
+}
+
 // Only where the cluster's active controller is: one node has them.
 void controller_part(MetricsText& text, const broker::ControllerSnapshot& seen) {
   text.describe("moldau_cluster_brokers", "gauge", "Brokers of the cluster, by state.");
@@ -417,6 +429,7 @@ void group_part(MetricsText& text, const broker::GroupLags& groups) {
 
 void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
   node_part(text, metrics.node);
+  health_part(text, metrics.health);
   if (metrics.topics.controller) controller_part(text, *metrics.topics.controller);
   shard_part(text, metrics.node);
   limit_part(text, metrics.node);

@@ -38,6 +38,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -60,6 +61,7 @@
 #include "wire/list_groups_response.h"
 #include "wire/offset_commit_request.h"
 #include "wire/offset_commit_response.h"
+#include "wire/offset_commit_value.h"
 #include "wire/offset_delete_request.h"
 #include "wire/offset_delete_response.h"
 #include "wire/offset_fetch_request.h"
@@ -164,6 +166,18 @@ struct ListedOffset {
   base::Offset offset;
 };
 
+// Offsets of a group that lie in the wrong partition, because the topic has got more partitions
+// since they were committed. At most kOffsetsInMoveMax, so that their records fit into a batch.
+inline constexpr std::size_t kOffsetsInMoveMax = 100;
+struct MovedOffsets {
+  base::GroupId group;
+  std::vector<std::pair<base::TopicPartition, wire::OffsetCommitValue>> offsets;
+};
+enum class MoveStep : std::uint8_t {
+  kAdopt,   // in the right partition: store those that are newer than what is there
+  kForget,  // then in the wrong one: remove them, and the group with its last offset
+};
+
 struct GroupMetrics {
   // Gauges.
   std::uint64_t groups = 0;
@@ -223,6 +237,10 @@ class GroupCoordinator {
   [[nodiscard]] Output step(const Caller& caller, const OffsetFetchRequestGroup& request,
                             bool require_stable, const Moment& moment);
 
+  // The response is a DeleteGroupsResponse with one result.
+  [[nodiscard]] Output move(Token token, const MovedOffsets& moved, MoveStep move_step,
+                            const Moment& moment);
+
   // --- what became of an append ---
   // The batch and all before it.
   [[nodiscard]] Output committed(std::uint64_t batch, const Moment& moment);
@@ -245,6 +263,9 @@ class GroupCoordinator {
   // Only the groups of this partition.
   [[nodiscard]] wire::DescribeGroupsResponse describe_groups(
       const wire::DescribeGroupsRequest& request, std::int16_t version) const;
+  // Of the groups that do not belong to partition `own` of so many. Looks at every group.
+  [[nodiscard]] std::vector<MovedOffsets> misplaced(base::PartitionIndex own,
+                                                    std::int32_t partitions) const;
   [[nodiscard]] GroupMetrics metrics() const;
   // Those it keeps in memory, uncommitted ones too. Costs nothing.
   [[nodiscard]] std::size_t group_count() const;

@@ -81,6 +81,22 @@ std::uint64_t GroupDriver::offset_count() const {
   return core_ == nullptr ? 0 : core_->offset_count();
 }
 
+std::optional<std::vector<coord::MovedOffsets>> GroupDriver::misplaced(
+    std::int32_t partitions) const {
+  if (core_ != nullptr) return core_->misplaced(partition_->id().partition, partitions);
+  if (load_error_.empty() && partition_->failure().empty()) return std::nullopt;
+  return std::vector<coord::MovedOffsets>();
+}
+
+rt::Task<bool> GroupDriver::move(coord::MovedOffsets moved, coord::MoveStep step) {
+  if (refusal_error() != wire::ErrorCode::kNone) co_return false;
+  Waiting waiting(scope_.loop());
+  take(core_->move(reinterpret_cast<coord::Token>(&waiting), moved, step, moment()));
+  co_await waiting.done.wait();
+  const auto& response = std::get<wire::DeleteGroupsResponse>(*waiting.response);
+  co_return response.results.front().error_code == wire::ErrorCode::kNone;
+}
+
 std::optional<coord::GroupMetrics> GroupDriver::metrics() const {
   if (core_ == nullptr) return std::nullopt;
   return core_->metrics();
@@ -164,6 +180,7 @@ rt::Task<> GroupDriver::load() {
               "the groups of {topic}-{partition} have no coordinator: {error}; once the log is "
               "well, restart the node",
               partition_->topic(), partition_->id().partition, loaded.error());
+    load_error_ = loaded.error();
     co_return;
   }
   core_ = std::move(core);
@@ -195,6 +212,7 @@ void GroupDriver::resign() {
   unwritten_.clear();
   in_flight_.clear();
   lost_from_.reset();
+  load_error_.clear();
   if (core_ == nullptr) return;
   take(core_->resign());
   unwritten_.clear();

@@ -59,6 +59,13 @@ class GroupDriver {
   [[nodiscard]] std::vector<coord::ListedOffset> list_offsets(std::size_t count_max) const;
   [[nodiscard]] std::uint64_t offset_count() const;
   void topics_deleted(std::span<const coord::DeletedTopic> topics);
+  // Nothing until the groups are loaded, or have failed to load.
+  [[nodiscard]] std::optional<std::vector<coord::MovedOffsets>> misplaced(
+      std::int32_t partitions) const;
+  // True when the step is committed.
+  rt::Task<bool> move(coord::MovedOffsets moved, coord::MoveStep step);
+  // Why the groups of a partition that is led here have no coordinator; empty when they have one.
+  [[nodiscard]] const std::string& load_error() const { return load_error_; }
   // Nothing while it leads no groups.
   [[nodiscard]] std::optional<coord::GroupMetrics> metrics() const;
 
@@ -103,6 +110,7 @@ class GroupDriver {
   Partition* partition_;
   std::unique_ptr<coord::GroupCoordinator> core_;  // while it leads, once it is loaded
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()
+  std::string load_error_;
   bool loading_ = false;
   bool running_ = false;
   bool lost_lead_ = false;                 // since run() looked

@@ -10,6 +10,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/node_test.h"
 #include "broker/route.h"
+#include "coord/group_partition.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
 
@@ -484,6 +485,45 @@ TEST_F(GroupsOfThreeReplicas, WaitForThreeBrokersAndTheLogSaysSo) {
   // Once: clients ask again at once.
   const std::string_view said = "consumer groups have to wait";
   EXPECT_EQ(log_.find(said), log_.rfind(said)) << log_;
+}
+
+// As if the topic had had another number of partitions when the offsets were committed.
+rt::Task<bool> plant_offsets(Shard* shard, base::TopicIdPartition id, base::Timestamp newer) {
+  coord::MovedOffsets moved{.group = kGroup, .offsets = {}};
+  for (const std::int32_t partition : {0, 1}) {
+    wire::OffsetCommitValue value;
+    value.offset = base::Offset(40 + partition);
+    value.commit_timestamp = base::Timestamp(newer.value() - 1'000);
+    moved.offsets.emplace_back(
+        base::TopicPartition{.topic = kConsumedTopic, .partition = base::PartitionIndex(partition)},
+        value);
+  }
+  co_return co_await shard->groups().find(id)->move(std::move(moved), coord::MoveStep::kAdopt);
+}
+
+TEST_F(Groups, OffsetsInTheWrongPartitionMoveAtTheNextStart) {
+  ASSERT_EQ(find().error_code, ErrorCode::kNone);
+  world_.run_for(1s);
+  const base::Timestamp before = loop().wall_now();
+  ASSERT_EQ(commit(1, 99), ErrorCode::kNone);
+  const base::TopicIdPartition wrong{.topic_id = broker_->image()->topic("__consumer_offsets")->id,
+                                     .partition = coord::partition_of_group(kGroup, 3)};
+  ASSERT_NE(wrong.partition, coord::partition_of_group(kGroup, 50));
+  Shard& shard = broker_->shard(loop_of(wrong, broker_->shard_count()));
+  ASSERT_TRUE(sim::run_task(world_, shard.loop(), plant_offsets(&shard, wrong, before)));
+  EXPECT_EQ(committed(0), -1);
+
+  properties_.set("offsets.topic.num.partitions", "3");
+  restart();
+  EXPECT_EQ(committed(0), 40);
+  EXPECT_EQ(committed(1), 99) << "the newer commit stays";
+  EXPECT_EQ(ask<wire::ListGroupsResponse>(wire::ListGroupsRequest()).groups.size(), 1U);
+  EXPECT_EQ(run(broker_->health()), Health());
+  EXPECT_NE(log_.find("the offsets of 1 of them were moved"), std::string::npos) << log_;
+  log_.clear();
+  lose_power();
+  EXPECT_EQ(committed(0), 40);
+  EXPECT_EQ(log_.find("were moved"), std::string::npos) << log_;
 }
 
 }  // namespace

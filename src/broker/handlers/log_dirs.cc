@@ -1,4 +1,6 @@
-// DescribeLogDirs: sizes of the logs by data directory, and the space of its disk.
+// DescribeLogDirs: sizes of the logs by data directory, and the space of its disk. Also the
+// broker's health, for `moldau check`.
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -86,6 +88,12 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
   }
   Broker& broker = shard.broker();
   const auto states = co_await rt::call(shard.loop(), broker.loop0(), directories(broker));
+  if (std::ranges::find(request.unknown_tags, kHealthTag, &wire::UnknownTag::tag) !=
+      request.unknown_tags.end()) {
+    const Health health = co_await rt::call(shard.loop(), broker.loop0(), broker.health());
+    response.unknown_tags.push_back(
+        {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
+  }
   rt::CallAll<std::vector<LogSize>> calls(shard.loop());
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
     calls.add(broker.shard(i).loop(), sizes_here(broker.shard(i)));

@@ -116,6 +116,7 @@ rt::Task<> Partition::idle() {
 void Partition::opened(storage::Log& log) {
   log_ = &log;
   failed_ = false;
+  failure_.reset();
   replica_.emplace(replica::ReplicaOptions{.self = shard_->node_id(),
                                            .min_insync_replicas = config_->min_insync_replicas,
                                            .replica_lag_time_max = shard_->replica_lag_time_max()},
@@ -125,7 +126,8 @@ void Partition::opened(storage::Log& log) {
                                        .high_watermark = log.high_watermark()});
 }
 
-void Partition::failed_to_open() {
+void Partition::failed_to_open(std::string why) {
+  failure_ = std::make_unique<std::string>(std::move(why));
   failed_ = true;
   opening_done();
 }
@@ -247,6 +249,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
               topic_, id_.partition, error.message);
   }
   failed_ = true;
+  failure_ = std::make_unique<std::string>(error.message);
   stop(wire::ErrorCode::kKafkaStorageError);
 }
 

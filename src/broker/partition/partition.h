@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -130,7 +131,11 @@ class Partition final : public storage::LogListener {
   void opened(storage::Log& log);
   // The log cannot be opened: requests get kKafkaStorageError, unless opened() follows all the
   // same.
-  void failed_to_open();
+  void failed_to_open(std::string why);
+  // Why it does not serve; empty while it does, or is being opened.
+  [[nodiscard]] std::string_view failure() const {
+    return failure_ == nullptr ? std::string_view() : *failure_;
+  }
   // Lets go of the log, which is about to be removed or closed. Stopped partitions only.
   void detach();
   // Requests that came while the log was being opened go on.
@@ -239,6 +244,7 @@ class Partition final : public storage::LogListener {
   storage::Log* log_ = nullptr;
   bool opening_ = true;
   bool failed_ = false;  // it does not serve; a log that refuses appends only says so itself
+  std::unique_ptr<std::string> failure_;
   std::optional<replica::Replica> replica_;
   std::uint64_t next_ticket_ = 0;
   std::uint64_t serving_ticket_ = 0;

@@ -204,7 +204,7 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
                 "cannot open the log of {topic}-{partition}: {error}", partition->topic(),
                 partition->id().partition, opened.error().message);
     }
-    partition->failed_to_open();
+    partition->failed_to_open(opened.error().message);
     co_return;
   }
   partition->opened(**opened);
@@ -225,7 +225,7 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& pa
            "works",
            partition.topic(), partition.id().partition, cause.message);
   shard_->loop().mark("partition waits to be opened");
-  partition.failed_to_open();
+  partition.failed_to_open(cause.message);
   storage::Result<storage::Log*> opened = std::unexpected(std::move(cause));
   rt::StopSource& stop = waiting_[&partition];
   if (changing_.stop_requested()) stop.request_stop();

@@ -40,6 +40,14 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
                       " partition(s); " + std::to_string(wanted.count) +
                       " would not be an increase.");
   }
+  const std::string_view name = wanted.name.view();
+  if (name == "__consumer_offsets" || name == "__transaction_state" ||
+      name == "__share_group_state") {
+    return refuse(ErrorCode::kPolicyViolation,
+                  "The internal topic " + wanted.name.value() +
+                      " cannot get more partitions: coordinators find their state, such as "
+                      "committed offsets, by the number of its partitions.");
+  }
   const std::int32_t additional = wanted.count - now;
   if (wanted.assignments && wanted.assignments->size() != static_cast<std::size_t>(additional)) {
     return refuse(

@@ -201,6 +201,8 @@ TEST_F(TopicsTest, PartitionsAreAdded) {
             "INVALID_PARTITIONS: The topic t currently has 2 partition(s); 1 would not be an "
             "increase.");
   EXPECT_EQ(grow("u", 2), "UNKNOWN_TOPIC_OR_PARTITION: ");
+  create("__consumer_offsets", 2);
+  EXPECT_TRUE(grow("__consumer_offsets", 3).starts_with("POLICY_VIOLATION: The internal topic"));
   EXPECT_EQ(grow("t", 5, true), "NONE: ");
   EXPECT_EQ(controller_.image().topic("t")->partitions.size(), 2u);
   EXPECT_EQ(grow("t", 5), "NONE: ");

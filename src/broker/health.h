@@ -1,0 +1,105 @@
+// Health lists what a node does not serve, and what is at risk. /readyz, the metrics and
+// `moldau check` all show this one list. Plain values; any loop.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace moldau::broker {
+
+// The most serious first.
+enum class HealthKind : std::uint8_t {
+  kNoQuorumLeader,
+  kDirectoryOffline,
+  kDiskFull,
+  kPartitionNotServed,
+  kPartitionReadOnly,
+  kPartitionOffline,
+  kUnderMinIsr,
+  kCoordinatorFailed,
+  kGroupMisplaced,
+  kCleanupSuspended,
+  kSettingUnreadable,
+  kUnderReplicated,
+  kVoterBehind,
+};
+
+struct HealthKindInfo {
+  HealthKind kind;
+  std::string_view name;  // a label of the metrics and a rule of `moldau check` (frozen)
+  std::string_view one;   // follows "1"
+  std::string_view many;  // follows any other count
+};
+
+inline constexpr std::array<HealthKindInfo, 13> kHealthKinds = {{
+    {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
+     "metadata quorums have no leader"},
+    {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
+     "data directories are offline"},
+    {HealthKind::kDiskFull, "disk-full", "data directory is full", "data directories are full"},
+    {HealthKind::kPartitionNotServed, "partition-not-served", "partition is not served",
+     "partitions are not served"},
+    {HealthKind::kPartitionReadOnly, "partition-read-only", "partition accepts no records",
+     "partitions accept no records"},
+    {HealthKind::kPartitionOffline, "partition-offline", "partition has no leader",
+     "partitions have no leader"},
+    {HealthKind::kUnderMinIsr, "under-min-isr", "partition is below min.insync.replicas",
+     "partitions are below min.insync.replicas"},
+    {HealthKind::kCoordinatorFailed, "coordinator-failed", "group coordinator cannot load",
+     "group coordinators cannot load"},
+    {HealthKind::kGroupMisplaced, "group-misplaced",
+     "group has offsets that its coordinator does not see",
+     "groups have offsets that their coordinators do not see"},
+    {HealthKind::kCleanupSuspended, "cleanup-suspended",
+     "topic has retention and compaction suspended",
+     "topics have retention and compaction suspended"},
+    {HealthKind::kSettingUnreadable, "setting-unreadable", "stored broker setting cannot be read",
+     "stored broker settings cannot be read"},
+    {HealthKind::kUnderReplicated, "under-replicated", "partition is under-replicated",
+     "partitions are under-replicated"},
+    {HealthKind::kVoterBehind, "voter-behind", "voter of the metadata quorum is behind",
+     "voters of the metadata quorum are behind"},
+}};
+
+inline constexpr std::size_t kHealthExamplesMax = 3;
+
+struct HealthFinding {
+  std::size_t count = 0;
+  std::vector<std::string> examples;  // partitions, topics, directories: the first few
+  std::string cause;                  // of the first; may be empty
+
+  friend bool operator==(const HealthFinding&, const HealthFinding&) = default;
+};
+
+class Health {
+ public:
+  void add(HealthKind kind, std::string_view example, std::string_view cause = {});
+  void merge(const Health& other);
+
+  [[nodiscard]] const HealthFinding& of(HealthKind kind) const {
+    return findings_.at(static_cast<std::size_t>(kind));
+  }
+  // "2 partitions are not served (orders-0, orders-3): cannot open ...". One line of valid UTF-8;
+  // empty when there is no such finding.
+  [[nodiscard]] std::string sentence(HealthKind kind) const;
+
+  // The form in which it travels to `moldau check`: a line for each finding, with its name, count,
+  // cause and examples between tabs. decode() passes over what it does not know.
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static Health decode(std::string_view text);
+
+  friend bool operator==(const Health&, const Health&) = default;
+
+ private:
+  std::array<HealthFinding, kHealthKinds.size()> findings_;
+};
+
+// A DescribeLogDirs request with this tagged field gets the broker's health in the same field of
+// the response. Kafka numbers its own from 0 and ignores this one. Frozen.
+inline constexpr std::uint32_t kHealthTag = 19'791;
+
+}  // namespace moldau::broker

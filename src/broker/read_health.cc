@@ -1,0 +1,117 @@
+// Broker::health(): each loop looks at its partitions, and loop 0 at the metadata, the quorum and
+// the disks. Nothing is read from a disk and no partition is loaded: probes ask every few seconds.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "broker/broker.h"
+#include "broker/health.h"
+#include "broker/shard.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// After so many partitions, other tasks of the loop get a turn.
+constexpr std::size_t kHealthChecksInTurn = 2'000;
+
+std::string partition_text(const base::TopicName& topic, base::PartitionIndex index) {
+  return topic.value() + "-" + std::to_string(index.value());
+}
+
+void check_replica_health(const Partition& partition, Health& health) {
+  const auto add = [&](HealthKind kind, std::string_view cause) {
+    health.add(kind, partition_text(partition.topic(), partition.id().partition), cause);
+  };
+  const storage::Log* log = partition.log();
+  if (!partition.failure().empty()) {
+    add(HealthKind::kPartitionNotServed, partition.failure());
+  } else if (log != nullptr && log->failure() != nullptr) {
+    add(HealthKind::kPartitionReadOnly, log->failure()->message);
+  }
+  const GroupDriver* groups = partition.groups();
+  if (groups != nullptr && !groups->load_error().empty()) {
+    add(HealthKind::kCoordinatorFailed, groups->load_error());
+  }
+}
+
+rt::Task<Health> health_of_shard(Shard* shard) {
+  Health health;
+  std::size_t checked = 0;
+  for (const base::TopicIdPartition& id : shard->partitions().ids()) {
+    const Partition* partition = shard->partitions().find_awake(id);
+    if (partition != nullptr) check_replica_health(*partition, health);
+    if (++checked % kHealthChecksInTurn == 0) co_await rt::sleep_for(shard->loop(), {});
+  }
+  co_return health;
+}
+
+// A partition counts on its leader, so that sums over the brokers are right. One without a leader
+// counts on every node.
+void check_topic_health(Broker& broker, const metadata::Topic& topic, Health& health) {
+  std::shared_ptr<const config::TopicConfig> config;
+  const base::BrokerId self = broker.node_id();
+  for (const auto& [index, partition] : topic.partitions) {
+    if (!partition.has_leader()) {
+      health.add(HealthKind::kPartitionOffline, partition_text(topic.name, index));
+    }
+    if (std::ranges::find(partition.replicas, self) == partition.replicas.end()) continue;
+    if (config == nullptr) config = broker.publisher().topic_config(topic);
+    if (partition.leader != self || partition.isr.size() >= partition.replicas.size()) continue;
+    health.add(HealthKind::kUnderReplicated, partition_text(topic.name, index));
+    if (std::cmp_less(partition.isr.size(), config->min_insync_replicas)) {
+      health.add(HealthKind::kUnderMinIsr, partition_text(topic.name, index));
+    }
+  }
+  if (config != nullptr && !config->unreadable_key.empty()) {
+    health.add(HealthKind::kCleanupSuspended, topic.name.view(),
+               "the stored value of " + config->unreadable_key + " cannot be read");
+  }
+}
+
+void check_node_health(Broker& broker, Health& health) {
+  if (!broker.raft().leader_and_epoch().leader) health.add(HealthKind::kNoQuorumLeader, {});
+  for (const storage::DirectorySpace& space : broker.storage().space()) {
+    if (!space.offline.empty()) {
+      health.add(HealthKind::kDirectoryOffline, space.path, space.offline);
+    } else if (space.full) {
+      health.add(HealthKind::kDiskFull, space.path);
+    }
+  }
+  const config::Layers& layers = broker.publisher().layers();
+  for (const config::Values* stored : {&layers.dynamic_broker, &layers.dynamic_default}) {
+    for (const auto& [name, text] : *stored) {
+      if (!config::is_readable(name, text)) health.add(HealthKind::kSettingUnreadable, name);
+    }
+  }
+  for (const base::GroupId& group : broker.misplaced_groups()) {
+    health.add(HealthKind::kGroupMisplaced, group.view());
+  }
+}
+
+}  // namespace
+
+rt::Task<Health> Broker::health() {
+  Health health;
+  if (!serving()) co_return health;
+  check_node_health(*this, health);
+  const ImagePtr seen = image();
+  std::size_t checked = 0;
+  for (const auto& [id, topic] : seen->topics()) {
+    // The publisher would remember the settings of a topic that was deleted during a pause.
+    if (image()->topic(id) != nullptr) check_topic_health(*this, *topic, health);
+    checked += topic->partitions.size();
+    if (checked < kHealthChecksInTurn) continue;
+    checked = 0;
+    co_await rt::sleep_for(loop0(), {});
+  }
+  rt::CallAll<Health> calls(loop0());
+  for (std::size_t i = 0; i < shard_count(); ++i) {
+    calls.add(shard(i).loop(), health_of_shard(&shard(i)));
+  }
+  for (const Health& part : co_await calls) health.merge(part);
+  co_return health;
+}
+
+}  // namespace moldau::broker

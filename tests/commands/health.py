@@ -1,0 +1,99 @@
+"""Checks that a node shows what it does not serve: in /readyz, /metrics and `moldau check`."""
+
+import json
+import struct
+import time
+
+from client import Client, expect
+from node import Node
+from nodes import get
+
+MONTH_MS = 30 * 86_400_000
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def rewrite_metadata(node, replacements):
+    """Stores values that only another version would accept, in place of as long ones."""
+    for segment in (node.data / "__cluster_metadata-0").glob("*.log"):
+        data = segment.read_bytes()
+        for old, new in replacements.items():
+            data = data.replace(old, new)
+        data, at = bytearray(data), 0
+        while at + 61 <= len(data) and (size := struct.unpack_from(">i", data, at + 8)[0]) > 0:
+            struct.pack_into(">I", data, at + 17, crc32c(data[at + 21:at + 12 + size]))
+            at += 12 + size
+        segment.write_bytes(data)
+
+
+def expect_reported(node, client, kind, words):
+    deadline = time.monotonic() + 30
+    while words not in (page := get(node, "/readyz"))[1]:
+        expect(time.monotonic() < deadline, f"/readyz: {page}")
+        time.sleep(0.05)
+    expect(page[0] == 200, f"/readyz: {page}")
+    expect(f'moldau_problems{{kind="{kind}"}} 1\n' in get(node, "/metrics")[1], "no metric")
+    findings = json.loads(client.run("check", "--json", status=1).stdout)
+    expect(any(f["rule"] == kind and words in f["what"] for f in findings), f"check: {findings}")
+
+
+def stored_settings_lose_no_records(commands):
+    node = Node(commands.folder / "stored", "server", ["log.retention.check.interval.ms=100"])
+    client = Client(commands.folder, node.bootstrap)
+    node.start()
+    settings = {"repeated": "cleanup.policy=compact,compact",
+                "unreadable": "retention.ms=77777777777", "ordinary": "retention.ms=88888888888"}
+    old = int(time.time() * 1000) - MONTH_MS
+    for topic, setting in settings.items():
+        client.run("topic", "create", topic, "-c", setting)
+        client.run("produce", topic, "-J", text=b"".join(
+            json.dumps({"key": key, "value": "v", "timestamp": old}).encode() + b"\n"
+            for key in "abc"))
+    node.stop()
+    rewrite_metadata(node, {b"77777777777": b"three years", b"88888888888": b"00000001000"})
+    node.start()
+    expect_reported(node, client, "cleanup-suspended",
+                    "(unreadable): the stored value of retention.ms")
+
+    def kept(topic):
+        return client.output("consume", topic, "--from", "beginning", "--exit").count(b"\n")
+
+    def wait_until_empty(topic):
+        deadline = time.monotonic() + 30
+        while kept(topic) > 0:
+            expect(time.monotonic() < deadline, f"retention does not empty {topic}")
+            time.sleep(0.1)
+
+    expect((kept("repeated"), kept("unreadable")) == (3, 3), "records are gone after the start")
+    wait_until_empty("ordinary")
+    expect((kept("repeated"), kept("unreadable")) == (3, 3), "retention has removed records")
+    client.run("config", "set", "topic", "unreadable", "retention.ms=1000")
+    wait_until_empty("unreadable")
+    expect(get(node, "/readyz") == (200, "ready\n"), "the finding stays")
+    node.stop()
+
+
+def a_partition_out_of_service(commands):
+    node = Node(commands.folder / "unserved", "server")
+    client = Client(commands.folder, node.bootstrap)
+    node.start()
+    client.run("topic", "create", "orders")
+    client.run("produce", "orders", text=b"one\n")
+    node.stop()
+    epochs = node.data / "orders-0" / "leader-epoch-checkpoint"
+    epochs.unlink(missing_ok=True)
+    epochs.mkdir()
+    node.start()
+    client.run("produce", "orders", "--timeout", "1", text=b"two\n", status=1)
+    expect_reported(node, client, "partition-not-served", "1 partition is not served (orders-0)")
+    node.kill()
+
+
+CHECKS = (stored_settings_lose_no_records, a_partition_out_of_service)
