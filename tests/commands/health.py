@@ -1,6 +1,7 @@
 """Checks that a node shows what it does not serve: in /readyz, /metrics and `moldau check`."""
 
 import json
+import os
 import struct
 import time
 
@@ -87,9 +88,10 @@ def a_partition_out_of_service(commands):
     client.run("topic", "create", "orders")
     client.run("produce", "orders", text=b"one\n")
     node.stop()
-    epochs = node.data / "orders-0" / "leader-epoch-checkpoint"
-    epochs.unlink(missing_ok=True)
-    epochs.mkdir()
+    next((node.data / "orders-0").glob("*.log")).chmod(0)
+    if os.getuid() == 0:
+        node.command[:0] = ["setpriv", "--bounding-set=-dac_override,-dac_read_search",
+                            "--inh-caps=-all"]
     node.start()
     client.run("produce", "orders", "--timeout", "1", text=b"two\n", status=1)
     expect_reported(node, client, "partition-not-served", "1 partition is not served (orders-0)")
