@@ -7,6 +7,7 @@
 #include <string>
 
 #include "apis/api_context.h"
+#include "apis/health.h"
 #include "apis/offsets_topic.h"
 #include "controller_server/controller_driver.h"
 #include "membership/metadata_publisher.h"
@@ -37,6 +38,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
   [[nodiscard]] virtual OffsetsTopic& offsets_topic() = 0;
+  [[nodiscard]] virtual rt::Task<Health> health() = 0;
 
  protected:
   ~BrokerServices() = default;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/result.h"
+#include "node/move_groups.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
 #include "node/foreign_transactions.h"
@@ -341,6 +342,13 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   co_await publisher_->wait_applied();
   lifecycle_->set_ready();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRunning, scope_.token()));
+  // A consumer that finds no offset starts over, so clients wait where a move is to be expected.
+  if (offsets_topic_may_have_grown(*this)) {
+    stage_ = "looking for committed offsets that have to move";
+    co_await move_misplaced_groups(this);
+  } else {
+    scope_.spawn(move_misplaced_groups(this));
+  }
   co_await listeners_.serve(ListenerKind::kBroker);
   serving_.store(true, std::memory_order_release);
   follow_listeners();
@@ -417,6 +425,7 @@ rt::Task<> Broker::stop() {
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
         lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());
+    left_unclean_ = !closed;
     if (!closed) {
       LOG_ERROR(loop0().log(), "server",
                 "the data directories are not left clean: {error}; the next start recovers them",

@@ -62,6 +62,8 @@ class Broker final : public BrokerServices {
   void abort_start() { scope_.stop(); }
   // After start(), also one that failed.
   [[nodiscard]] rt::Task<> stop();
+  // After stop(): a data directory could not be closed cleanly.
+  [[nodiscard]] bool left_unclean() const { return left_unclean_; }
   // Ends when something happened that the node cannot go on with; says what.
   [[nodiscard]] rt::Task<std::string> failure(rt::StopToken token);
 
@@ -115,6 +117,15 @@ class Broker final : public BrokerServices {
     replica_directories_->tell(id, directory);
   }
   [[nodiscard]] OffsetsTopic& offsets_topic() override { return *offsets_topic_; }
+  // What is not served, or is at risk; empty until clients are served.
+  [[nodiscard]] rt::Task<Health> health() override;
+  // Groups whose offsets this start could not move to their coordinators (move_groups.h).
+  [[nodiscard]] const std::vector<base::GroupId>& misplaced_groups() const {
+    return misplaced_groups_;
+  }
+  void set_misplaced_groups(std::vector<base::GroupId> groups) {
+    misplaced_groups_ = std::move(groups);
+  }
   // Where a listener was bound: tests and tools ask for port 0.
   [[nodiscard]] const ListenerInfo* listener(std::string_view name) const {
     return listeners_.find(name);
@@ -175,12 +186,14 @@ class Broker final : public BrokerServices {
   std::unique_ptr<ReplicaDirectories> replica_directories_;
   std::unique_ptr<OffsetsTopic> offsets_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
+  std::vector<base::GroupId> misplaced_groups_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
   bool changing_listeners_ = false;
   std::atomic<bool> serving_ = false;
   std::atomic<std::int16_t> kraft_level_ = 0;
   bool storage_usable_ = false;  // recovered: may be closed with a clean marker
+  bool left_unclean_ = false;
   rt::Scope scope_;
 };
 

@@ -116,6 +116,7 @@ rt::Task<> Partition::idle() {
 void Partition::opened(storage::Log& log) {
   log_ = &log;
   failed_ = false;
+  failure_.reset();
   replica_.emplace(
       replica::ReplicaOptions{.self = replicas_->node_id(),
                               .min_insync_replicas = config_->min_insync_replicas,
@@ -130,7 +131,8 @@ replica::LogOffsets Partition::log_offsets() const {
           .high_watermark = log_->high_watermark()};
 }
 
-void Partition::failed_to_open() {
+void Partition::failed_to_open(std::string why) {
+  failure_ = std::make_unique<std::string>(std::move(why));
   failed_ = true;
   opening_done();
 }
@@ -273,6 +275,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
               topic_, id_.partition, error.message);
   }
   failed_ = true;
+  failure_ = std::make_unique<std::string>(error.message);
   stop(wire::ErrorCode::kKafkaStorageError);
 }
 

@@ -179,7 +179,11 @@ class Partition final : public storage::LogListener {
   void opened(storage::Log& log);
   // The log cannot be opened: requests get kKafkaStorageError, unless opened() follows all the
   // same.
-  void failed_to_open();
+  void failed_to_open(std::string why);
+  // Why it does not serve; empty while it does, or is being opened.
+  [[nodiscard]] std::string_view failure() const {
+    return failure_ == nullptr ? std::string_view() : *failure_;
+  }
   // Lets go of the log, which is about to be removed or closed. Stopped partitions only.
   void detach();
   // Requests that came while the log was being opened go on.
@@ -335,6 +339,7 @@ class Partition final : public storage::LogListener {
   storage::Log* log_ = nullptr;
   bool opening_ = true;
   bool failed_ = false;  // it does not serve; a log that refuses appends only says so itself
+  std::unique_ptr<std::string> failure_;
   bool stopped_ = false;
   bool replicated_ = false;       // other brokers have replicas
   bool follows_in_sync_ = false;  // the metadata has it in the ISR

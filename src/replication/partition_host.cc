@@ -219,9 +219,10 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
                 partition->id().partition, opened.error().message);
     }
     const metadata::Partition* known = image->partition(partition->id());
-    if (opened.error().offline || (known != nullptr && known->replicas.size() > 1))
-      tell_offline(*partition);
-    partition->failed_to_open();
+    if (opened.error().offline || (known != nullptr && known->replicas.size() > 1)) {
+tell_offline(*partition);
+}
+    partition->failed_to_open(opened.error().message);
     co_return;
   }
   partition->opened(**opened);
@@ -242,7 +243,7 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& pa
            "works",
            partition.topic(), partition.id().partition, cause.message);
   replicas_->loop().mark("partition waits to be opened");
-  partition.failed_to_open();
+  partition.failed_to_open(cause.message);
   storage::Result<storage::Log*> opened = std::unexpected(std::move(cause));
   rt::StopSource& stop = waiting_[&partition];
   if (changing_.stop_requested()) stop.request_stop();
