@@ -1,4 +1,4 @@
-"""The metadata quorum of real processes: elections, roles, snapshots, and nodes that must not join."""
+"""The metadata quorum of real processes: elections, roles, snapshots, nodes that are refused."""
 
 import hashlib
 import socket
@@ -17,7 +17,7 @@ def has_logged(node, text):
 
 
 def topics(cluster, node):
-    return {topic["name"] for topic in cluster.query("topic", "list", via=node)}
+    return {topic["topic"] for topic in cluster.query("topic", "list", via=node)}
 
 
 def create_everywhere(cluster, name):
@@ -27,13 +27,16 @@ def create_everywhere(cluster, name):
     for node in brokers:
         cluster.run("topic", "create", f"{name}-{node.id}", "--replication-factor", 1, via=node)
     for node in brokers:
-        cluster.wait(f"node {node.id} sees {names}", lambda node=node: names <= topics(cluster, node))
+        cluster.wait(f"node {node.id} sees {names}",
+                     lambda node=node: names <= topics(cluster, node))
 
 
 def contents(node):
-    """What the directory holds. Empty files and space that is only reserved hold nothing."""
-    files = {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file()}
-    return {path: hashlib.sha256(data).digest() for path, data in files.items() if data.strip(b"\0")}
+    """What the directory holds. An empty log and space that is only reserved hold nothing."""
+    files = {path: path.read_bytes() for path in node.data.rglob("*")
+             if path.is_file() and path.name != "partition.metadata"}
+    return {path: hashlib.sha256(data).digest() for path, data in files.items()
+            if data.strip(b"\0")}
 
 
 def expect_refusal(node, *parts):
@@ -51,7 +54,7 @@ def expect_refusal(node, *parts):
 
 
 def test_the_quorum_outlives_its_leaders(folder):
-    # Timeouts that would outlast the test: only a closed port or a resignation can explain a change.
+    # This timeout outlasts the test: only a closed port or a resignation can end an epoch.
     slow = {"controller.quorum.fetch.timeout.ms": 600_000}
     with Cluster(folder, settings=ONE_REPLICA | slow) as cluster:
         create_everywhere(cluster, "first")

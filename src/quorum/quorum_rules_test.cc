@@ -1,0 +1,79 @@
+// Who gives up when nodes disagree, and who does not.
+#include "quorum/quorum_rules.h"
+
+#include <vector>
+
+#include <gtest/gtest.h>
+
+namespace moldau::broker {
+namespace {
+
+NodeIds node_ids(std::initializer_list<std::int32_t> numbers) {
+  NodeIds ids;
+  for (const std::int32_t number : numbers) ids.insert(base::BrokerId(number));
+  return ids;
+}
+
+QuorumStanding first_of(std::initializer_list<std::int32_t> voters, bool has_records) {
+  QuorumStanding own{.self = {.id = base::BrokerId(1)},
+                     .cluster_id = "ours",
+                     .directory = "/data",
+                     .has_records = has_records,
+                     .configured = node_ids(voters),
+                     .names_others = voters.size() > 1};
+  for (const base::BrokerId id : own.configured) own.voters.put({.key = {.id = id}});
+  return own;
+}
+
+PeerReport peer_of(std::string cluster_id, bool knows_leader = false) {
+  return {.node = {.id = base::BrokerId(2), .address = {.host = "b", .port = 9093}},
+          .cluster_id = std::move(cluster_id),
+          .knows_leader = knows_leader};
+}
+
+bool gives_up(const QuorumStanding& own, const std::vector<PeerReport>& peers) {
+  return peers_problem(own, peers).has_value();
+}
+
+TEST(QuorumRules, OneStrangerDoesNotStopTheOthers) {
+  const PeerReport silent{.silence = "nothing listens there"};
+  EXPECT_FALSE(gives_up(first_of({1, 2, 3}, false), {peer_of("theirs"), silent}));
+  EXPECT_FALSE(gives_up(first_of({1, 2, 3}, true), {peer_of("theirs", true), silent}));
+  EXPECT_FALSE(
+      gives_up(first_of({1, 2, 3}, false), {peer_of("theirs", true), peer_of("ours", true)}));
+  EXPECT_TRUE(gives_up(first_of({1, 2, 3}, false), {peer_of("theirs", true), silent}));
+}
+
+TEST(QuorumRules, ANodeWithDataIsNotToldToEmptyItself) {
+  const std::vector<PeerReport> peers{peer_of("theirs"), peer_of("theirs")};
+  EXPECT_TRUE(peers_problem(first_of({1, 2, 3}, false), peers).value_or("").contains("empty this"));
+  const std::string said = peers_problem(first_of({1, 2, 3}, true), peers).value_or("");
+  EXPECT_TRUE(said.contains("belongs to cluster theirs")) << said;
+  EXPECT_FALSE(said.contains("empty this")) << said;
+}
+
+TEST(QuorumRules, AVoterThatMissedTheUpgradeMayStart) {
+  PeerReport upgraded = peer_of("ours", true);
+  upgraded.configured = NodeIds{};
+  EXPECT_FALSE(gives_up(first_of({1, 2, 3}, true), {upgraded, upgraded}));
+  EXPECT_TRUE(gives_up(first_of({1, 2, 3}, false), {upgraded, upgraded}));
+}
+
+TEST(QuorumRules, FixedVotersGetNoFurtherIdsOnceThereIsData) {
+  const auto refused = [](QuorumStanding own, std::initializer_list<std::int32_t> earlier) {
+    own.earlier = node_ids(earlier);
+    return own_quorum_problem(own).has_value();
+  };
+  EXPECT_TRUE(refused(first_of({1, 2, 3}, true), {1}));
+  EXPECT_TRUE(refused(first_of({1, 2, 4}, true), {1, 2, 3}));
+  EXPECT_FALSE(refused(first_of({1, 2, 3}, false), {1}));
+  EXPECT_FALSE(refused(first_of({1, 2, 3}, true), {1, 2, 3}));
+  EXPECT_FALSE(refused(first_of({1}, true), {1, 2, 3}));
+  QuorumStanding standalone = first_of({1}, true);
+  standalone.voters_in_log = true;
+  standalone.configured = node_ids({1, 2, 3});
+  EXPECT_TRUE(refused(standalone, {}));
+}
+
+}  // namespace
+}  // namespace moldau::broker
