@@ -22,6 +22,8 @@ namespace {
 
 // KIP-951. The current leader has its place since version 12, and is told from here on.
 constexpr std::int16_t kFetchHintVersion = 16;
+// Older clients do not know KAFKA_STORAGE_ERROR, and would give up.
+constexpr std::int16_t kFetchStorageErrorVersion = 6;
 // KIP-392: from here on a consumer names its rack.
 constexpr std::int16_t kFetchRackVersion = 11;
 // A client that may not wait here hears of new records so much later at most.
@@ -250,6 +252,10 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
   const std::int32_t incremental = operation.plan().incremental;
   FetchSession* session = incremental == 0 ? nullptr : shard.fetch_sessions().find(incremental);
   for (FetchAnswer& item : operation.items()) {
+    if (context.api_version < kFetchStorageErrorVersion &&
+        item.data.error_code == wire::ErrorCode::kKafkaStorageError) {
+      item.data.error_code = wire::ErrorCode::kNotLeaderOrFollower;
+    }
     if (context.api_version < kFetchHintVersion) item.data.current_leader = {};
     hints.add(item.data.current_leader.leader_id);
     const bool news = session == nullptr || session->is_news(item.topic, item.topic_id, item.data);

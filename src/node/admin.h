@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "apis/health.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "apis/health.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
 #include "server/request_stats.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/result.h"
-#include "node/move_groups.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
 #include "node/foreign_transactions.h"
+#include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "apis/handlers.h"
+#include "coord/group_partition.h"
 #include "node/node_test.h"
 #include "replication/route.h"
-#include "coord/group_partition.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
 

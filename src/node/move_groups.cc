@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "node/broker.h"
-#include "replication/route.h"
-#include "node/shard.h"
-#include "replication/topic_lookup.h"
 #include "coord/group_partition.h"
+#include "node/broker.h"
+#include "node/shard.h"
+#include "replication/route.h"
+#include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 

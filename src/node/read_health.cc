@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "node/broker.h"
 #include "apis/health.h"
+#include "node/broker.h"
 #include "node/shard.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"

@@ -48,10 +48,10 @@ std::vector<FetchTarget> FetchSession::targets() const {
   return targets;
 }
 
-std::size_t FetchSession::memory_bytes() const {
+std::size_t FetchSession::bytes_of(const base::TopicName& topic) {
   constexpr std::size_t kPartitionBytes =
       base::list_entry_bytes<Entries>() + base::map_entry_bytes<std::map<Key, Entries::iterator>>();
-  return entries_.size() * kPartitionBytes;
+  return kPartitionBytes + 2 * topic.view().size();  // The entry and its key have the name.
 }
 
 FetchSession::Key FetchSession::key_of(const base::TopicName& topic, const base::TopicId& topic_id,
@@ -66,6 +66,7 @@ void FetchSession::put(FetchTarget target) {
     found->second->target = std::move(target);
     return;
   }
+  bytes_ += bytes_of(key.topic);
   entries_.push_back({.target = std::move(target)});
   by_key_.emplace(key, std::prev(entries_.end()));
 }
@@ -75,6 +76,7 @@ void FetchSession::forget(const wire::FetchRequest& request) {
     for (const auto partition : topic.partitions) {
       const auto found = by_key_.find(key_of(topic.topic, topic.topic_id, partition));
       if (found == by_key_.end()) continue;
+      bytes_ -= bytes_of(found->first.topic);
       entries_.erase(found->second);
       by_key_.erase(found);
     }
@@ -108,7 +110,7 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
   const bool full =
       request.session_epoch == kInitialSessionEpoch || request.session_epoch == kFinalSessionEpoch;
   if (full) {
-    sessions_.erase(request.session_id);
+    erase(request.session_id);
     return FetchPlan{.targets = targets_of(request),
                      .wants_session = request.session_epoch == kInitialSessionEpoch};
   }
@@ -120,11 +122,18 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
   if (session->uses_topic_ids_ != (version >= kFetchTopicIdVersion)) {
     return std::unexpected(wire::ErrorCode::kFetchSessionTopicIdError);
   }
+  bytes_ -= session->bytes_;
   for (FetchTarget& target : targets_of(request)) session->put(std::move(target));
   session->forget(request);
+  bytes_ += session->bytes_;
   session->last_used_ = now;
+  if (bytes_ > bytes_max_) {
+    // The client begins again with a full fetch, which needs no session.
+    erase(request.session_id);
+    return std::unexpected(wire::ErrorCode::kFetchSessionIdNotFound);
+  }
   if (session->entries_.empty()) {
-    sessions_.erase(request.session_id);
+    erase(request.session_id);
     return FetchPlan{};
   }
   session->next_epoch_ = next_session_epoch(session->next_epoch_);
@@ -133,7 +142,9 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
 
 std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchResponse& response,
                                        std::int16_t version, base::Instant now) {
-  if (!make_room(now)) return 0;
+  std::size_t bytes = 0;
+  for (const FetchTarget& target : plan.targets) bytes += FetchSession::bytes_of(target.topic);
+  if (!make_room(bytes, now)) return 0;
   std::int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) {
     id = static_cast<std::int32_t>(rng_.below(std::numeric_limits<std::int32_t>::max())) + 1;
@@ -143,6 +154,7 @@ std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchR
   session.uses_topic_ids_ = version >= kFetchTopicIdVersion;
   session.last_used_ = now;
   for (const FetchTarget& target : plan.targets) session.put(target);
+  bytes_ += session.bytes_;
   for (const auto& topic : response.responses) {
     for (const auto& data : topic.partitions) {
       session.is_news(topic.topic, topic.topic_id, data);
@@ -157,20 +169,26 @@ FetchSession* FetchSessionCache::find(std::int32_t id) {
 }
 
 std::size_t FetchSessionCache::memory_bytes() const {
-  std::size_t bytes =
-      sessions_.size() * base::map_entry_bytes<std::map<std::int32_t, FetchSession>>();
-  for (const auto& [id, session] : sessions_) bytes += session.memory_bytes();
-  return bytes;
+  return bytes_ + sessions_.size() * base::map_entry_bytes<std::map<std::int32_t, FetchSession>>();
 }
 
-bool FetchSessionCache::make_room(base::Instant now) {
-  if (sessions_.size() < slots_) return true;
-  const auto oldest = std::min_element(
-      sessions_.begin(), sessions_.end(),
-      [](const auto& a, const auto& b) { return a.second.last_used_ < b.second.last_used_; });
-  if (oldest == sessions_.end()) return false;
-  if (now - oldest->second.last_used_ < kSessionEvictableAfter) return false;
-  sessions_.erase(oldest);
+void FetchSessionCache::erase(std::int32_t id) {
+  const auto found = sessions_.find(id);
+  if (found == sessions_.end()) return;
+  bytes_ -= found->second.bytes_;
+  sessions_.erase(found);
+}
+
+bool FetchSessionCache::make_room(std::size_t bytes, base::Instant now) {
+  if (bytes > bytes_max_) return false;
+  while (sessions_.size() >= slots_ || bytes_ + bytes > bytes_max_) {
+    const auto oldest = std::min_element(
+        sessions_.begin(), sessions_.end(),
+        [](const auto& a, const auto& b) { return a.second.last_used_ < b.second.last_used_; });
+    if (oldest == sessions_.end()) return false;
+    if (now - oldest->second.last_used_ < kSessionEvictableAfter) return false;
+    erase(oldest->first);
+  }
   return true;
 }
 

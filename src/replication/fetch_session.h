@@ -1,7 +1,7 @@
 // Incremental fetch sessions (KIP-227): a client names its partitions once and then sends and
 // receives only what changed. A session belongs to the loop whose connection made it; its id says
 // nothing to another loop, which answers FETCH_SESSION_ID_NOT_FOUND so that the client starts a
-// full fetch. The cache has a fixed number of slots; a session that was idle for
+// full fetch. The cache has a fixed number of slots and of bytes; a session that was idle for
 // kSessionEvictableAfter gives way to a new one, and when all are busy the client gets no session,
 // which is always allowed. One loop. Source: server/.../FetchManager.java, FetchSession.java (4.4).
 #pragma once
@@ -58,8 +58,8 @@ class FetchSession {
   [[nodiscard]] std::int32_t id() const { return id_; }
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
   [[nodiscard]] std::vector<FetchTarget> targets() const;
-  // Estimated by the number of its partitions.
-  [[nodiscard]] std::size_t memory_bytes() const;
+  // Estimated by the number of its partitions and the length of their names.
+  [[nodiscard]] std::size_t memory_bytes() const { return bytes_; }
 
   // Whether the answer for this partition says something new; remembers that it was said. A
   // partition that yields records moves to the end, so that all get their turn under a byte limit.
@@ -80,6 +80,7 @@ class FetchSession {
 
   [[nodiscard]] Key key_of(const base::TopicName& topic, const base::TopicId& topic_id,
                            base::PartitionIndex partition) const;
+  [[nodiscard]] static std::size_t bytes_of(const base::TopicName& topic);
   void put(FetchTarget target);
   void forget(const wire::FetchRequest& request);
 
@@ -87,6 +88,7 @@ class FetchSession {
   std::int32_t next_epoch_ = 1;
   bool uses_topic_ids_ = false;
   base::Instant last_used_;
+  std::size_t bytes_ = 0;
   Entries entries_;
   std::map<Key, Entries::iterator> by_key_;
 };
@@ -103,7 +105,8 @@ struct FetchPlan {
 
 class FetchSessionCache {
  public:
-  FetchSessionCache(std::size_t slots, base::Rng rng) : slots_(slots), rng_(rng) {}
+  FetchSessionCache(std::size_t slots, base::Rng rng, std::size_t bytes_max = SIZE_MAX)
+      : slots_(slots), bytes_max_(bytes_max), rng_(rng) {}
 
   [[nodiscard]] std::expected<FetchPlan, wire::ErrorCode> plan(const wire::FetchRequest& request,
                                                                std::int16_t version,
@@ -113,13 +116,15 @@ class FetchSessionCache {
                       std::int16_t version, base::Instant now);
   [[nodiscard]] FetchSession* find(std::int32_t id);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
-  // Looks at each session, not at its partitions.
   [[nodiscard]] std::size_t memory_bytes() const;
 
  private:
-  [[nodiscard]] bool make_room(base::Instant now);
+  [[nodiscard]] bool make_room(std::size_t bytes, base::Instant now);
+  void erase(std::int32_t id);
 
   std::size_t slots_;
+  std::size_t bytes_max_;
+  std::size_t bytes_ = 0;  // of the partitions of all sessions
   base::Rng rng_;
   std::map<std::int32_t, FetchSession> sessions_;
 };

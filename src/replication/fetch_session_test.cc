@@ -51,6 +51,26 @@ wire::FetchResponse response(std::vector<PartitionData> partitions) {
   return response;
 }
 
+TEST(FetchSessionBytes, NeitherManySessionsNorOneThatGrowsPassTheLimit) {
+  constexpr std::size_t kBytesMax = 20'000;
+  FetchSessionCache cache(1000, base::Rng(1), kBytesMax);
+  const auto create = [&](base::Instant now) {
+    const auto plan = cache.plan(request(0, kInitialSessionEpoch, {0, 1, 2, 3, 4}), kByName, now);
+    return plan ? cache.create(*plan, {}, kByName, now) : -1;
+  };
+  const std::int32_t growing = create({});
+  std::int32_t epoch = 1;
+  while (epoch < 1000 && cache.plan(request(growing, epoch, {10 + epoch}), kByName, {})) ++epoch;
+  EXPECT_GT(epoch, 20);
+  EXPECT_LT(epoch, 200);
+  EXPECT_EQ(cache.memory_bytes(), 0U);
+  while (cache.size() < 1000 && create({}) != 0) {
+  }
+  EXPECT_GT(cache.size(), 5U);
+  EXPECT_LT(cache.size(), 40U);
+  EXPECT_NE(create(base::Instant{} + kSessionEvictableAfter), 0) << "an idle session gives way";
+}
+
 class FetchSessionTest : public ::testing::Test {
  protected:
   std::int32_t open(std::vector<std::int32_t> partitions, std::int16_t version = kByName) {

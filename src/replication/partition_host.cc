@@ -220,8 +220,8 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
     }
     const metadata::Partition* known = image->partition(partition->id());
     if (opened.error().offline || (known != nullptr && known->replicas.size() > 1)) {
-tell_offline(*partition);
-}
+      tell_offline(*partition);
+    }
     partition->failed_to_open(opened.error().message);
     co_return;
   }

@@ -9,6 +9,8 @@
 namespace moldau::broker {
 namespace {
 
+// Consumers' fetch sessions may take this part of moldau.answer.bytes, in addition to it.
+constexpr std::size_t kSessionsPart = 4;
 // Codec memory that waits for the next job off the loop; a decoder of it can be 16 MiB.
 constexpr std::size_t kWorkContextsKeptMax = 2;
 
@@ -27,7 +29,8 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       serves_from_followers_(node.config().replication.rack_aware_reads),
       fetch_sessions_(
           static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),
-          base::Rng(loop.rng().next())),
+          base::Rng(loop.rng().next()),
+          static_cast<std::size_t>(node.config().network.answer_bytes_max) / kSessionsPart),
       follower_sessions_(loop.index(), node.loops().size(), base::Rng(loop.rng().next())),
       partitions_(*this),
       follower_reads_(*this),

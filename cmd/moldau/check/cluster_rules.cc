@@ -6,8 +6,8 @@
 
 #include <fmt/core.h>
 
-#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/check/settings_rules.h"
+#include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
 namespace {
