@@ -55,6 +55,14 @@ std::expected<BootstrapOptions, std::string> bootstrap_options(
       options.features[name] = level;
     }
   }
+  const std::string elr(metadata::kElrFeature);
+  if (!features.contains(elr) && options.metadata_version.elr_by_default()) {
+    options.features[elr] = 1;
+  }
+  if (options.features.contains(elr) && !options.metadata_version.elr()) {
+    return std::unexpected("Feature " + elr + " at level 1 needs metadata.version 4.0-IV1 or " +
+                           "later: choose a later release version, or level 0.");
+  }
   return options;
 }
 

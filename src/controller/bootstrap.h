@@ -21,8 +21,9 @@ struct BootstrapOptions {
   std::map<std::string, std::int16_t> features;
 };
 
-// What `--release-version` and `--feature name=level` ask for. Without any: our default. The
-// message names what is not served and what is.
+// What `--release-version` and `--feature name=level` ask for. A feature that is not named gets
+// the level that Kafka gives it at that release, if we serve it. The message names what is not
+// served and what is.
 [[nodiscard]] std::expected<BootstrapOptions, std::string> bootstrap_options(
     std::optional<std::string_view> release_version,
     const std::map<std::string, std::int16_t>& features);

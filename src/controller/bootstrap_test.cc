@@ -7,7 +7,8 @@ TEST(Bootstrap, DefaultsToOurLevel) {
   const auto options = bootstrap_options(std::nullopt, {});
   ASSERT_TRUE(options);
   const auto records = bootstrap_records(*options);
-  ASSERT_EQ(records.size(), 1u);
+  ASSERT_EQ(records.size(), 2u);
+  EXPECT_EQ(bootstrap_level(records, metadata::kElrFeature), 1);
   EXPECT_EQ(bootstrap_level(records, "metadata.version"), 30);
   EXPECT_EQ(bootstrap_level(records, "group.version"), 0);
 }
@@ -21,8 +22,18 @@ TEST(Bootstrap, TakesReleasesAndRefusesWhatIsNotServed) {
   EXPECT_FALSE(bootstrap_options("4.0", {{"metadata.version", 21}}));
   EXPECT_TRUE(bootstrap_options(std::nullopt, {{"group.version", 0}}));
   EXPECT_EQ(bootstrap_options(std::nullopt, {{"group.version", 1}}).error(),
-            "Feature group.version at level 1 is not served. Served are kraft.version 0 to 1, "
+            "Feature group.version at level 1 is not served. Served are "
+            "eligible.leader.replicas.version 0 to 1, kraft.version 0 to 1, "
             "metadata.version 7 to 30.");
+}
+
+TEST(Bootstrap, EligibleLeaderReplicasFollowTheRelease) {
+  const std::string elr(metadata::kElrFeature);
+  EXPECT_TRUE(bootstrap_options("4.1", {})->features.contains(elr));
+  EXPECT_FALSE(bootstrap_options("4.1", {{elr, 0}})->features.contains(elr));
+  EXPECT_FALSE(bootstrap_options("4.0", {})->features.contains(elr));
+  EXPECT_TRUE(bootstrap_options("4.0", {{elr, 1}})->features.contains(elr));
+  EXPECT_FALSE(bootstrap_options("3.9", {{elr, 1}}));
 }
 
 }  // namespace

@@ -15,6 +15,11 @@ constexpr base::Duration as_duration(base::Milliseconds64 time) {
   return std::chrono::duration_cast<base::Duration>(time);
 }
 
+bool sets_unclean_election(const metadata::Record& record) {
+  const auto* config = std::get_if<wire::ConfigRecord>(&record.record);
+  return config != nullptr && config->name == "unclean.leader.election.enable";
+}
+
 }  // namespace
 
 Settings settings_of(const config::BrokerConfig& config, std::string cluster_id) {
@@ -22,6 +27,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
       .node_id = config.node_id,
       .combined = config.combined(),
       .cluster_id = std::move(cluster_id),
+      .inter_broker_listener = config.network.inter_broker_listener,
       .layers = config.layers,
       .topics = config.topics,
       .controller = config.controller,
@@ -67,6 +73,8 @@ std::expected<void, ReplayError> Controller::replay(std::span<const metadata::Re
   const base::Offset end = next->last_offset + 1;
   if (active_) in_flight_.push_back({.end = end, .before = state_});
   state_ = std::make_shared<const State>(std::move(*next));
+  // Who changes that setting has partitions offline, and should not wait for the next look.
+  if (active_ && std::ranges::any_of(records, sets_unclean_election)) next_unclean_ = {};
   return {};
 }
 
@@ -196,6 +204,11 @@ Decision<wire::ElectLeadersResponse> Controller::decide(
   ASSERT(active_);
   return elect_leaders(view(), request);
 }
+Decision<wire::AlterPartitionReassignmentsResponse> Controller::decide(
+    const Context&, const wire::AlterPartitionReassignmentsRequest& request) const {
+  ASSERT(active_);
+  return alter_reassignments(view(), request);
+}
 Decision<wire::ListPartitionReassignmentsResponse> Controller::decide(
     const Context&, const wire::ListPartitionReassignmentsRequest& request) const {
   ASSERT(active_);
@@ -222,12 +235,20 @@ Decision<wire::UpdateFeaturesResponse> Controller::decide(
 void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instant now) {
   const auto* broker = state_->image.broker(request.broker_id);
   if (!active_ || broker == nullptr || broker->epoch != request.broker_epoch) return;
-  sessions_.touch(request.broker_id, {.epoch = request.broker_epoch,
-                                      .last_contact = now,
-                                      .metadata_offset = request.current_metadata_offset,
-                                      .heard = true,
-                                      .stopping = request.want_shut_down});
+  sessions_.touch(request.broker_id,
+                  {.epoch = request.broker_epoch,
+                   .last_contact = now,
+                   .metadata_offset = request.current_metadata_offset,
+                   .heard = true,
+                   .stopping = request.want_shut_down,
+                   .own = settings_.combined && request.broker_id == settings_.node_id});
 }
+
+void Controller::died(base::BrokerId broker, base::BrokerEpoch epoch) {
+  if (active_) sessions_.end(broker, epoch);
+}
+
+void Controller::stalled(base::Instant now) { sessions_.spare(now); }
 
 Upkeep Controller::tick(const Context& context) {
   ASSERT(active_);
@@ -236,9 +257,14 @@ Upkeep Controller::tick(const Context& context) {
     if (broker.fenced || sessions_.valid(id, broker.epoch, context.now)) continue;
     // One at a time, so that the next decision sees what this one did.
     upkeep.records = fence_broker(view(), broker);
-    upkeep.note = "fences broker " + std::to_string(id.value()) + " at epoch " +
-                  std::to_string(broker.epoch.value()) + ": nothing was heard from it for " +
-                  std::to_string(settings_.controller.broker_session_timeout.count()) + " ms";
+    const Sessions::Session* session = sessions_.find(id);
+    upkeep.note =
+        "fences broker " + std::to_string(id.value()) + " at epoch " +
+        std::to_string(broker.epoch.value()) + ": " +
+        (session != nullptr && session->died
+             ? "its listener has closed and refuses connections"
+             : "nothing was heard from it for " +
+                   std::to_string(settings_.controller.broker_session_timeout.count()) + " ms");
     sessions_.forget(id);
     return upkeep;
   }

@@ -42,6 +42,8 @@
 #include "wire/alter_client_quotas_response.h"
 #include "wire/alter_configs_request.h"
 #include "wire/alter_configs_response.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/alter_partition_request.h"
 #include "wire/alter_partition_response.h"
 #include "wire/assign_replicas_to_dirs_request.h"
@@ -79,15 +81,20 @@ class View;
 // Kafka's limits for one request, and so for one atomic batch.
 inline constexpr std::size_t kRecordsInDecisionMax = 10'000;
 inline constexpr std::int64_t kPartitionsInRequestMax = 10'000;
+// New topics need a record each, and one for each config, beside those of their partitions.
+inline constexpr std::size_t kRecordsInCreationMax = 30'000;
 inline constexpr std::size_t kElectionsInTickMax = 1'000;
 inline constexpr std::int64_t kProducerIdBlock = 1'000;
 // Appended and not yet committed batches that can be undone one by one; the driver holds back more.
 inline constexpr std::size_t kBatchesInFlightMax = 1'024;
+// As the previous epoch in a registration: the broker knows that it may have lost synced records.
+inline constexpr base::BrokerEpoch kEpochAfterLoss{-2};
 
 struct Settings {
   base::BrokerId node_id{-1};
   bool combined = false;  // this node is a broker too
   std::string cluster_id;
+  std::string inter_broker_listener;
   config::Layers layers;  // of this node's file: defaults that topics fall back to
   config::TopicCreationSettings topics;
   config::ControllerSettings controller;
@@ -208,6 +215,8 @@ class Controller {
       const Context& context, const wire::AssignReplicasToDirsRequest& request) const;
   [[nodiscard]] Decision<wire::ElectLeadersResponse> decide(
       const Context& context, const wire::ElectLeadersRequest& request) const;
+  [[nodiscard]] Decision<wire::AlterPartitionReassignmentsResponse> decide(
+      const Context& context, const wire::AlterPartitionReassignmentsRequest& request) const;
   [[nodiscard]] Decision<wire::ListPartitionReassignmentsResponse> decide(
       const Context& context, const wire::ListPartitionReassignmentsRequest& request) const;
   [[nodiscard]] Decision<wire::AlterClientQuotasResponse> decide(
@@ -220,6 +229,10 @@ class Controller {
   // --- soft state ---
   // A heartbeat came in, whatever its answer will be.
   void heard(const wire::BrokerHeartbeatRequest& request, base::Instant now);
+  // The process with this registration is gone: its session ends now.
+  void died(base::BrokerId broker, base::BrokerEpoch epoch);
+  // This node has not run for a while, so heartbeats may lie unread: they get time to be heard.
+  void stalled(base::Instant now);
   // Upkeep that is due: fences one broker whose session is over, elects leaders for partitions
   // without one, moves leadership back to preferred replicas, writes a NoOp record each idle
   // interval. Call again at once while it returns records.

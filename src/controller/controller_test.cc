@@ -88,7 +88,8 @@ TEST_F(ControllerTest, RegistrationsAreChecked) {
   too_old.features.back().max_supported_version = 29;
   EXPECT_EQ(error(too_old), ErrorCode::kUnsupportedVersion);
   auto no_kraft = registration(1);
-  no_kraft.features.erase(no_kraft.features.begin());
+  std::erase_if(no_kraft.features,
+                [](const auto& feature) { return feature.name == "kraft.version"; });
   EXPECT_EQ(error(no_kraft), ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(error(registration(1)), ErrorCode::kNone);
   auto same_dir = registration(2);

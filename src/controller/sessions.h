@@ -21,6 +21,9 @@ class Sessions {
     base::Offset metadata_offset{-1};
     bool heard = false;     // not just assumed at the start of a leadership
     bool stopping = false;  // it wants to shut down
+    bool own = false;       // it runs in this process, and lives as long as the controller does
+    bool died = false;
+    bool spared = false;  // since it was last heard
   };
 
   explicit Sessions(base::Duration timeout) : timeout_(timeout) {}
@@ -28,6 +31,11 @@ class Sessions {
   void touch(base::BrokerId broker, const Session& heard) { sessions_[broker] = heard; }
   // Gives a broker that was never heard a whole session.
   void assume(base::BrokerId broker, base::BrokerEpoch epoch, base::Instant now);
+  // Ends the session of this incarnation before its time.
+  void end(base::BrokerId broker, base::BrokerEpoch epoch);
+  // Leaves each session at least half the timeout, once between two heartbeats: a controller that
+  // stalls again and again must still fence the dead.
+  void spare(base::Instant now);
   void forget(base::BrokerId broker) { sessions_.erase(broker); }
   void clear() { sessions_.clear(); }
 

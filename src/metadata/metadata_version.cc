@@ -28,6 +28,7 @@ static_assert(std::size(kLevels) == kKnownMetadataVersionMax - kKnownMetadataVer
 
 // Ordered by name.
 constexpr SupportedFeature kSupported[] = {
+    {kElrFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kServedMetadataVersionMax}},
 };

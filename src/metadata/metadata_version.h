@@ -19,6 +19,9 @@ namespace moldau::metadata {
 inline constexpr std::string_view kMetadataVersionFeature = "metadata.version";
 inline constexpr std::string_view kKraftVersionFeature = "kraft.version";
 inline constexpr std::string_view kElrFeature = "eligible.leader.replicas.version";
+// Never finalized. A broker lists it in its registration, with levels 0 to 1, to say that all it
+// acknowledges is on its disk: after a crash its replicas stay eligible to lead.
+inline constexpr std::string_view kSyncedWritesFeature = "moldau.synced.writes";
 
 class MetadataVersion {
  public:
@@ -38,6 +41,7 @@ class MetadataVersion {
   [[nodiscard]] constexpr bool controller_registration() const { return level_ >= 15; }
   [[nodiscard]] constexpr bool directory_assignment() const { return level_ >= 17; }
   [[nodiscard]] constexpr bool elr() const { return level_ >= 23; }
+  [[nodiscard]] constexpr bool elr_by_default() const { return level_ >= 26; }
   [[nodiscard]] constexpr bool cordoned_log_dirs() const { return level_ >= 30; }
   [[nodiscard]] constexpr bool controller_unregistration() const { return level_ >= 33; }
 

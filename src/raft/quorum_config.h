@@ -39,7 +39,7 @@ struct RaftOptions {
 
 // A batch of metadata records, and what a controller may append atomically.
 inline constexpr std::size_t kRaftBatchBytesMax = 8 << 20;
-inline constexpr std::size_t kAtomicRecordsMax = 10'000;
+inline constexpr std::size_t kAtomicRecordsMax = 30'000;
 // Long polls held at once; past it a fetch is answered at once.
 inline constexpr std::size_t kParkedFetchesMax = 1'000;
 // A longer wait than this is cut short, so that no request outlives a stopping node by much.

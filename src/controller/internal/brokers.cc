@@ -69,6 +69,8 @@ bool is_taken(const View& view, const Context& context, const RegistrationReques
   const Sessions::Session& session = *view.sessions.find(request.broker_id);
   // Who was allowed to stop is not in the way of who comes after it.
   if (existing.fenced && session.stopping) return false;
+  // Only a process that has ended leaves its epoch in the data directories.
+  if (request.previous_broker_epoch == existing.epoch) return false;
   // This node's own former process is dead, for we are the new one: a restart need not wait until a
   // session that nobody was heard in is over.
   const bool own = request.broker_id == view.settings.node_id;
@@ -110,20 +112,37 @@ wire::RegisterBrokerRecord registration_record(const View& view,
   return record;
 }
 
-// What a former incarnation leaves behind: after a clean stop it is as if it had been fenced; after
-// an unclean one, with ELR, it may have lost records and leaves every ISR and ELR.
+// Whether the broker has all that its former incarnation acknowledged, in the directories that it
+// still has: that one stopped cleanly, or synced each write and this one replays its journal. The
+// marker of another clean stop than the last shows a directory that was restored from a backup.
+bool kept_its_records(const RegistrationRequest& request, const BrokerRegistration* existing) {
+  if (existing == nullptr) return false;
+  if (existing->epoch == request.previous_broker_epoch) return true;
+  return request.previous_broker_epoch == base::kNoBrokerEpoch &&
+         existing->features.contains(metadata::kSyncedWritesFeature) &&
+         std::ranges::any_of(request.features, [](const auto& feature) {
+           return feature.name == metadata::kSyncedWritesFeature;
+         });
+}
+
+bool lacks_a_directory(const RegistrationRequest& request, const BrokerRegistration& existing) {
+  return std::ranges::any_of(existing.log_dirs, [&](const auto& dir) {
+    return std::ranges::find(request.log_dirs, dir) == request.log_dirs.end();
+  });
+}
+
+// What a former incarnation leaves behind. It is as if it had been fenced, unless it may have lost
+// records: then it leaves every ELR too. A replica whose directory is gone cannot lead in any case
+// (directories.cc).
 void clean_up_incarnation(const View& view, const RegistrationRequest& request,
                           const BrokerRegistration* existing,
                           std::vector<metadata::Record>& records) {
-  const bool clean = existing != nullptr && existing->epoch == request.previous_broker_epoch;
-  if (view.image().elr_enabled() && !clean) {
-    const Departure gone{.unclean_shutdown = request.broker_id};
-    move_leaders(view, gone, partitions_with_isr_member(view, request.broker_id), records);
-    move_leaders(view, gone, partitions_with_elr_member(view, request.broker_id), records);
-    return;
+  Departure gone{.removed = request.broker_id};
+  if (!kept_its_records(request, existing)) gone.unclean_shutdown = request.broker_id;
+  if (existing != nullptr && lacks_a_directory(request, *existing)) {
+    gone.lost_directory = request.broker_id;
   }
-  move_leaders(view, {.removed = request.broker_id},
-               partitions_with_isr_member(view, request.broker_id), records);
+  move_leaders(view, gone, partitions_with_candidate(view, request.broker_id), records);
 }
 
 enum class Liveness : std::uint8_t { kFenced, kUnfenced, kControlledShutdown, kShutdownNow };
@@ -282,7 +301,13 @@ Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
   const BrokerRegistration& broker = *view.image().broker(request.broker_id);
   const bool caught_up = request.current_metadata_offset >= *registered;
   const Liveness now = now_of(broker);
-  const Liveness next = next_of(view, now, request, caught_up);
+  Liveness next = next_of(view, now, request, caught_up);
+  // First the directories go, or it would be elected for what lies in them.
+  const bool loses_directories =
+      std::ranges::any_of(request.offline_log_dirs, [&](const auto& dir) {
+        return std::ranges::find(broker.log_dirs, dir) != broker.log_dirs.end();
+      });
+  if (now == Liveness::kFenced && next == Liveness::kUnfenced && loses_directories) next = now;
   const bool still_leads =
       next == Liveness::kControlledShutdown && leads_something(view, request.broker_id);
   if (next != now || still_leads) {
@@ -321,10 +346,8 @@ Decision<wire::UnregisterBrokerResponse> unregister_broker(
         "Broker ID " + std::to_string(request.broker_id.value()) + " is not currently registered";
     return decision;
   }
-  move_leaders(view, {.removed = broker->id}, partitions_with_isr_member(view, broker->id),
-               decision.records);
-  move_leaders(view, {.removed = broker->id}, partitions_with_elr_member(view, broker->id),
-               decision.records);
+  move_leaders(view, {.removed = broker->id, .unclean_shutdown = broker->id},
+               partitions_with_candidate(view, broker->id), decision.records);
   wire::UnregisterBrokerRecord record;
   record.broker_id = broker->id;
   record.broker_epoch = broker->epoch;

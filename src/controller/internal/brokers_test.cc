@@ -53,6 +53,37 @@ TEST_F(BrokersTest, ASessionEndsAndTheLeadersMove) {
   }
 }
 
+TEST_F(BrokersTest, AProcessThatDiedIsFencedAtOnceAndItsIdIsFree) {
+  start_broker(1);
+  controller_.died(BrokerId(1), BrokerEpoch(epochs_[1].value() - 1));
+  EXPECT_GT(controller_.wake_at(), now_);
+  controller_.died(BrokerId(1), epochs_[1]);
+  EXPECT_LE(controller_.wake_at(), now_);
+  run_upkeep();
+  EXPECT_TRUE(controller_.image().broker(BrokerId(1))->fenced);
+  start_broker(1, 2);
+}
+
+TEST_F(BrokersTest, ACleanStopFreesTheId) {
+  start_broker(1);
+  auto again = registration(1, 2);
+  again.previous_broker_epoch = epochs_[1];
+  EXPECT_EQ(serve(again).error_code, ErrorCode::kNone);
+}
+
+TEST_F(BrokersTest, AStalledControllerWaitsOnceForHeartbeats) {
+  start_broker(1);
+  start_broker(2);
+  for (const bool fenced : {false, true}) {
+    now_ = now_ + seconds(60);
+    controller_.stalled(now_);
+    run_upkeep();
+    EXPECT_FALSE(controller_.image().broker(BrokerId(1))->fenced);
+    EXPECT_EQ(controller_.image().broker(BrokerId(2))->fenced, fenced);
+    beat(1);
+  }
+}
+
 TEST_F(BrokersTest, HeartbeatsKeepASessionAndUpkeepIsIdle) {
   start_broker(1);
   const auto before = log_.size();

@@ -197,9 +197,7 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
   }
   if (!min_isr_changed || !view.image().elr_enabled()) return;
   // Who is eligible was decided with the old minimum.
-  wire::ClearElrRecord clear;
-  if (resource.type == ResourceType::kTopic) clear.topic_name = base::TopicName(resource.name);
-  records.push_back(view.record(std::move(clear)));
+  clear_elr(view, resource.type == ResourceType::kTopic ? resource.name : "", records);
 }
 
 // The value after APPEND or SUBTRACT.
@@ -267,6 +265,10 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
     changed[key] = std::nullopt;
+  }
+  // The cluster has this one of its own accord, and cannot be without it.
+  if (resource.type == ResourceType::kBroker && view.image().elr_enabled()) {
+    changed.erase(std::string(kMinIsr));
   }
   for (const auto& config : request.configs) {
     if (!config.value)

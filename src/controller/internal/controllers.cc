@@ -92,11 +92,8 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
   }
   upkeep.records.insert(upkeep.records.end(), bootstrap.begin(), bootstrap.end());
   if (bootstrap_level({bootstrap.begin(), bootstrap.end()}, metadata::kElrFeature) > 0) {
-    wire::ConfigRecord config;
-    config.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
-    config.name = "min.insync.replicas";
-    config.value = std::string(view.settings.layers.get("min.insync.replicas").value_or("1"));
-    put(std::move(config));
+    const State empty;
+    unify_min_isr(View(empty, view.settings, view.sessions), upkeep.records);
   }
   if (transactions) put(wire::EndTransactionRecord());
   upkeep.note = "the metadata log is empty: writes " + std::to_string(bootstrap.size()) +

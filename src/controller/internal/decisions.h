@@ -52,6 +52,9 @@ ApiError check_partition_count(const View& view, std::size_t more);
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
                                                        base::Rng& chance);
+// Checks brokers that a client named. Those that hold the replica already may be cordoned.
+ApiError check_replicas(const View& view, const std::vector<base::BrokerId>& brokers,
+                        const metadata::Replicas& holders = {});
 // Checks an assignment that a client made.
 std::expected<Assignment, ApiError> check_assignment(const View& view,
                                                      const std::vector<base::BrokerId>& brokers,
@@ -74,14 +77,17 @@ struct Departure {
   base::BrokerId removed = base::kNoBroker;           // leaves every ISR and leadership
   base::BrokerId added = base::kNoBroker;             // may lead, though it is still fenced
   base::BrokerId unclean_shutdown = base::kNoBroker;  // leaves every ISR and ELR for good
+  // Came back without one of its directories: a replica of unknown place may have lain there.
+  base::BrokerId lost_directory = base::kNoBroker;
 };
 void move_leaders(const View& view, const Departure& departure,
                   const std::vector<base::TopicIdPartition>& partitions,
                   std::vector<metadata::Record>& records);
 std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view,
                                                                base::BrokerId broker);
-std::vector<base::TopicIdPartition> partitions_with_elr_member(const View& view,
-                                                               base::BrokerId broker);
+// Those that it could lead without an unclean election: in the ISR or ELR, or the last leader.
+std::vector<base::TopicIdPartition> partitions_with_candidate(const View& view,
+                                                              base::BrokerId broker);
 // Elections that nobody asked for.
 std::vector<metadata::Record> rebalance_leaders(const View& view, std::size_t count_max);
 std::vector<metadata::Record> elect_unclean_leaders(const View& view, std::size_t count_max);
@@ -102,12 +108,21 @@ ApiError check_topic_configs(const config::Layers& layers, const config::Values&
 // --- client_quotas.cc, reassignments.cc ---
 Decision<wire::AlterClientQuotasResponse> alter_client_quotas(
     const View& view, const wire::AlterClientQuotasRequest& request);
+Decision<wire::AlterPartitionReassignmentsResponse> alter_reassignments(
+    const View& view, const wire::AlterPartitionReassignmentsRequest& request);
 Decision<wire::ListPartitionReassignmentsResponse> list_reassignments(
     const View& view, const wire::ListPartitionReassignmentsRequest& request);
 
 // --- features.cc ---
 Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
                                                        const wire::UpdateFeaturesRequest& request);
+
+// --- eligible_leaders.cc: what ELR asks of configs ---
+// Gives the cluster one min.insync.replicas, for all brokers must agree on when the high watermark
+// stands still.
+void unify_min_isr(const View& view, std::vector<metadata::Record>& records);
+// After a change of min.insync.replicas; of all topics when `topic` is empty.
+void clear_elr(const View& view, std::string_view topic, std::vector<metadata::Record>& records);
 
 // --- producer_ids.cc ---
 Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(

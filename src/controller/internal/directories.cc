@@ -1,4 +1,7 @@
+#include <algorithm>
+
 #include "controller/internal/decisions.h"
+#include "metadata/withdrawn_directory.h"
 
 namespace moldau::controller {
 namespace {
@@ -6,12 +9,42 @@ namespace {
 using base::BrokerId;
 using wire::ErrorCode;
 
+bool may_have_records(const View& view, const metadata::Partition& partition, BrokerId broker) {
+  const auto* registration = view.image().broker(broker);
+  if (registration == nullptr) return false;
+  const base::DirectoryId recorded = partition.directory_of(broker);
+  return registration->has_online_dir(recorded) ||
+         std::ranges::any_of(registration->log_dirs, [&](const auto& directory) {
+           return recorded == metadata::withdrawn_from(directory);
+         });
+}
+
+// A replica that turns up in another directory after its own is gone has begun anew, on a replaced
+// disk for instance. It has the records again once a leader has taken it into the ISR.
+bool begins_empty(const View& view, const metadata::Partition& partition, BrokerId broker,
+                  const base::DirectoryId& directory) {
+  const base::DirectoryId recorded = partition.directory_of(broker);
+  if (recorded == directory || recorded == metadata::withdrawn_from(directory)) return false;
+  return !view.image().broker(broker)->has_online_dir(recorded) &&
+         !(partition.has_leader() && partition.isr.contains(broker));
+}
+
 void assign(const View& view, BrokerId broker, const base::DirectoryId& directory,
             const metadata::Topic& topic, base::PartitionIndex index,
             const metadata::Partition& partition, std::vector<metadata::Record>& records) {
   PartitionChange change = change_of(view, topic, index, partition);
-  change.directory(broker, directory);
-  if (!view.image().broker(broker)->has_online_dir(directory)) {
+  const bool online = view.image().broker(broker)->has_online_dir(directory);
+  bool withheld = false;
+  if (begins_empty(view, partition, broker, directory)) {
+    change.unclean_shutdown({broker});
+    // With its old directory on record no election takes it, not even an unclean one, while
+    // another replica may have records. The broker tells again when the partition changes.
+    withheld = online && std::ranges::any_of(partition.replicas, [&](BrokerId other) {
+                 return other != broker && may_have_records(view, partition, other);
+               });
+  }
+  if (!withheld) change.directory(broker, directory);
+  if (!online) {
     if (view.unclean_election(topic)) change.election(Election::kUnclean);
     std::vector<BrokerId> isr;
     for (const BrokerId member : partition.isr) {

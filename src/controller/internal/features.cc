@@ -132,11 +132,29 @@ ApiError update_one(const View& view, const Update& update,
   if (metadata::known_range(update.feature) == metadata::FeatureRange{}) {
     return refuse_level(update.feature, level, "Feature " + update.feature + " not found.");
   }
+  if (update.feature == metadata::kElrFeature && level > 0) unify_min_isr(view, records);
   wire::FeatureLevelRecord record;
   record.name = update.feature;
   record.feature_level = level;
   records.push_back(view.record(std::move(record)));
   return {};
+}
+
+// Levels depend on each other as they will be after the whole request.
+ApiError check_dependencies(const View& view, const wire::UpdateFeaturesRequest& request) {
+  const auto after = [&](std::string_view feature) {
+    std::int16_t level = view.image().feature_level(feature);
+    for (const auto& update : request.feature_updates) {
+      if (update.feature == feature) level = update.max_version_level;
+    }
+    return level;
+  };
+  const std::int16_t elr = after(metadata::kElrFeature);
+  if (elr == 0 || metadata::metadata_version_of(after(metadata::kMetadataVersionFeature)).elr()) {
+    return {};
+  }
+  return refuse_level(metadata::kElrFeature, elr,
+                      "It depends on metadata.version 4.0-IV1 (level 23): upgrade that first.");
 }
 
 }  // namespace
@@ -145,7 +163,9 @@ Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
                                                        const wire::UpdateFeaturesRequest& request) {
   Decision<wire::UpdateFeaturesResponse> decision;
   for (const auto& update : request.feature_updates) {
-    const ApiError error = update_one(view, update, decision.records);
+    ApiError error = update_one(view, update, decision.records);
+    const bool last = &update == &request.feature_updates.back();
+    if (!error.failed() && last) error = check_dependencies(view, request);
     if (!error.failed()) continue;
     decision.records.clear();
     decision.response.error_code = error.code;

@@ -84,6 +84,14 @@ TEST_F(KeptFeaturesTest, TheyCanBeLoweredAndNotRaised) {
   EXPECT_EQ(controller_.image().feature_level("streams.version"), 0);
 }
 
+TEST_F(KeptFeaturesTest, TheControllersOwnBrokerHasNoSessionToLose) {
+  start_broker(kSelf);
+  now_ = now_ + seconds(600);
+  run_upkeep();
+  EXPECT_TRUE(controller_.image().broker(BrokerId(kSelf))->active());
+  EXPECT_EQ(serve(registration(kSelf, 2)).error_code, ErrorCode::kDuplicateBrokerRegistration);
+}
+
 // What a kill leaves of a cluster of one with eligible leader replicas: nobody is in sync, and the
 // one that led last is all that there is.
 TEST_F(KeptFeaturesTest, WithElrTheOnlyBrokerLeadsAgainAfterAnUncleanStop) {

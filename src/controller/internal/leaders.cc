@@ -188,7 +188,8 @@ PartitionChange change_of(const View& view, const metadata::Topic& topic,
       .default_directory = [&view](BrokerId broker) { return view.default_directory(broker); },
       .version = view.version(),
       .min_isr = static_cast<std::int32_t>(std::min(min_isr, partition.replicas.size())),
-      .elr_enabled = view.image().elr_enabled()};
+      // An empty ISR is left from a time with ELR, and only its rules find a leader again.
+      .elr_enabled = view.image().elr_enabled() || (partition.isr.empty() && view.version().elr())};
   return {partition, {.topic_id = topic.id, .partition = index}, std::move(rules)};
 }
 
@@ -208,6 +209,10 @@ void move_leaders(const View& view, const Departure& departure,
     if (departure.unclean_shutdown != base::kNoBroker) {
       change.unclean_shutdown({departure.unclean_shutdown});
     }
+    if (partition->replicas.contains(departure.lost_directory) &&
+        base::is_reserved(partition->directory_of(departure.lost_directory))) {
+      change.directory(departure.lost_directory, base::kDirectoryLost);
+    }
     std::vector<BrokerId> isr;
     for (const BrokerId broker : partition->isr) {
       if (broker != departure.removed && broker != departure.unclean_shutdown) {
@@ -225,10 +230,10 @@ std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view,
       view, [&](const Partition& partition) { return partition.isr.contains(broker); });
 }
 
-std::vector<base::TopicIdPartition> partitions_with_elr_member(const View& view, BrokerId broker) {
-  if (!view.image().elr_enabled()) return {};
+std::vector<base::TopicIdPartition> partitions_with_candidate(const View& view, BrokerId broker) {
   return partitions_where(view, [&](const Partition& partition) {
-    return partition.eligible_leader_replicas.contains(broker);
+    return partition.isr.contains(broker) || partition.eligible_leader_replicas.contains(broker) ||
+           partition.last_known_elr.contains(broker);
   });
 }
 

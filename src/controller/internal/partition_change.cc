@@ -61,7 +61,9 @@ bool PartitionChange::is_valid_leader(BrokerId replica) const {
 // With an empty ISR and ELR, whoever led last has most of the records.
 bool PartitionChange::may_elect_last_known_leader() const {
   if (!rules_.elr_enabled || !elr_.empty() || !isr_.empty()) return false;
-  return partition_.last_known_elr.size() == 1 && may_lead(partition_.last_known_elr[0]);
+  if (partition_.last_known_elr.size() != 1) return false;
+  const BrokerId last = partition_.last_known_elr[0];
+  return contains(replicas_, last) && may_lead(last);
 }
 
 PartitionChange::Elected PartitionChange::elect() const {
@@ -99,9 +101,12 @@ void PartitionChange::complete_reassignment() {
   removing_.clear();
 }
 
+bool PartitionChange::has_min_isr() const {
+  return isr_.size() >= std::min(static_cast<std::size_t>(rules_.min_isr), replicas_.size());
+}
+
 void PartitionChange::populate_elr() {
-  if (!rules_.elr_enabled) return;
-  if (isr_.size() >= static_cast<std::size_t>(rules_.min_isr)) {
+  if (!rules_.elr_enabled || has_min_isr()) {
     elr_.clear();
     return;
   }
@@ -110,6 +115,7 @@ void PartitionChange::populate_elr() {
   for (const BrokerId broker : partition_.isr) {
     if (!contains(candidates, broker)) candidates.push_back(broker);
   }
+  std::erase_if(candidates, [&](BrokerId broker) { return !contains(replicas_, broker); });
   std::ranges::sort(candidates);
   elr_ = without(without(candidates, isr_), unclean_shutdown_);
 }
@@ -119,7 +125,8 @@ void PartitionChange::try_election() {
   if (elected.leader == partition_.leader) return;
   if (contains(elr_, elected.leader)) {
     isr_ = {elected.leader};
-    elr_ = without(elr_, {elected.leader});
+    // Where one replica is enough, the high watermark moves on without the others.
+    elr_ = has_min_isr() ? Replicas() : without(elr_, {elected.leader});
   }
   record_.leader = elected.leader;
   if (!elected.unclean) return;
@@ -153,7 +160,7 @@ void PartitionChange::record_elr() {
 
 void PartitionChange::record_last_known_leader() {
   if (!rules_.elr_enabled) return;
-  if (record_.leader == kNoLeader && partition_.last_known_elr.empty()) {
+  if (record_.leader == kNoLeader && partition_.has_leader() && partition_.last_known_elr.empty()) {
     record_.last_known_elr = Replicas{partition_.leader};
   } else if (record_.leader.value() >= 0 && !partition_.last_known_elr.empty()) {
     record_.last_known_elr = Replicas();

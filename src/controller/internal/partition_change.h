@@ -90,6 +90,7 @@ class PartitionChange {
   [[nodiscard]] bool may_elect_last_known_leader() const;
   [[nodiscard]] Elected elect() const;
   void complete_reassignment();
+  [[nodiscard]] bool has_min_isr() const;
   void populate_elr();
   void try_election();
   void bump_epoch_for_reassignment();

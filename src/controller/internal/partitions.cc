@@ -66,7 +66,9 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
     return refuse(ErrorCode::kUnknownServerError,
                   "Topic " + wanted.name.value() + " has no partitions.");
   }
-  const auto replication_factor = (*topic->partitions.begin()).value.replicas.size();
+  // While it moves, a partition has its old replicas and its new ones.
+  const metadata::Partition& model = (*topic->partitions.begin()).value;
+  const auto replication_factor = model.replicas.size() - model.removing_replicas.size();
   if (!wanted.assignments) {
     return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance);
   }
@@ -146,14 +148,13 @@ std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::in
   return assignments;
 }
 
-std::expected<Assignment, ApiError> check_assignment(const View& view,
-                                                     const std::vector<BrokerId>& brokers,
-                                                     std::optional<std::size_t> replication_factor,
-                                                     std::int32_t partition) {
-  constexpr ErrorCode kInvalid = ErrorCode::kInvalidReplicaAssignment;
-  if (brokers.empty()) {
-    return refuse(kInvalid, "The manual partition assignment includes an empty replica list.");
-  }
+ApiError check_replicas(const View& view, const std::vector<BrokerId>& brokers,
+                        const metadata::Replicas& holders) {
+  const auto includes = [](const std::string& what) {
+    return ApiError{.code = ErrorCode::kInvalidReplicaAssignment,
+                    .message = "The manual partition assignment includes " + what};
+  };
+  if (brokers.empty()) return includes("an empty replica list.");
   // By id: of several mistakes Kafka names the one with the smallest.
   std::vector<BrokerId> sorted = brokers;
   std::ranges::sort(sorted);
@@ -162,17 +163,23 @@ std::expected<Assignment, ApiError> check_assignment(const View& view,
     const std::string id = std::to_string(broker.value());
     const auto* registration = view.image().broker(broker);
     if (registration == nullptr) {
-      return refuse(kInvalid, "The manual partition assignment includes broker " + id +
-                                  ", but no such broker is registered.");
+      return includes("broker " + id + ", but no such broker is registered.");
     }
-    if (!registration->has_uncordoned_dirs()) {
-      return refuse(kInvalid, "The manual partition assignment includes broker " + id +
-                                  ", but all its log directories are cordoned.");
+    if (!registration->has_uncordoned_dirs() && !holders.contains(broker)) {
+      return includes("broker " + id + ", but all its log directories are cordoned.");
     }
-    if (!seen.insert(broker).second) {
-      return refuse(kInvalid, "The manual partition assignment includes the broker " + id +
-                                  " more than once.");
-    }
+    if (!seen.insert(broker).second) return includes("the broker " + id + " more than once.");
+  }
+  return {};
+}
+
+std::expected<Assignment, ApiError> check_assignment(const View& view,
+                                                     const std::vector<BrokerId>& brokers,
+                                                     std::optional<std::size_t> replication_factor,
+                                                     std::int32_t partition) {
+  constexpr ErrorCode kInvalid = ErrorCode::kInvalidReplicaAssignment;
+  if (auto error = check_replicas(view, brokers); error.failed()) {
+    return std::unexpected(std::move(error));
   }
   if (replication_factor && *replication_factor != brokers.size()) {
     return refuse(kInvalid, "The manual partition assignment includes a partition with " +

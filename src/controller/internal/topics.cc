@@ -262,7 +262,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
                 {.code = ErrorCode::kInvalidRequest,
                  .message = "Creation of internal topic __cluster_metadata is prohibited."}));
   }
-  if (decision.records.size() > kRecordsInDecisionMax) {
+  if (decision.records.size() > kRecordsInCreationMax) {
     decision.records.clear();
     decision.response = refuse_all(request, ErrorCode::kPolicyViolation,
                                    "Unable to perform excessively large batch operation.");

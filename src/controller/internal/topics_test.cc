@@ -55,9 +55,8 @@ TEST_F(TopicsTest, PartitionsAndReplicasAreChecked) {
   EXPECT_TRUE(create_error("t", 1, 2).starts_with("INVALID_REPLICATION_FACTOR: "));
   EXPECT_EQ(create_error("t", 10'001),
             "POLICY_VIOLATION: Excessively large number of partitions per request.");
-  EXPECT_EQ(create_error("t", 10'000),
-            "POLICY_VIOLATION: Unable to perform excessively large batch operation.");
-  EXPECT_EQ(create_error("t", 9'999), "NONE: ");
+  EXPECT_EQ(create_error("t", 10'000, 1, {{"retention.ms", "5"}}), "NONE: ");
+  EXPECT_EQ(records_, 10'002u);
   EXPECT_EQ(create_error("defaults", -1, -1), "NONE: ");
   EXPECT_EQ(controller_.image().topic("defaults")->partitions.size(), 1u);
 }
