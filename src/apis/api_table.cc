@@ -111,6 +111,10 @@ constexpr auto kRows = std::to_array<Api>({
         &serve_incremental_alter_configs,
         &serve_forwarded<wire::IncrementalAlterConfigsRequest,
                          wire::IncrementalAlterConfigsResponse, &handle_controllers_alter_configs>),
+    row<wire::AlterPartitionReassignmentsRequest>(
+        &forward<wire::AlterPartitionReassignmentsRequest>,
+        &serve_forwarded<wire::AlterPartitionReassignmentsRequest,
+                         wire::AlterPartitionReassignmentsResponse, &handle_alter_reassignments>),
     forwarded<wire::ListPartitionReassignmentsRequest, Operation::kDescribe>(),
     by_broker<wire::OffsetDeleteRequest, wire::OffsetDeleteResponse, &handle_offset_delete>(),
     by_broker<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse,

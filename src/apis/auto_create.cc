@@ -36,7 +36,7 @@ rt::Task<std::optional<wire::CreateTopicsResponse>> ask(BrokerServices& broker,
       !decode(created, kVersion, in)) {
     co_return std::nullopt;
   }
-  co_await broker.publisher().wait_applied();
+  co_await catch_up(&broker);
   co_return created;
 }
 

@@ -60,6 +60,15 @@ rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(ApiContext& shard, Req
   co_return response;
 }
 
+rt::Task<wire::AlterPartitionReassignmentsResponse> handle_alter_reassignments(
+    ApiContext& shard, RequestContext context, wire::AlterPartitionReassignmentsRequest request) {
+  auto response =
+      co_await handle_by_controller<wire::AlterPartitionReassignmentsRequest, Operation::kAlter>(
+          shard, context, request);
+  tell(shard.admin_log(), context, changes_of(request, response));
+  co_return response;
+}
+
 rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   const RequestContext& outer = request.context;
   wire::EnvelopeRequest envelope;

@@ -26,6 +26,10 @@ rt::Task<ResponseOf<Request>> handle_by_controller(ApiContext& shard, RequestCon
       decide<Request>(shard.broker(), std::move(context), std::move(request)));
 }
 
+// The same, and the log tells what was moved.
+rt::Task<wire::AlterPartitionReassignmentsResponse> handle_alter_reassignments(
+    ApiContext& shard, RequestContext context, wire::AlterPartitionReassignmentsRequest request);
+
 // Serves a request of the raft driver.
 template <class Request, class Response,
           rt::Task<Response> (RaftDriver::*kMethod)(Request, RaftRequestInfo),

@@ -36,6 +36,8 @@ base::SharedBytes address_bytes(const rt::Endpoint& peer) {
 using Enveloped = client::ClientResult<wire::EnvelopeResponse>;
 
 constexpr base::Duration kRetryPause = std::chrono::milliseconds(50);
+// The change is committed: a broker that lags further responds without it.
+constexpr base::Duration kCatchUpTimeMax = std::chrono::seconds(2);
 
 bool nobody_answered(const Enveloped& answer) {
   return !answer || answer->error_code == wire::ErrorCode::kNotController;
@@ -57,13 +59,29 @@ rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeReq
       co_await broker.controller_channel().pause(kRetryPause);
       continue;
     }
-    // A client that has created a topic finds it here at once.
-    co_await broker.publisher().wait_applied();
+    if (!nobody_answered(answer)) co_await catch_up(&broker);
     co_return answer;
   }
 }
 
 }  // namespace
+
+rt::Task<> catch_up(BrokerServices* broker) {
+  if (broker->raft().leader_and_epoch().leader != broker->config().node_id) {
+    wire::DescribeQuorumRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.topic_name = base::TopicName("__cluster_metadata");
+    topic.partitions.emplace_back();
+    const auto quorum = co_await broker->controller_channel().call<wire::DescribeQuorumResponse>(
+        std::move(request));
+    if (quorum && !quorum->topics.empty() && !quorum->topics.front().partitions.empty()) {
+      co_await broker->publisher().wait_read(
+          quorum->topics.front().partitions.front().high_watermark,
+          broker->loop0().now() + kCatchUpTimeMax);
+    }
+  }
+  co_await broker->publisher().wait_applied();
+}
 
 wire::EnvelopeRequest envelope_of(const RequestContext& context, base::SharedBytes frame) {
   wire::EnvelopeRequest envelope;

@@ -23,6 +23,10 @@ namespace moldau::broker {
 [[nodiscard]] wire::EnvelopeRequest envelope_of(const RequestContext& context,
                                                 base::SharedBytes frame);
 
+// Returns when this broker has applied what the controller had committed at the call, so that a
+// client that has created a topic finds it here at once. Loop 0.
+rt::Task<> catch_up(BrokerServices* broker);
+
 // The controller's answer to a frame, header and body, or why there is none, which the log tells:
 // kRequestTimedOut when no controller was found until the deadline or within request.timeout.ms,
 // kUnknownServerError when it did not take the Envelope.

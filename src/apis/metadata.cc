@@ -354,6 +354,7 @@ rt::Task<wire::DescribeTopicPartitionsResponse> handle_describe_topic_partitions
       --left;
       auto& described = entry.partitions.emplace_back();
       describe(*image, context.listener->name, index, partition, described);
+      described.error_code = wire::ErrorCode::kNone;  // As in Kafka, the leader -1 says it here.
       described.eligible_leader_replicas = partition.eligible_leader_replicas.to_vector();
       described.last_known_elr = partition.last_known_elr.to_vector();
     }

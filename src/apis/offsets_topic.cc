@@ -3,6 +3,7 @@
 #include <string>
 
 #include "apis/broker_services.h"
+#include "apis/forward.h"
 #include "replication/topic_lookup.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -45,7 +46,7 @@ rt::Task<> OffsetsTopic::create() {
   const auto* topic = answer && !answer->topics.empty() ? &answer->topics.front() : nullptr;
   if (topic != nullptr && (topic->error_code == wire::ErrorCode::kNone ||
                            topic->error_code == wire::ErrorCode::kTopicAlreadyExists)) {
-    co_await broker_->publisher().wait_applied();
+    co_await catch_up(broker_);
     co_return;
   }
   refused_until_ = loop.now() + kRefusalPause;

@@ -232,6 +232,12 @@ void read_quotas(ValuesReader& values, QuotaSettings& quotas) {
 void read_controller(ValuesReader& values, ControllerSettings& controller) {
   controller.broker_session_timeout = values.milliseconds("broker.session.timeout.ms");
   controller.broker_heartbeat_interval = values.milliseconds("broker.heartbeat.interval.ms");
+  if (!values.is_set("broker.session.timeout.ms")) {
+    // A file that names Kafka's interval of 2 s gets Kafka's session of 9 s.
+    controller.broker_session_timeout =
+        std::max(controller.broker_session_timeout,
+                 4 * controller.broker_heartbeat_interval + Milliseconds64(1'000));
+  }
   controller.initial_registration_timeout =
       values.milliseconds("initial.broker.registration.timeout.ms");
   controller.leader_imbalance_check_interval =

@@ -53,13 +53,22 @@ TEST(BrokerConfig, AFileThatSaysLittleGetsKafkasDefaults) {
   EXPECT_EQ(config.network.queued_requests_max, 500);
   EXPECT_EQ(config.topics.partitions, 1);
   EXPECT_TRUE(config.topics.auto_create);
-  EXPECT_EQ(config.controller.broker_session_timeout, Milliseconds64(9'000));
+  EXPECT_EQ(config.controller.broker_session_timeout, Milliseconds64(3'000));
   EXPECT_EQ(config.controller.leader_imbalance_check_interval, Milliseconds64(300'000));
   EXPECT_EQ(config.metadata_log.dir, "/var/lib/moldau");
   EXPECT_EQ(config.metadata_log.idle_interval_max, Milliseconds64(500));
   EXPECT_EQ(config.log.sync, LogSync::kAck);
   EXPECT_EQ(config.log.topic_defaults, TopicConfig{});
   EXPECT_EQ(config.network.http, (HostPort{.host = "127.0.0.1", .port = 9644}));
+}
+
+TEST(BrokerConfig, ASessionThatIsNotSetOutlastsRareHeartbeats) {
+  const auto session = [](std::string_view more) {
+    return load_with(more).config.controller.broker_session_timeout.count();
+  };
+  EXPECT_EQ(session("broker.heartbeat.interval.ms=2000\n"), 9'000);
+  EXPECT_EQ(session("broker.heartbeat.interval.ms=100\n"), 3'000);
+  EXPECT_EQ(session("broker.session.timeout.ms=900\n"), 900);
 }
 
 TEST(BrokerConfig, TheDefaultNodeNeedsNoFile) {

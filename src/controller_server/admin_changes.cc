@@ -151,6 +151,30 @@ AdminChanges changes_of(const wire::ElectLeadersResponse& response, std::int8_t 
   return changes;
 }
 
+AdminChanges changes_of(const wire::AlterPartitionReassignmentsRequest& request,
+                        const wire::AlterPartitionReassignmentsResponse& response) {
+  AdminChanges changes;
+  // The response has the order of the request.
+  for (std::size_t t = 0; t < response.responses.size(); ++t) {
+    const auto& topic = response.responses[t];
+    for (std::size_t p = 0; p < topic.partitions.size(); ++p) {
+      if (topic.partitions[p].error_code != wire::ErrorCode::kNone) continue;
+      const auto& wanted = request.topics[t].partitions[p];
+      const std::string name =
+          topic.name.value() + "-" + std::to_string(wanted.partition_index.value());
+      if (!wanted.replicas) {
+        changes.add("cancelled the reassignment of " + name);
+        continue;
+      }
+      std::string change = "reassigned " + name + " to brokers ";
+      for (const base::BrokerId id : *wanted.replicas) change += std::to_string(id.value()) + ",";
+      change.pop_back();
+      changes.add(std::move(change));
+    }
+  }
+  return changes;
+}
+
 void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes) {
   for (const std::string& change : changes.told) {
     log.write(base::LogLevel::kInfo, "client \"{client}\" at {peer} {change}",

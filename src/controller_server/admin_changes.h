@@ -14,6 +14,8 @@
 #include "metadata/record.h"
 #include "server/paced_log.h"
 #include "server/request_context.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/elect_leaders_response.h"
 
 namespace moldau::broker {
@@ -35,6 +37,8 @@ struct AdminChanges {
 // By the answer to ElectLeaders, and the type of election that was asked for.
 [[nodiscard]] AdminChanges changes_of(const wire::ElectLeadersResponse& response,
                                       std::int8_t election_type);
+[[nodiscard]] AdminChanges changes_of(const wire::AlterPartitionReassignmentsRequest& request,
+                                      const wire::AlterPartitionReassignmentsResponse& response);
 
 // One line a change, with who asked for it.
 void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes);

@@ -9,6 +9,8 @@
 #include "wire/alter_client_quotas_response.h"
 #include "wire/alter_configs_request.h"
 #include "wire/alter_configs_response.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/alter_partition_request.h"
 #include "wire/alter_partition_response.h"
 #include "wire/assign_replicas_to_dirs_request.h"
@@ -54,6 +56,7 @@ MOLDAU_RESPONSE(AllocateProducerIds);
 MOLDAU_RESPONSE(AlterClientQuotas);
 MOLDAU_RESPONSE(AlterConfigs);
 MOLDAU_RESPONSE(AlterPartition);
+MOLDAU_RESPONSE(AlterPartitionReassignments);
 MOLDAU_RESPONSE(AssignReplicasToDirs);
 MOLDAU_RESPONSE(BrokerHeartbeat);
 MOLDAU_RESPONSE(BrokerRegistration);

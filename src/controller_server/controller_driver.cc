@@ -10,6 +10,11 @@
 namespace moldau::broker {
 namespace {
 
+static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
+
+// Upkeep that comes so late shows that this process was paused or starved.
+constexpr base::Duration kStall = std::chrono::milliseconds(250);
+
 // An operator should know what the cluster has finalized and does not get.
 void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
   std::map<std::string, std::int16_t> levels(image.features().begin(), image.features().end());
@@ -33,12 +38,19 @@ ControllerDriver::ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller:
       raft_(&raft),
       node_id_(settings.node_id),
       bootstrap_(std::move(bootstrap)),
+      session_timeout_(settings.controller.broker_session_timeout),
+      watch_(loop, {.self = settings.node_id,
+                    .listener = settings.inter_broker_listener,
+                    .on_death = [this] { end_dead_sessions(); }}),
       core_(std::move(settings)),
       scope_(loop) {}
 
 void ControllerDriver::start() { scope_.spawn(run_upkeep()); }
 
-rt::Task<> ControllerDriver::stop() { co_await scope_.stop_and_join(); }
+rt::Task<> ControllerDriver::stop() {
+  co_await watch_.stop();
+  co_await scope_.stop_and_join();
+}
 
 controller::Context ControllerDriver::context(controller::MutationQuota* quota) const {
   return {.now = loop_->now(),
@@ -112,6 +124,8 @@ void ControllerDriver::handle_commit(const raft::CommittedBatch& batch) {
     replayed_to_ = batch.last_offset;
   }
   core_.committed(batch.last_offset + 1);
+  // Not while it reads of brokers of the past.
+  if (batch.last_offset + 1 >= raft_->high_watermark()) watch_.follow(core_.image());
 }
 
 void ControllerDriver::begin_snapshot(raft::SnapshotId id, base::Timestamp) {
@@ -158,7 +172,28 @@ void ControllerDriver::handle_leader_change(const raft::LeaderAndEpoch& leader) 
   }
   LOG_INFO(loop_->log(), "controller", "leads the metadata quorum in epoch {epoch}", epoch_);
   log_kept_features(*loop_, core_.image());
+  end_dead_sessions();
+}
+
+void ControllerDriver::end_dead_sessions() {
+  watch_.for_each_dead(
+      loop_->now() - session_timeout_,
+      [this](base::BrokerId id, base::BrokerEpoch epoch) { core_.died(id, epoch); });
   if (pause_ != nullptr) pause_->set();
+}
+
+std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
+    const wire::BrokerHeartbeatRequest& request) {
+  if (!core_.active()) return std::nullopt;
+  core_.heard(request, loop_->now());
+  if (request.want_shut_down) return std::nullopt;
+  const metadata::BrokerRegistration* broker = core_.image().broker(request.broker_id);
+  if (broker == nullptr || broker->fenced || request.want_fence) return std::nullopt;
+  auto decision = core_.decide(context(), request);
+  if (!decision.records.empty() || decision.response.error_code != wire::ErrorCode::kNone) {
+    return std::nullopt;
+  }
+  return std::move(decision.response);
 }
 
 rt::Task<bool> ControllerDriver::room(base::Instant deadline) {
@@ -186,6 +221,7 @@ rt::Task<> ControllerDriver::run_upkeep() {
 
 void ControllerDriver::do_upkeep() {
   while (core_.active() && core_.may_append() && core_.wake_at() <= loop_->now()) {
+    if (core_.wake_at() + kStall < loop_->now()) core_.stalled(loop_->now());
     const controller::Upkeep upkeep = core_.tick(context());
     if (!upkeep.note.empty()) LOG_INFO(loop_->log(), "controller", "{}", upkeep.note);
     if (upkeep.records.empty() || !append(upkeep.records)) return;

@@ -14,6 +14,7 @@
 
 #include "controller/controller.h"
 #include "controller_server/admin_changes.h"
+#include "controller_server/broker_watch.h"
 #include "controller_server/controller_answers.h"
 #include "controller_server/request_deadline.h"
 #include "metadata/delta.h"
@@ -67,12 +68,19 @@ class ControllerDriver final : public RaftListener {
   rt::Task<bool> room(base::Instant deadline);
   rt::Task<> run_upkeep();
   void do_upkeep();
+  void end_dead_sessions();
+  // The response to a heartbeat that only keeps a session. It waits for no commit: the broker sends
+  // one heartbeat at a time, and a slow disk here would get it fenced.
+  std::optional<wire::BrokerHeartbeatResponse> keep_session(
+      const wire::BrokerHeartbeatRequest& request);
   void fail(std::string why);
 
   rt::Loop* loop_;
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;
+  base::Duration session_timeout_;
+  BrokerWatch watch_;
   controller::Controller core_;
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
@@ -87,13 +95,13 @@ class ControllerDriver final : public RaftListener {
 template <class Request, class Response>
 rt::Task<Response> ControllerDriver::serve(Request request, controller::MutationQuota* quota,
                                            AdminChanges* changes, bool forwarded) {
+  if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
+    if (auto response = keep_session(request)) co_return std::move(*response);
+  }
   const base::Instant deadline = deadline_of(request, loop_->now());
   const bool room_left = co_await room(deadline);
   if (loop_->now() >= deadline) co_return refuse_all(request, wire::ErrorCode::kRequestTimedOut);
   if (!room_left || !core_.active()) co_return refuse_all(request, wire::ErrorCode::kNotController);
-  if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
-    core_.heard(request, loop_->now());
-  }
   const base::LeaderEpoch epoch = epoch_;
   controller::Context asked = context(quota);
   asked.forwarded = forwarded;

@@ -179,6 +179,22 @@ class ControllerDriverTest : public ::testing::Test {
     answers_.push_back(response.error_code);
   }
 
+  rt::Task<> beat_on_loop(int id) {
+    asked_.spawn(beat_one(id));
+    co_return;
+  }
+  rt::Task<> beat_one(int id) {
+    wire::BrokerHeartbeatRequest request;
+    request.broker_id = base::BrokerId(id);
+    request.broker_epoch = driver_.image().broker(request.broker_id)->epoch;
+    request.current_metadata_offset = raft_.next_offset();
+    const auto response = co_await driver_.serve(std::move(request));
+    answers_.push_back(response.error_code);
+  }
+  [[nodiscard]] bool fenced(int id) const {
+    return driver_.image().broker(base::BrokerId(id))->fenced;
+  }
+
   void create_topic(base::Milliseconds32 timeout) { run(create_on_loop(timeout)); }
   rt::Task<> create_on_loop(base::Milliseconds32 timeout) {
     asked_.spawn(create_one(timeout));
@@ -229,6 +245,106 @@ TEST_F(ControllerDriverTest, ARefusalWaitsForWhatItReliesOn) {
   raft_.lose();
   world_.run_for(10ms);
   EXPECT_EQ(answers_, std::vector<ErrorCode>(2, ErrorCode::kNotController));
+}
+
+TEST_F(ControllerDriverTest, HeartbeatsKeepASessionWhileNothingIsCommitted) {
+  lead(driver_);
+  ask(100, 1);
+  world_.run_for(1ms);
+  for (int i = 0; i < 40; ++i) {
+    run(beat_on_loop(100));
+    world_.run_for(500ms);
+  }
+  EXPECT_EQ(answers_, std::vector<ErrorCode>(39, ErrorCode::kNone)) << "all but the unfencing one";
+  raft_.lose();
+}
+
+TEST_F(ControllerDriverTest, APauseOfTheControllerFencesNobody) {
+  lead(driver_);
+  ask(100, 1);
+  world_.run_for(1ms);
+  run(beat_on_loop(100));
+  node_.pause(60s);
+  world_.run_for(61s);
+  EXPECT_FALSE(fenced(100));
+  world_.run_for(9s);
+  EXPECT_TRUE(fenced(100));
+  raft_.lose();
+}
+
+// Broker 100 is unfenced, and its machine is called "host".
+class BrokerWatchTest : public ControllerDriverTest {
+ protected:
+  BrokerWatchTest() : host_(world_.add_node({.name = "host", .loops = 1})) {}
+  ~BrokerWatchTest() override { raft_.lose(); }
+
+  void listen() {
+    auto listener = sim::run_task(world_, host_.loop(0),
+                                  host_.loop(0).net().listen({.host = "", .port = 9092}));
+    ASSERT_TRUE(listener.has_value());
+    listener_ = std::move(*listener);
+  }
+  void join() {
+    lead(driver_);
+    ask(100, 1);
+    world_.run_for(1ms);
+    run(beat_on_loop(100));
+    world_.run_for(1ms);
+    run(commit_all());
+    world_.run_for(1s);
+    ASSERT_FALSE(fenced(100));
+  }
+  rt::Task<> commit_all() {
+    raft::CommittedBatch batch;
+    batch.last_offset = raft_.next_offset() - 1;
+    driver_.handle_commit(batch);
+    co_return;
+  }
+  rt::Task<> hear_of_leader(base::BrokerId leader, int epoch) {
+    driver_.handle_leader_change({.leader = leader, .epoch = base::LeaderEpoch(epoch)});
+    co_return;
+  }
+
+  sim::Node& host_;
+  std::unique_ptr<rt::Listener> listener_;
+};
+
+TEST_F(BrokerWatchTest, AKilledBrokerIsFencedAtOnce) {
+  listen();
+  join();
+  host_.crash(sim::CrashKind::kProcess);
+  world_.run_for(100ms);
+  EXPECT_TRUE(fenced(100));
+}
+
+TEST_F(BrokerWatchTest, ANewControllerKnowsWhoDiedBeforeItsElection) {
+  listen();
+  join();
+  run(hear_of_leader(base::BrokerId(100), 2));
+  host_.crash(sim::CrashKind::kProcess);
+  world_.run_for(20s);
+  run(hear_of_leader(kSelf, 3));
+  world_.run_for(1ms);
+  EXPECT_TRUE(fenced(100));
+}
+
+TEST_F(BrokerWatchTest, AnAddressThatNeverWorkedProvesNothing) {
+  join();
+  for (int i = 0; i < 40; ++i) {
+    run(beat_on_loop(100));
+    world_.run_for(500ms);
+    ASSERT_FALSE(fenced(100));
+  }
+}
+
+TEST_F(BrokerWatchTest, ASilentMachineHasItsWholeSession) {
+  listen();
+  join();
+  host_.crash(sim::CrashKind::kPower);
+  world_.run_for(7s);
+  EXPECT_FALSE(fenced(100));
+  world_.run_for(2s);
+  EXPECT_TRUE(fenced(100));
 }
 
 // Regression: nobody looked at timeout_ms, and who asked waited for as long as nothing was

@@ -1,5 +1,7 @@
 #include "membership/lifecycle.h"
 
+#include <algorithm>
+
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -9,6 +11,36 @@ using namespace std::chrono_literals;
 
 // Pause between heartbeats while a controlled shutdown is pending.
 constexpr base::Duration kShutdownPollDelay = 50ms;
+
+std::string explain_refusal(const wire::BrokerRegistrationRequest& request, wire::ErrorCode error) {
+  const std::string id = std::to_string(request.broker_id.value());
+  const std::string refused =
+      "the controller refused the registration of node " + id + ": " + std::string(name(error));
+  switch (error) {
+    case wire::ErrorCode::kDuplicateBrokerRegistration:
+      return refused + ": another process has a session with node.id=" + id +
+             "; if it is this node's former process, the session ends within "
+             "broker.session.timeout.ms; otherwise give each node a node.id of its own";
+    case wire::ErrorCode::kInconsistentClusterId:
+      return refused + ": this node's data directories belong to cluster " + request.cluster_id +
+             ", and the controller to another; correct controller.quorum.bootstrap.servers or "
+             "controller.quorum.voters, or format empty directories with the id that moldau "
+             "cluster "
+             "shows";
+    case wire::ErrorCode::kInvalidRegistration:
+      return refused +
+             ": two data directories, here or on another broker, have the same "
+             "directory.id in meta.properties, or this node has none; format a new "
+             "directory instead of copying one";
+    case wire::ErrorCode::kUnsupportedVersion:
+      return refused +
+             ": the cluster has finalized a feature level that this node or the "
+             "controller does not serve; list the levels with moldau cluster features, "
+             "and upgrade the node or lower the level";
+    default:
+      return refused;
+  }
+}
 
 }  // namespace
 
@@ -68,6 +100,7 @@ rt::Task<std::expected<void, std::string>> Lifecycle::reach(LifecycleState state
                                                             rt::StopToken token) {
   while (state_ < state) {
     if (token.stop_requested()) co_return std::unexpected("stopped while starting");
+    if (refused_for_good_) co_return std::unexpected(last_problem_);
     const base::Instant deadline = last_well_ + options_.start_patience;
     if (loop_->now() >= deadline) {
       co_return std::unexpected(
@@ -108,18 +141,19 @@ rt::Task<> Lifecycle::run() {
       continue;
     }
     do {
-      co_await pause_between_heartbeats();
+      co_await pause();
       hurry_ = false;
-      if (amended_) co_await amend_once();
+      if (amended_ && !scope_.stop_requested()) co_await amend_once();
     } while (!scope_.stop_requested() && co_await heartbeat_once());
   }
 }
 
-rt::Task<> Lifecycle::pause_between_heartbeats() {
+rt::Task<> Lifecycle::pause() {
   if (hurry_) co_return;
-  const bool leaving = state_ == LifecycleState::kControlledShutdown;
-  rt::TimedEvent pause(*loop_,
-                       loop_->now() + (leaving ? kShutdownPollDelay : options_.heartbeat_interval));
+  base::Duration time = options_.heartbeat_interval;
+  if (!last_problem_.empty()) time = std::min(time, options_.retry_delay);
+  if (state_ == LifecycleState::kControlledShutdown) time = kShutdownPollDelay;
+  rt::TimedEvent pause(*loop_, loop_->now() + time);
   pause_ = &pause;
   co_await pause.wait(scope_.token());
   pause_ = nullptr;
@@ -134,9 +168,9 @@ rt::Task<bool> Lifecycle::register_once() {
     co_return false;
   }
   if (answer->error_code != wire::ErrorCode::kNone) {
-    problem("the controller refused the registration of node " +
-            std::to_string(options_.id.value()) + ": " + std::string(name(answer->error_code)));
-    if (answer->error_code == wire::ErrorCode::kNotController) co_await controller_->close();
+    problem(explain_refusal(options_.registration, answer->error_code));
+    refused_for_good_ = answer->error_code == wire::ErrorCode::kInconsistentClusterId;
+    if (refused_for_good_ && reaching_ != nullptr) reaching_->set();
     co_return false;
   }
   no_problem();
@@ -176,7 +210,6 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
   const auto answer = co_await controller_->call<wire::BrokerHeartbeatResponse>(request);
   if (!answer) {
     problem("no heartbeat reaches the controller: " + answer.error().message);
-    co_await rt::sleep_for(*loop_, options_.retry_delay, scope_.token());
     co_return true;
   }
   switch (answer->error_code) {
@@ -185,7 +218,7 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
       act_on(*answer);
       co_return true;
     case wire::ErrorCode::kNotController:
-      co_await controller_->close();
+      problem("no heartbeat reaches the controller: the quorum is changing its leader");
       co_return true;
     case wire::ErrorCode::kStaleBrokerEpoch:
     case wire::ErrorCode::kBrokerIdNotRegistered:
@@ -225,7 +258,7 @@ void Lifecycle::no_problem() {
 
 // The same problem every 100 ms is one line.
 void Lifecycle::problem(std::string text) {
-  if (text == last_problem_) return;
+  if (text == last_problem_ || scope_.stop_requested()) return;
   LOG_WARN(loop_->log(), "lifecycle", "{}", text);
   last_problem_ = std::move(text);
 }

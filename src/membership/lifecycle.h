@@ -73,6 +73,8 @@ class Lifecycle {
   void set_ready();
   // Other directories are cordoned now: the controller hears of it at once.
   void cordons_changed() { hurry(); }
+  // There may be a new active controller, which has not heard of this broker yet.
+  void controller_changed() { hurry(); }
   // Others shall reach the broker there from now on. It keeps its epoch, and serves on.
   using Listeners = std::vector<wire::BrokerRegistrationRequest::Listener>;
   void amend(Listeners listeners);
@@ -90,7 +92,7 @@ class Lifecycle {
   rt::Task<> amend_once();
   // False when the registration is not valid any more.
   rt::Task<bool> heartbeat_once();
-  rt::Task<> pause_between_heartbeats();
+  rt::Task<> pause();
   void act_on(const wire::BrokerHeartbeatResponse& response);
   // Something changed that the controller should hear of now.
   void hurry();
@@ -109,6 +111,7 @@ class Lifecycle {
   bool amended_ = false;             // and the controller does not know yet
   rt::TimedEvent* pause_ = nullptr;  // while it waits for the next heartbeat
   std::string last_problem_;
+  bool refused_for_good_ = false;       // last_problem_ needs the operator
   base::Instant last_well_;             // the last good answer, or the start
   rt::TimedEvent* reaching_ = nullptr;  // of reach()
   rt::Scope scope_;                     // last: its frames use the members above

@@ -137,6 +137,20 @@ rt::Task<> MetadataPublisher::wait_applied() {
   }
 }
 
+rt::Task<> MetadataPublisher::wait_read(base::Offset end, base::Instant deadline) {
+  if (end <= read_end_) co_return;
+  rt::TimedEvent read(*loop_, deadline);
+  const auto at = readers_.emplace(end, &read);
+  co_await read.wait(scope_.token());
+  readers_.erase(at);
+}
+
+void MetadataPublisher::read_up_to(base::Offset end) {
+  read_end_ = end;
+  for (auto at = readers_.begin(); at != readers_.end() && at->first <= end; ++at)
+    at->second->set();
+}
+
 std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
     const metadata::Topic& topic) {
   if (const auto found = overrides_.find(topic.id); found != overrides_.end()) {
@@ -172,6 +186,7 @@ void MetadataPublisher::handle_commit(const raft::CommittedBatch& batch) {
                               .append_time = batch.append_time,
                               .records = records});
   if (!update) return fail(update.error().message);
+  read_up_to(batch.last_offset + 1);
   if (!*update) return;
   publish(std::move((*update)->image), (*update)->provenance.last_offset,
           std::move((*update)->changes));
@@ -207,6 +222,7 @@ void MetadataPublisher::end_snapshot() {
     changes.quotas = true;
   }
   publish(std::move(image), snapshot_at_.last_offset, std::move(changes));
+  read_up_to(snapshot_at_.last_offset + 1);
 }
 
 rt::Task<std::optional<OpenedSnapshot>> MetadataPublisher::open_snapshot() {
@@ -294,6 +310,18 @@ void MetadataPublisher::warn_of_broker_configs(const metadata::Image& image) {
                "{key} is set in the cluster and has no effect here: {reason}", name, *reason);
     }
   }
+  // Nobody has set this one for the cluster: eligible leader replicas did, once, from a file.
+  const std::string key = "min.insync.replicas";
+  const auto& for_all = image.configs(metadata::ResourceType::kBroker, "");
+  const auto own = layers_.file.find(key);
+  const auto stored = for_all.find(key);
+  if (!image.elr_enabled() || own == layers_.file.end() || stored == for_all.end()) return;
+  if (own->second == stored->second || !warned_of_.insert(key).second) return;
+  LOG_WARN(loop_->log(), "metadata",
+           "min.insync.replicas={value} in this node's settings has no effect: the cluster has one "
+           "value for all brokers, {stored}; change it with: moldau config set broker all "
+           "min.insync.replicas=N",
+           own->second, stored->second);
 }
 
 rt::Task<> MetadataPublisher::run() {

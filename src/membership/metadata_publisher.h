@@ -26,6 +26,7 @@
 #include "rt/published.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "rt/timed_event.h"
 
 namespace moldau::broker {
 
@@ -67,6 +68,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
 
   // Returns when the loops have done what the current image asks of them. Loop 0.
   rt::Task<> wait_applied();
+  // Returns when the records below `end` are read, or at the deadline. Loop 0.
+  rt::Task<> wait_read(base::Offset end, base::Instant deadline);
 
   // Any loop.
   [[nodiscard]] ImagePtr image() const { return image_.load(); }
@@ -101,6 +104,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
     base::Offset offset;
   };
 
+  void read_up_to(base::Offset end);
   void publish(metadata::Image image, base::Offset offset, metadata::Changes changes);
   // Whether the changes touch what topics without settings of their own have.
   [[nodiscard]] bool change_defaults(const metadata::Changes& changes) const;
@@ -134,6 +138,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   std::deque<Step> steps_;  // not applied yet; bounded by kStepsMax: more are merged
   bool applying_ = false;
   base::Offset applied_offset_{-1};
+  base::Offset read_end_{0};
+  std::multimap<base::Offset, rt::TimedEvent*> readers_;  // in wait_read(), by their ends
   rt::Signal changed_;
   rt::Signal step_done_;
   std::optional<std::string> failed_;

@@ -11,10 +11,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Kafka's limit, and its pauses.
+// Kafka's limit.
 constexpr std::size_t kReplicasInRequestMax = 2'250;
 constexpr base::Duration kTellingPauseMin = 100ms;
-constexpr base::Duration kTellingPauseMax = 10s;
+constexpr base::Duration kTellingPauseMax = 1s;
 
 }  // namespace
 
@@ -69,9 +69,6 @@ rt::Task<bool> ReplicaDirectories::send(const Directories& replicas) {
   }
   const auto answer =
       co_await controller_->call<wire::AssignReplicasToDirsResponse>(std::move(request));
-  if (answer && answer->error_code == wire::ErrorCode::kNotController) {
-    co_await controller_->close();
-  }
   co_return answer && answer->error_code == wire::ErrorCode::kNone;
 }
 

@@ -230,6 +230,7 @@ void Broker::follow_quorum() {
   const std::int16_t level = raft_->kraft_version().value();
   kraft_level_.store(level, std::memory_order_release);
   channels_->follow_leader();
+  if (lifecycle_ != nullptr) lifecycle_->controller_changed();
   if (controller_ == nullptr) return;
   std::vector<base::BrokerId> voters;
   for (const auto& [id, voter] : raft_->voters().by_id()) voters.push_back(id);
@@ -271,6 +272,11 @@ wire::BrokerRegistrationRequest Broker::registration() const {
   request.listeners =
       listeners_.registered<wire::BrokerRegistrationRequest::Listener>(ListenerKind::kBroker);
   request.features = wire_features<wire::BrokerRegistrationRequest::Feature>();
+  if (config_.log.sync == config::LogSync::kAck) {
+    auto& synced = request.features.emplace_back();
+    synced.name = metadata::kSyncedWritesFeature;
+    synced.max_supported_version = 1;
+  }
   request.rack = config_.rack;
   for (const std::string& path : config_.log.dirs) {
     const storage::DataDirectory* directory = storage_->working_directory(path);
@@ -301,6 +307,11 @@ std::optional<std::vector<base::DirectoryId>> Broker::cordoned_directories() con
 
 // Known only when every directory was left cleanly by the same incarnation.
 base::BrokerEpoch Broker::previous_broker_epoch() const {
+  for (const auto& directory : storage_->directories()) {
+    // After a crash the journal may have had the only copy of acknowledged records.
+    const bool lost_journal = directory->left_by_others() && !directory->clean_shutdown();
+    if (lost_journal && !directory->partitions().empty()) return controller::kEpochAfterLoss;
+  }
   for (const storage::DirectorySpace& directory : storage_->space()) {
     if (!directory.offline.empty()) return base::kNoBrokerEpoch;
   }

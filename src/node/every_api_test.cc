@@ -47,6 +47,7 @@ constexpr std::string_view kAdvertised =
     "42 DeleteGroups 0-3 broker\n"
     "43 ElectLeaders 0-2 broker controller\n"
     "44 IncrementalAlterConfigs 0-1 broker controller\n"
+    "45 AlterPartitionReassignments 0-1 broker controller\n"
     "46 ListPartitionReassignments 0-0 broker controller\n"
     "47 OffsetDelete 0-0 broker\n"
     "48 DescribeClientQuotas 0-1 broker\n"
@@ -133,6 +134,11 @@ void fill(wire::AlterReplicaLogDirsRequest& request, const Sample&) {
   auto& topic = directory.topics.emplace_back();
   topic.name = kTopic;
   topic.partitions.emplace_back(0);
+}
+void fill(wire::AlterPartitionReassignmentsRequest& request, const Sample&) {
+  auto& topic = request.topics.emplace_back();
+  topic.name = kTopic;
+  topic.partitions.emplace_back().replicas = {{base::BrokerId(1)}};
 }
 void fill(wire::ListPartitionReassignmentsRequest& request, const Sample&) {
   request.topics = std::nullopt;
@@ -353,6 +359,8 @@ void ask_each(Test& test) {
   test.template each<wire::CreatePartitionsRequest, wire::CreatePartitionsResponse>();
   test.template each<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>();
   test.template each<wire::ElectLeadersRequest, wire::ElectLeadersResponse>();
+  test.template each<wire::AlterPartitionReassignmentsRequest,
+                     wire::AlterPartitionReassignmentsResponse>();
   test.template each<wire::ListPartitionReassignmentsRequest,
                      wire::ListPartitionReassignmentsResponse>();
   test.template each<wire::AlterClientQuotasRequest, wire::AlterClientQuotasResponse>();
@@ -471,6 +479,7 @@ constexpr std::string_view kRightsAsked =
     "CreatePartitions: 7 of 2 topic\n"
     "DeleteRecords: 6 of 2 topic\n"
     "ElectLeaders: 7 of 4 kafka-cluster\n"
+    "AlterPartitionReassignments: 7 of 4 kafka-cluster\n"
     "ListPartitionReassignments: 8 of 4 kafka-cluster\n"
     "AlterClientQuotas: 11 of 4 kafka-cluster\n"
     "DescribeClientQuotas: 10 of 4 kafka-cluster\n"
