@@ -22,7 +22,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 def find_tests():
     for path in sorted(HERE.glob("test_*.py")):
-        for name, test in vars(importlib.import_module(path.stem)).items():
+        for name, test in list(vars(importlib.import_module(path.stem)).items()):
             if name.startswith("test_") and callable(test):
                 yield f"{path.stem}.{name}", test
 

@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# clusters of real processes under kill -9 and SIGSTOP; more of them when the tier is named
+source "$(dirname "$0")/lib.sh"
+need build java go kcat node python rust
+choice=()
+if is_named; then
+  choice=(--all)
+  GROUP_SECONDS_MAX=1800
+fi
+if ! tests/clients/build.sh >"$LOGS/build.log" 2>&1; then
+  tail -n 20 "$LOGS/build.log"
+  FAILED=$((FAILED + 1))
+  finish
+fi
+timed_build release moldau
+for file in tests/cluster/test_*.py; do
+  name=$(basename "$file" .py)
+  start "${name#test_}" tests/cluster/run.py "$LOGS" "${choice[@]}" "$name."
+done
+collect
+finish
