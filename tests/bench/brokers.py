@@ -24,6 +24,7 @@ import ports  # noqa: E402
 READY_SECONDS_MAX = 180
 STOP_SECONDS_MAX = 60
 LOG_TAIL_LINES = 30
+CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 
 
 class BrokerError(RuntimeError):
@@ -46,6 +47,17 @@ class Broker:
         """An empty folder, whatever was there."""
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
+
+    def join(self, settings):
+        """Before the first start: the keys that make it one node of several."""
+        raise NotImplementedError
+
+    def offsets(self, topic, partitions, seconds_max):
+        try:
+            return wire.wait_for_offsets(self.port, topic, partitions, seconds_max,
+                                         self.check_alive)
+        except wire.WireError as error:
+            raise self.error(str(error)) from None
 
     def launch(self):
         """Starts the process, sets self.pid, gives time.monotonic() just before it."""
@@ -141,11 +153,16 @@ class Kafka(Broker):
     def __init__(self, folder, home, brief_java):
         super().__init__(folder)
         self.home, self.brief_java = home, brief_java
+        self.settings = []
+
+    def join(self, settings):
+        self.settings = settings
 
     def launch(self):
         """start.sh formats before it looks at its clock; what it prints is our start time."""
         done = subprocess.run([ROOT / "tests/kafka/start.sh", self.home, self.folder,
-                               str(self.port)], capture_output=True, text=True, check=False,
+                               str(self.port), *self.settings],
+                              capture_output=True, text=True, check=False,
                               env={**os.environ, "BRIEF": "1" if self.brief_java else ""})
         pid = self.folder / "pid"
         self.pid = int(pid.read_text()) if pid.exists() else 0
@@ -170,6 +187,12 @@ class Moldau(Broker):
                 f"moldau.http.listener=127.0.0.1:{self.port + 2}", *overrides]:
             self.command += ["--override", override]
         self.process = None
+
+    def join(self, settings):
+        for setting in settings:
+            self.command += ["--override", setting]
+        subprocess.run([self.command[0], "storage", "format", "-t", CLUSTER_ID, *self.command[2:]],
+                       stdout=subprocess.DEVNULL, check=True)
 
     def launch(self):
         with open(self.log, "ab") as out:

@@ -8,7 +8,6 @@ import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
 QUIET_PERCENT = 5  # of a core, that others and the host may take
-QUIET_RETURNED_MB = 128  # to the host during a load: so much stops the disk for about 50 ms
 RETURNED_KIB = pathlib.Path("/sys/module/page_reporting/parameters/reported_kib")
 KERNEL_THREADS = 2  # the process whose children are the kernel's own threads
 
@@ -99,18 +98,3 @@ class Activity:
         return {"wall": gone["wall"], "kernel": gone["kernel"] * percent,
                 "disturbed": (max(0.0, others) + gone["steal"]) * percent,
                 "returned": gone["returned"]}
-
-
-def noise(meanwhile):
-    """Of what Activity.ended() gives: up to 1 the machine was quiet."""
-    return max(meanwhile["disturbed"] / QUIET_PERCENT, meanwhile["returned"] / QUIET_RETURNED_MB)
-
-
-def quietest(measure, tries):
-    """Measures until the machine was quiet for it, at most so often: the result with the least
-    noise, whatever it says, and all of them. While the host keeps the cores from running, or the
-    disk, a p99 tells about the host."""
-    results = [measure()]
-    while results[-1].noise > 1 and len(results) < tries:
-        results.append(measure())
-    return min(results, key=lambda result: result.noise), results

@@ -33,6 +33,9 @@ EXPECTED = {
     "restart with 18 GiB in 190 logs": ["every end offset, ms", "acknowledged before, GB"],
     "many partitions": ["clean stop, ms", "start after clean stop, every end offset, ms",
                         "start after kill -9, every end offset, ms"],
+    table.REPLICATED: PRODUCE,
+    table.AFTER_KILL: [table.LEADER, table.CONTROLLER],
+    table.AFTER_STOP: [table.LEADER, table.CONTROLLER],
 }
 # Name -> key for --rows.
 QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end": "e2e",
@@ -46,7 +49,7 @@ def start(moldau, logs, system, quick):
     """Both systems at once: this is no comparison, and it should not take long."""
     command = [HERE / "compare", "--only", system, "--rounds", "1", "--seconds", "2", "--warmup",
                "0", "--pause", "0", "--rate", "2000", "--file-mb", "100", "--many", "300",
-               "--tries", "1", "--together", "--brief-java", "--moldau", moldau,
+               "--together", "--brief-java", "--moldau", moldau,
                "--folder", logs / f"data-{system}", "--json", figures_file(logs, system)]
     if quick and system == "Kafka":
         command += ["--rows", ",".join(QUICK_OF_KAFKA.values())]

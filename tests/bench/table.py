@@ -28,6 +28,14 @@ LIMITS = [
     ("idle partitions", "memory of each, KiB", 1),
     ("idle partitions", "open files of theirs", 0),
 ]
+REPLICATED = "three replicas, 1 KiB on 16"
+AFTER_KILL, AFTER_STOP = "failover after kill -9", "failover after SIGSTOP"
+LEADER = "of a leader, until an acknowledgement, ms"
+CONTROLLER = "of the active controller, until an acknowledgement, ms"
+LIMITS += [(AFTER_KILL, LEADER, 1000), (AFTER_KILL, CONTROLLER, 1000)]
+# Row, figure, and the most that the median of Moldau by Kafka may be.
+RATIOS_MAX = [(AFTER_KILL, LEADER, 0.1), (AFTER_KILL, CONTROLLER, 0.1), (AFTER_STOP, LEADER, 0.5),
+              (AFTER_STOP, CONTROLLER, 0.5), (REPLICATED, CPU, 0.6)]
 # Rows without a pair: to create so many partitions would take Apache Kafka ten minutes.
 MOLDAU_ALONE = {"idle partitions"}
 
@@ -181,6 +189,11 @@ def targets(figures):
     for row, metric, most in LIMITS:
         check(f"{row}: {metric}, at most {most}", figures.median(row, metric, "Moldau"),
               lambda figure, most=most: figure <= most)
+    for row, metric, most in RATIOS_MAX:
+        check(f"{row}: {metric}, by Kafka's, at most {most}", figures.ratio(row, metric),
+              lambda figure, most=most: figure <= most)
+    check(f"{REPLICATED}: records/s by Kafka's, at least 1", figures.ratio(REPLICATED, "records/s"),
+          lambda figure: figure >= 1)
     for row, metric in figures.keys():
         if row.startswith("produce") and metric == CPU:
             check(f"{row}: broker CPU a record by Kafka's, at most 0.5",

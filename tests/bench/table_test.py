@@ -6,7 +6,6 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import types
 import unittest
 from unittest import mock
 
@@ -14,6 +13,7 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
+import chart  # noqa: E402
 import machine  # noqa: E402
 import table  # noqa: E402
 
@@ -219,25 +219,23 @@ class Activity(unittest.TestCase):
                              {"wall": 100, "kernel": 3, "disturbed": 0, "returned": 40})
 
 
-class Quietest(unittest.TestCase):
-    @staticmethod
-    def chosen(loads, tries):
-        """Of loads that are (disturbed, returned, p99): the p99 that counts, and how many were
-        made."""
-        results = (types.SimpleNamespace(noise=machine.noise({"disturbed": cpu, "returned": mb}),
-                                         p99=p99) for cpu, mb, p99 in loads)
-        result, made = machine.quietest(lambda: next(results), tries)
-        return result.p99, len(made)
+class Chart(unittest.TestCase):
+    def test_the_chart_of_the_manual_is_that_of_its_table(self):
+        docs = pathlib.Path(__file__).resolve().parents[2] / "docs"
+        cells = chart.table_of((docs / "performance.md").read_text("utf-8"))
+        self.assertEqual(chart.draw(cells), (docs / "performance.svg").read_text("utf-8"),
+                         "run tests/bench/chart.py docs/performance.md >docs/performance.svg")
 
-    def test_the_first_quiet_load_counts_although_another_looks_better(self):
-        loads = [(40, 0, 3), (machine.QUIET_PERCENT, machine.QUIET_RETURNED_MB, 9), (0, 0, 2)]
-        self.assertEqual(self.chosen(loads, 4), (9, 2))
-
-    def test_a_load_during_which_memory_went_to_the_host_does_not_count_however_good(self):
-        self.assertEqual(self.chosen([(0, 900, 3), (0, 0, 150)], 4), (150, 2))
-
-    def test_without_a_quiet_one_the_least_disturbed_counts(self):
-        self.assertEqual(self.chosen([(40, 0, 3), (8, 0, 9), (0, 900, 4), (0, 0, 2)], 3), (9, 3))
+    def test_a_bar_is_the_ratio_of_a_pair(self):
+        figures = table.Figures()
+        for kafka, moldau in (4, 1), (4, 2), (4, 3):
+            figures.begin_round()
+            figures.add("both", table.CPU, "Kafka", kafka)
+            figures.add("both", table.CPU, "Moldau", moldau)
+            figures.add("alone", table.CPU, "Moldau", moldau)
+        self.assertEqual(list(chart.ratios(figures.cells(), table.CPU)),
+                         [("both", 0.5, 0.25, 0.75)])
+        self.assertIn('width="200"', chart.draw(figures.cells()))
 
 
 if __name__ == "__main__":

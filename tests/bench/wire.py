@@ -1,12 +1,15 @@
 """The few Kafka requests that the comparison sends itself, in versions without tagged fields."""
 
+import collections
 import socket
 import struct
 import time
 
 ANSWER_SECONDS_MAX = 30
-API_VERSIONS, LIST_OFFSETS = 18, 2
+PRODUCE, LIST_OFFSETS, METADATA, API_VERSIONS = 0, 2, 3, 18
 LATEST = -1
+
+Partition = collections.namedtuple("Partition", "index leader isr")
 
 
 class WireError(Exception):
@@ -49,10 +52,11 @@ def string(text):
     return struct.pack(">h", len(text)) + text.encode()
 
 
-def end_offsets(port, topic, partitions):
+def end_offsets(port, topic, indexes):
     """The sum of the partitions' end offsets; WireError while one of them has none to give."""
+    partitions = len(indexes)
     body = struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">i", partitions)
-    for index in range(partitions):
+    for index in indexes:
         body += struct.pack(">iq", index, LATEST)
     answer = exchange(port, LIST_OFFSETS, 1, body)
     at = 4 + 2 + len(topic)
@@ -76,8 +80,71 @@ def wait_for_offsets(port, topic, partitions, seconds_max, alive):
     while time.monotonic() < until:
         alive()
         try:
-            return end_offsets(port, topic, partitions)
+            return end_offsets(port, topic, range(partitions))
         except (OSError, WireError) as error:
             last = error
             time.sleep(max(0.002, (time.monotonic() - started) / 100))
     raise WireError(f"no end offsets of {topic} within {seconds_max} s: {last}")
+
+
+class Fields:
+    """Reads a response from its start."""
+
+    def __init__(self, body):
+        self.body, self.at = body, 0
+
+    def take(self, layout):
+        values = struct.unpack_from(">" + layout, self.body, self.at)
+        self.at += struct.calcsize(">" + layout)
+        return values[0] if len(values) == 1 else values
+
+    def skip_string(self):
+        size = self.take("h")
+        self.at += max(0, size)
+
+    def numbers(self):
+        return [self.take("i") for _ in range(self.take("i"))]
+
+
+def metadata(port, topic=None):
+    """The ids of the brokers, and the topic's partitions."""
+    topics = struct.pack(">i", 1) + string(topic) if topic else struct.pack(">i", 0)
+    fields = Fields(exchange(port, METADATA, 4, topics + b"\0"))
+    brokers, partitions = [], []
+    for _ in range(fields.take("4xi")):
+        brokers.append(fields.take("i"))
+        fields.skip_string()  # host
+        fields.take("i")
+        fields.skip_string()  # rack
+    fields.skip_string()  # cluster id
+    for _ in range(fields.take("4xi")):
+        fields.take("h")
+        fields.skip_string()
+        for _ in range(fields.take("xi")):
+            index, leader = fields.take("2xii")
+            fields.numbers()  # replicas
+            partitions.append(Partition(index, leader, fields.numbers()))
+    return brokers, partitions
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def produce(port, topic, index):
+    """One record with acks=all. True when it is acknowledged; WireError when it is not."""
+    now = int(time.time() * 1000)
+    record = b"\x0e\0\0\0\x01\x02x\0"  # no key, the value x
+    checked = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + record
+    batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+    body = (struct.pack(">hhii", -1, -1, ANSWER_SECONDS_MAX * 1000, 1) + string(topic) +
+            struct.pack(">iii", 1, index, len(batch)) + batch)
+    (error,) = struct.unpack_from(">h", exchange(port, PRODUCE, 3, body), 14 + len(topic))
+    if error != 0:
+        raise WireError(f"Produce: error {error}")
+    return True

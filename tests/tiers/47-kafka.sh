@@ -13,7 +13,7 @@ if is_named; then
   choice=()
 else
   forbidden 2 "directories of Apache Kafka 4.1 and 4.2; ./test kafka takes them too"
-  forbidden 7 "most rows of the comparison on Apache Kafka's side; ./test kafka tries all"
+  forbidden 10 "most rows of the comparison on Apache Kafka's side; ./test kafka tries all"
 fi
 homes=()
 for version in "${versions[@]}"; do
