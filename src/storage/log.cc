@@ -177,7 +177,7 @@ rt::Task<Result<void>> Log::wait_durable(base::Offset upto, rt::StopToken token)
     const internal::UseOfLog use(log);
     if (log.durable_end >= upto) co_return Result<void>();
     if (log.failed()) co_return std::unexpected(*log.failure);
-    if (log.closing && log.end < upto) {
+    if (log.closing() && log.end < upto) {
       co_return error(ErrorCode::kKafkaStorageError, log.path + " is being closed");
     }
     if (token.stop_requested()) co_return error(ErrorCode::kUnknownServerError, "stopped");

@@ -25,7 +25,7 @@ rt::Task<Result<bool>> Log::truncate_to(base::Offset offset) {
     while (!truncated && co_await mending.helps(truncated.error().code)) {
       truncated = co_await internal::truncate(log, offset);
     }
-    if (!log.left) co_return truncated;
+    if (!log.left()) co_return truncated;
   }
 }
 
@@ -35,7 +35,7 @@ rt::Task<Result<void>> Log::truncate_fully_and_start_at(base::Offset offset) {
     internal::LogState& log = *state_;
     const internal::UseOfLog use(log);
     const auto truncated = co_await internal::restart_at(log, offset);
-    if (!log.left) co_return truncated;
+    if (!log.left()) co_return truncated;
   }
 }
 
@@ -52,7 +52,7 @@ rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
     }
     const auto moved =
         co_await internal::move_log_start(log, offset, internal::StartMover::kRequest);
-    if (log.left) continue;
+    if (log.left()) continue;
     CO_TRY(moved);
     co_return log.log_start;
   }
@@ -121,14 +121,14 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
                                   log.options->producer_id_expiration.count());
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};
-  if (log.failed() || log.closing) co_return std::size_t{0};
+  if (log.failed() || log.closing()) co_return std::size_t{0};
   if (!log.prepared && !may_have_expired()) co_return std::size_t{0};
   const internal::UseOfLog use(log);
   const bool loaded_here = !log.prepared;
   CO_TRY(co_await load_unless_prepared());
   if (log.segments.empty()) co_return std::size_t{0};
   const base::Offset expired = CO_TRY(co_await find_expired());
-  if (log.closing || log.changing_past || log.failed()) co_return std::size_t{0};
+  if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
   if (expired <= log.log_start) {
     log.retention_due = due_time(log);
     if (loaded_here) let_go();
@@ -136,7 +136,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   }
   const auto removed = co_await internal::move_log_start(log, std::min(expired, log.durable_end),
                                                          internal::StartMover::kRetention);
-  if (log.left) co_return std::size_t{0};  // Another time, where it lies now.
+  if (log.left()) co_return std::size_t{0};  // Another time, where it lies now.
   co_return removed;
 }
 
@@ -157,7 +157,7 @@ rt::Task<Result<void>> Log::flush() {
     const internal::UseOfLog use(log);
     co_await log.gate.enter();
     const internal::Gate::Pass pass(log.gate);
-    if (log.left) continue;
+    if (log.left()) continue;
     if (log.failed()) co_return std::unexpected(*log.failure);
     auto synced = co_await internal::sync_log(log);
     if (!synced) log.fail_write(synced.error());

@@ -47,7 +47,7 @@ struct DirtyTotals {
 rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   internal::LogState& log = *state_;
   const internal::DirtyRange none;
-  if (log.failed() || log.closing || log.changing_past || log.cleaning) co_return none;
+  if (log.failed() || log.closing() || log.changing_past() || log.cleaning) co_return none;
   if (log.move != nullptr) co_return none;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool loads = !log.prepared;
@@ -110,7 +110,7 @@ rt::Task<bool> LogStore::clean(internal::DirtyLog dirty, internal::CleanerShare 
   if (at == state_->logs.end() || state_->cleaning.stop_requested()) co_return false;
   Log& log = *at->second;
   internal::LogState& state = *log.state_;
-  if (state.failed() || state.closing || state.cleaning) co_return false;
+  if (state.failed() || state.closing() || state.cleaning) co_return false;
   const internal::UseOfLog use(state);
   const bool loads = !state.prepared;
   const auto loaded = co_await log.load_unless_prepared();

@@ -129,7 +129,7 @@ rt::Task<Result<void>> LogStore::take_place(Log& log, LogMove& move,
                                             std::unique_ptr<LogState> copy) {
   LogState& old = *log.state_;
   const DataDirectory& from = old.committer->directory();
-  copy->closing = true;  // Nobody else uses it.
+  copy->step(internal::LogEvent::kLoadedAsCopy);
   const auto key = state_->key_of(move.target(), old.partition);
   ASSERT(!state_->logs.contains(key));
   Log& other =
@@ -196,8 +196,8 @@ void LogStore::exchange(Log& log, Log& other) {
   std::swap(fresh.producers, old.producers);
   fresh.move = std::exchange(old.move, nullptr);
   fresh.wanted_in = old.wanted_in;
-  fresh.closing = false;
-  old.left = true;
+  fresh.step(internal::LogEvent::kExchanged);
+  old.step(internal::LogEvent::kExchanged);
 
   auto& logs = state_->logs;
   const auto old_key = state_->key_of(old.committer->directory(), old.partition);

@@ -20,7 +20,7 @@ rt::Task<> LogStore::stop_removed_logs_in(const DataDirectory* directory) {
   const auto entries = co_await disk.list(directory->path());
   if (!entries) co_return;  // Whoever needs the disk reports it.
   const auto has_files = [&](const internal::LogState& log) {
-    return &log.committer->directory() == directory && log.directory_exists && !log.closing &&
+    return &log.committer->directory() == directory && log.directory_exists && !log.closing() &&
            !log.failed();
   };
   std::vector<internal::LogKey> unlisted;

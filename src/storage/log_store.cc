@@ -438,7 +438,7 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
 
 rt::Task<> LogStore::retire(Log& log) {
   LogState& state = *log.state_;
-  state.closing = true;
+  state.step(internal::LogEvent::kCloseBegins);
   state.changed.notify_all();
   co_await internal::settle(state);
   while (state.reads > 0) co_await state.changed.wait();
@@ -458,7 +458,7 @@ rt::Task<Result<void>> LogStore::remove(Log& log) {
   co_await end_move(log, false);
   LogState& state = *log.state_;
   const DataDirectory& directory = state.committer->directory();
-  state.closing = true;
+  state.step(internal::LogEvent::kCloseBegins);
   state.listener = nullptr;
   co_await internal::settle(state);
   // Before the files move: a replay must not make them again.
@@ -557,7 +557,7 @@ rt::Task<std::vector<LogSize>> LogStore::sizes() {
   while (at != state_->logs.end()) {
     const auto key = at->first;
     LogState& log = *at->second->state_;
-    if (!log.is_metadata && !log.closing) {
+    if (!log.is_metadata && !log.closing()) {
       if (const auto future = future_of(log)) sizes.push_back(*future);
       LogSize size{.partition = log.partition, .directory = log.committer->directory().id()};
       size.bytes = co_await bytes_of(log);

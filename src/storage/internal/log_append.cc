@@ -111,7 +111,7 @@ Result<void> take_space(LogState& log, std::uint64_t bytes) {
 Result<void> check_appendable(const LogState& log) {
   ASSERT(log.prepared);
   if (log.failed()) return std::unexpected(*log.failure);
-  if (log.closing || log.changing_past) {
+  if (log.closing() || log.changing_past()) {
     return error(ErrorCode::kKafkaStorageError, log.path + " is being changed or closed");
   }
   if (log.store->pending_bytes >= 2 * log.store->options.pending_bytes_max) {

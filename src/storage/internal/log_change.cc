@@ -28,11 +28,11 @@ constexpr base::Duration kNoSpacePause = std::chrono::seconds(1);
 // Refuses appends from its construction to its end.
 class PastChange {
  public:
-  explicit PastChange(LogState& log) : log_(&log) { log_->changing_past = true; }
+  explicit PastChange(LogState& log) : log_(&log) { log_->step(LogEvent::kTruncationBegins); }
   PastChange(const PastChange&) = delete;
   PastChange& operator=(const PastChange&) = delete;
   ~PastChange() {
-    log_->changing_past = false;
+    log_->step(LogEvent::kTruncationEnds);
     log_->committer->resume(*log_);
     log_->wake();
   }
@@ -42,12 +42,12 @@ class PastChange {
 };
 
 Result<void> check_is_here(const LogState& log) {
-  if (!log.left) return {};
+  if (!log.left()) return {};
   return error(ErrorCode::kKafkaStorageError, log.path + " lies in another directory now");
 }
 
 rt::Task<Result<void>> others_done(LogState& log) {
-  while (log.changing_past || log.leaving || log.moving_start > 0) co_await log.changed.wait();
+  while (log.changing_past() || log.leaving() || log.moving_start > 0) co_await log.changed.wait();
   co_return check_is_here(log);
 }
 
@@ -422,7 +422,7 @@ rt::Task<> go_on_with_space(LogState& log) {
       start_maintenance(log);
       co_return;
     }
-    if (log.closing) co_return;
+    if (log.closing()) co_return;
   }
 }
 
@@ -486,7 +486,7 @@ rt::Task<Result<void>> record_start(LogState& log, base::Offset offset, base::Of
 }  // namespace
 
 rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset, StartMover mover) {
-  while ((log.leaving || log.changing_past) && !log.failed()) co_await log.changed.wait();
+  while ((log.leaving() || log.changing_past()) && !log.failed()) co_await log.changed.wait();
   CO_TRY(check_is_here(log));
   if (offset <= log.log_start) {
     // Somebody else has moved it there, perhaps not durably yet.

@@ -137,7 +137,7 @@ rt::Task<Result<bool>> LogCleaner::mend_txn_index(Error cause) {
 }
 
 bool LogCleaner::gives_up() const {
-  return log_->failed() || log_->closing || log_->changing_past || log_->move != nullptr ||
+  return log_->failed() || log_->closing() || log_->changing_past() || log_->move != nullptr ||
          range_.truncations != log_->truncations || !log_->options->cleanup_compact ||
          log_->options->compaction_suspended || log_->committer->space().full() ||
          log_->store->cleaning.stop_requested();

@@ -127,8 +127,8 @@ namespace {
 // is about to change or to go.
 rt::Task<bool> finish_segment(LogState& log, SegmentRef segment) {
   while (!segment->deleted && !log.is_finished(segment)) {
-    if (log.failed() || log.closing) co_return false;
-    if (segment == log.segments.back() && !log.changing_past) {
+    if (log.failed() || log.closing()) co_return false;
+    if (segment == log.segments.back() && !log.changing_past()) {
       log.wanted = true;
       roll_to(log, log.end);
     }
@@ -200,7 +200,8 @@ rt::Task<bool> Mending::helps(ErrorCode code) {
     co_return true;
   }
   const base::Instant now = log.store->loop->now();
-  if (segment == nullptr || log.failed() || log.closing || now < log.mend_again_at) co_return false;
+  if (segment == nullptr || log.failed() || log.closing() || now < log.mend_again_at)
+    co_return false;
   if (segment->found_whole.has_value() && now < *segment->found_whole + kLookAgainAfter) {
     co_return true;  // It was read before that.
   }

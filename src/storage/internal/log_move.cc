@@ -121,7 +121,7 @@ rt::Task<Result<void>> LogMove::catch_up() {
     } else if (!log.rolled.empty()) {
       start_maintenance(log);
       co_await log.changed.wait(token());
-    } else if (log.changing_past) {
+    } else if (log.changing_past()) {
       co_await log.changed.wait(token());
     } else {
       roll_to(log, log.end);
@@ -273,11 +273,11 @@ rt::Task<Result<void>> LogMove::write_small(std::string name, base::SharedBytes 
 
 rt::Task<Result<std::unique_ptr<LogState>>> LogMove::finish() {
   LogState& log = *log_;
-  log.leaving = true;
-  const auto is_changing = [&] {
-    return log.maintaining || log.changing_past || log.moving_start > 0;
-  };
-  while (!log.failed() && is_changing()) co_await log.changed.wait();
+  while (!log.failed() && log.changing_past()) co_await log.changed.wait();
+  if (log.failed()) co_return std::unexpected(*log.failure);
+  if (log.closing()) co_return error(ErrorCode::kKafkaStorageError, log.path + " is being closed");
+  log.step(LogEvent::kMoveFinishes);
+  while (!log.failed() && (log.maintaining || log.moving_start > 0)) co_await log.changed.wait();
   co_await log.gate.close();
   stands_still_ = true;
   if (log.failed()) co_return std::unexpected(*log.failure);
@@ -373,7 +373,7 @@ rt::Task<Result<void>> LogMove::take_name(LogState& copy) {
 
 void LogMove::let_go() {
   LogState& log = *log_;
-  log.leaving = false;
+  log.step(LogEvent::kMoveLetsGo);
   if (std::exchange(stands_still_, false)) log.gate.reopen();
   log.committer->resume(log);
   start_maintenance(log);

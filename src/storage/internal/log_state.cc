@@ -36,6 +36,12 @@ LogState::LogState(StoreState& owner, Committer& commits, LogSpec wanted)
       epochs_mutex(*owner.loop),
       changed(*owner.loop) {}
 
+void LogState::step(LogEvent event) {
+  const auto next = next_status(status_, event);
+  ASSERT(next.has_value());
+  status_ = *next;
+}
+
 Outage& LogState::outage() const { return committer->directory().outage(); }
 
 std::string LogState::file_path(base::Offset offset, std::string_view suffix) const {

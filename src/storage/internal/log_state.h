@@ -17,6 +17,7 @@
 #include "rt/sync.h"
 #include "storage/error.h"
 #include "storage/internal/gate.h"
+#include "storage/internal/log_status.h"
 #include "storage/internal/segment.h"
 #include "storage/internal/space_budget.h"
 #include "storage/internal/tail_cache.h"
@@ -57,6 +58,18 @@ struct LogState : TailOwner {
   LogState(StoreState& owner, Committer& commits, LogSpec wanted);
 
   [[nodiscard]] bool failed() const { return failure != nullptr; }
+  // The only way to another state.
+  void step(LogEvent event);
+  [[nodiscard]] bool is_open() const { return status_ == LogStatus::kOpen; }
+  // It takes no appends any more, or never did.
+  [[nodiscard]] bool closing() const {
+    return !is_open() && !leaving() && status_ != LogStatus::kTruncating;
+  }
+  [[nodiscard]] bool changing_past() const {
+    return status_ == LogStatus::kTruncating || status_ == LogStatus::kClosingTruncating;
+  }
+  [[nodiscard]] bool leaving() const { return status_ == LogStatus::kLeaving; }
+  [[nodiscard]] bool left() const { return status_ == LogStatus::kLeft; }
   [[nodiscard]] Outage& outage() const;  // of its directory
   [[nodiscard]] TailCache& tail_cache() const;
   [[nodiscard]] bool synced_writes() const { return is_metadata || options->sync == LogSync::kAck; }
@@ -133,15 +146,11 @@ struct LogState : TailOwner {
   SpaceUse space_use = SpaceUse::kRecords;
   bool prepared = false;
   bool wanted = false;                  // somebody counts on its staying prepared
-  bool closing = false;                 // appends are refused: it is about to be closed or removed
-  bool changing_past = false;           // appends are refused: it is being truncated
   bool cleaning = false;                // compaction works on it
   bool replacing = false;               // the files of a finished segment are about to change
   bool uncleanable = false;             // compaction has failed on it
   DataDirectory* wanted_in = nullptr;   // where it shall lie; null: where it does
   std::shared_ptr<LogMove> move;        // the task that brings it there
-  bool leaving = false;                 // about to be given up for a copy: nobody changes its past
-  bool left = false;                    // the log has other files now, and another LogState
   base::Timestamp cleaning_put_off{0};  // the disk had no room: not before this
   bool directory_exists = false;
   bool has_gaps = false;             // compaction may have made some before this process
@@ -205,6 +214,8 @@ struct LogState : TailOwner {
  private:
   void refuse_appends(Error cause, bool passes);
   void tell_failure() const;
+
+  LogStatus status_ = LogStatus::kOpen;
 };
 
 // A task that uses the log: removal waits for it. Also where the gate is closed to it.

@@ -77,7 +77,7 @@ rt::Task<> maintain(LogState& log) {
   rt::Semaphore& slots = log.store->maintenance;
   co_await slots.acquire(1);
   Result<void> outcome;
-  while (outcome && !log.failed() && !log.leaving) {
+  while (outcome && !log.failed() && !log.leaving()) {
     if (rolled_is_written(log)) {
       outcome = co_await finish_one(log);
     } else if (checkpoint_is_due(log)) {
@@ -111,7 +111,7 @@ rt::Task<> remove_checkpoint_snapshots(LogState& log, base::Offset upto) {
 void start_maintenance(LogState& log) {
   if (log.maintaining || log.failed()) return;
   if (!rolled_is_written(log) && !checkpoint_is_due(log)) return;
-  if (log.changing_past || log.closing || log.leaving || log.left) return;
+  if (!log.is_open()) return;
   if (!log.gate.try_enter()) return;
   log.maintaining = true;
   log.store->scope.spawn(maintain(log));

@@ -33,7 +33,7 @@ rt::Task<Result<void>> change_suffix(LogState& log, base::Offset base, std::stri
 // them and left it where it was.
 bool still_there(const LogState& log, const std::vector<SegmentRef>& old,
                  std::uint64_t truncations) {
-  if (log.failed() || log.closing || log.changing_past) return false;
+  if (log.failed() || log.closing() || log.changing_past()) return false;
   if (log.truncations != truncations) return false;
   const auto first = std::ranges::find(log.segments, old.front());
   if (std::distance(first, log.segments.end()) <= std::ssize(old)) return false;
