@@ -414,6 +414,10 @@ TEST(CompactionRun, CompletesATransactionIndexFirst) {
   world.start();
   Log* log = world.open("t", 0, compacted());
   put_aborted(*log, base::ProducerId(9));
+  ASSERT_TRUE(world.stop().has_value());
+  ASSERT_TRUE(world.run(0, world.node->disk().remove("/data/t-0/00000000000000000000.txnindex")));
+  world.start();
+  log = world.open("t", 0, compacted());
   put_rounds(world, *log, 50);
   world.simulation.run_for(2s);
   EXPECT_EQ(world.marks("transaction index rebuilt"), 1U);

@@ -5,8 +5,9 @@
 // and before it registers, and hands it to Storage::recover(). If the evidence shows that anything
 // else ran on the directory since (a later registration of this node by somebody else, a higher
 // quorum epoch, or a clean-shutdown marker beside a journal that is not sealed), the journal is
-// discarded. A directory that was away for some starts is judged by who had it last. From then on
-// the header names `incarnation`, which the broker must register with. Value types; any loop.
+// discarded. A directory that was away for some starts is judged by who had it last. The header
+// also names the writers before, whose registrations may arrive late in a cluster. From then on the
+// header names `incarnation`, which the broker must register with. Value types; any loop.
 #pragma once
 
 #include <map>

@@ -93,6 +93,36 @@ TEST(Journal, IsReplayedWhenTheWriterNeverRegistered) {
   EXPECT_EQ(filled.world.open("t")->end_offset(), Offset(25));
 }
 
+// In a cluster a process registers and dies before its metadata log has that. A later one fetches
+// the registration and dies before its own arrives.
+TEST(Journal, IsReplayedWhenTheRegistrationOfAnEarlierWriterArrivesLate) {
+  for (const int starts : {1, 40}) {
+    Filled filled(3);
+    World& world = filled.world;
+    const auto late = std::exchange(world.registration, std::nullopt);
+    for (int i = 0; i < starts; ++i) {
+      world.crash(sim::CrashKind::kPower);
+      ASSERT_FALSE(world.start(false)[0].discarded);
+    }
+    world.registration = late;
+    world.crash(sim::CrashKind::kPower);
+    EXPECT_FALSE(world.start()[0].discarded) << starts;
+    EXPECT_EQ(world.open("t")->end_offset(), Offset(20));
+  }
+}
+
+// The first journals of version 1 have zeros behind byte 100 of a header, and open as they are.
+TEST(Journal, AHeaderWithoutEarlierWritersEndsWithZeros) {
+  internal::JournalHeader header{.incarnation = uuid(1), .first_live_region = ~std::uint64_t{0}};
+  const base::SharedBytes first = internal::encode_journal_header(header);
+  EXPECT_EQ(first.text().find_last_not_of('\0'), 99U);
+  EXPECT_EQ(internal::decode_journal_header(first.span()), header);
+  header.earlier_incarnations.assign(internal::kEarlierIncarnationsMax, uuid(2));
+  const base::SharedBytes full = internal::encode_journal_header(header);
+  EXPECT_EQ(full.text().substr(12, 88), first.text().substr(12, 88));
+  EXPECT_EQ(internal::decode_journal_header(full.span()), header);
+}
+
 TEST(Journal, IsDiscardedAfterAnothersRegistration) {
   Filled filled(4);
   filled.world.crash(sim::CrashKind::kProcess);

@@ -53,6 +53,8 @@ class LogListener {
   virtual void log_start_moved(Log& log, base::Offset log_start) = 0;
   // What is not durable is lost, and appends are refused while failure() says why.
   virtual void log_failed(Log& log, const Error& error) = 0;
+  // Of a log that is open: Log::lost_from() has a value, or a lower one.
+  virtual void records_lost(Log&) {}
   // It was moved.
   virtual void directory_changed(Log&) {}
 };
@@ -142,6 +144,10 @@ class Log {
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or
   // after end_offset() and grow. The caller has checked the checksums.
   [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches);
+  // The same for a follower's fetch. A leader's log start may lie inside a batch, which comes
+  // whole: an empty log that was started there goes back to where the batch begins.
+  [[nodiscard]] rt::Task<Result<AppendInfo>> append_fetched(
+      std::vector<record::StoredBatch> batches);
   // Returns when durable_end() >= upto, or with the error that keeps it from getting there; with
   // kUnknownServerError when the token stopped the wait.
   [[nodiscard]] rt::Task<Result<void>> wait_durable(base::Offset upto, rt::StopToken token = {});
@@ -177,8 +183,8 @@ class Log {
   [[nodiscard]] const logstate::ProducerState& producers() const;
 
   // --- Changing the past; durable when they return ----------------------------------------------
-  // Drops everything at and above `offset` (which lies on a batch border or inside the batch that
-  // goes with it). True when something was dropped.
+  // Drops everything at and above `offset`. When that lies inside a batch, the log ends where the
+  // batch began. True when something was dropped.
   [[nodiscard]] rt::Task<Result<bool>> truncate_to(base::Offset offset);
   // Drops everything; the log goes on at `offset`.
   [[nodiscard]] rt::Task<Result<void>> truncate_fully_and_start_at(base::Offset offset);
@@ -192,6 +198,15 @@ class Log {
   [[nodiscard]] Result<void> roll();
   // Makes everything appended so far durable in its own files and moves the recovery point there.
   [[nodiscard]] rt::Task<Result<void>> flush();
+
+  // --- Damage of a replica ---------------------------------------------------------------------
+  // From this offset on the log lacks records that it had, and must not be taken for in sync: by
+  // damage, by `moldau log repair`, by missing files. It is set before a reader can get what stands
+  // in their place, and lasts through restarts, until a truncation to it or below, or
+  // settle_loss().
+  [[nodiscard]] std::optional<base::Offset> lost_from() const;
+  // No other replica has them: the log counts as it is.
+  [[nodiscard]] rt::Task<Result<void>> settle_loss();
 
   [[nodiscard]] LogDescription describe() const;
 

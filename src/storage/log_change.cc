@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "storage/internal/log_append.h"
 #include "storage/internal/log_files.h"
+#include "storage/internal/log_loss.h"
 #include "storage/internal/log_mending.h"
 #include "storage/internal/log_reader.h"
 #include "storage/internal/store_state.h"
@@ -37,6 +38,28 @@ rt::Task<Result<void>> Log::truncate_fully_and_start_at(base::Offset offset) {
     const auto truncated = co_await internal::restart_at(log, offset);
     if (!log.left()) co_return truncated;
   }
+}
+
+rt::Task<Result<AppendInfo>> Log::append_fetched(std::vector<record::StoredBatch> batches) {
+  CO_TRY(co_await prepare());
+  const record::BatchHeader first = batches.front().header;
+  const base::Offset end = state_->end;
+  if (state_->log_start == end && first.base_offset < end && first.last_offset() >= end) {
+    CO_TRY(co_await truncate_fully_and_start_at(first.base_offset));
+  }
+  co_return append_as_follower(std::move(batches));
+}
+
+std::optional<base::Offset> Log::lost_from() const {
+  if (state_->losses.empty()) return std::nullopt;
+  return std::ranges::min(state_->losses);
+}
+
+rt::Task<Result<void>> Log::settle_loss() {
+  CO_TRY(co_await prepare());
+  const internal::UseOfLog use(*state_);
+  co_return state_->outage().checked(
+      co_await internal::forget_losses(state_.get(), base::Offset(0)));
 }
 
 rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {

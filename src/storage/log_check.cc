@@ -14,6 +14,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/index_check.h"
 #include "storage/internal/log_files.h"
+#include "storage/internal/log_loss.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/quarantine.h"
 #include "storage/internal/segment_scan.h"
@@ -281,6 +282,7 @@ class LogCheck {
                          .remedy = remedy_for(range),
                          .repairable = !is_metadata_};
       if (repair_ && !is_metadata_) {
+        CO_TRY(co_await internal::write_loss(&disk(), log_.directory, range.from));
         const std::string kept =
             CO_TRY(co_await internal::quarantine(disk(), file, log_.directory, range));
         if (!kept.empty()) finding.remedy = "the damaged bytes are in " + kept;

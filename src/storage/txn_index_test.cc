@@ -177,6 +177,26 @@ TEST(TxnIndex, ACrashTakesNothingOfIt) {
   }
 }
 
+// Regression: only a start wrote it, and until then aborted records were served as committed.
+TEST(TxnIndex, HasAnAppendedMarkerAtOnceAndForGood) {
+  TxnWorld txns(1);
+  txns.world.simulation.run_for(2s);  // The journal gets ready.
+  txns.fill_first();
+  const auto read =
+      txns.world.run(0, txns.log->read_committed({.upto = Offset(9), .bytes_max = 1 << 20}));
+  ASSERT_TRUE(read.has_value());
+  EXPECT_EQ(read->aborted, TxnWorld::aborted(Offset(0), Offset(9)));
+  txns.roll();
+  txns.fill_second();
+  ASSERT_TRUE(*txns.world.run(0, txns.log->truncate_to(Offset(11))));
+  txns.end(1, false);
+  txns.move_recovery_point();
+  txns.expect_right(Offset(12));
+  txns.world.crash(sim::CrashKind::kPower);
+  txns.start();
+  txns.expect_right(Offset(12));
+}
+
 // Killed, Apache Kafka leaves segments without a journal, and indexes that are behind them.
 TEST(TxnIndex, WhatApacheKafkaHadNotWrittenIsAdded) {
   for (const std::size_t bytes_left : {0U, 20U, 34U, 50U, 68U}) {

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/internal/log_change.h"
 #include "storage/internal/log_files.h"
 #include "storage/internal/space_ahead.h"
 #include "storage/internal/store_state.h"
@@ -211,7 +212,7 @@ bool Committer::admit(LogState& log) {
   log.phase = CommitPhase::kIdle;
   if (log.failed() || !log.has_unwritten()) return false;
   if (!log.gate.try_enter()) return false;  // resume() brings it back.
-  if (files_ready(log) && !has_filled_rolled(log) && !log.end_doubted) {
+  if (files_ready(log) && !has_filled_rolled(log) && !log.end_doubted && !has_gap_to_note(log)) {
     log.phase = CommitPhase::kBusy;
     return true;
   }
@@ -221,7 +222,8 @@ bool Committer::admit(LogState& log) {
 }
 
 rt::Task<> Committer::open_files(LogState& log) {
-  const auto opened = co_await open_for_append(log);
+  auto opened = co_await open_for_append(log);
+  if (opened && !log.failed() && has_gap_to_note(log)) opened = co_await note_gaps(&log);
   log.phase = CommitPhase::kIdle;
   if (!opened) {
     log.fail_write(opened.error());
@@ -257,7 +259,8 @@ void Committer::add(Round& round, LogState& log) {
     const bool next_segment = write != nullptr && batch.position != write->position + write->bytes;
     if (write == nullptr || next_segment) {
       SegmentRef segment = log.segment_for(batch.base_offset);
-      if (next_segment && segment->file == nullptr) break;  // The next round opens it.
+      // The next round opens it.
+      if (next_segment && (segment->file == nullptr || segment->behind_gap)) break;
       write = &round.writes.emplace_back();
       write->log = index;
       write->segment = std::move(segment);

@@ -26,6 +26,8 @@ inline constexpr std::string_view kDamagedSuffix = ".damaged";
 // Ours, without content: the generation of the log's files. Others of a lower one, or without, are
 // what was left in a directory that failed while the log was moved away.
 inline constexpr std::string_view kGenerationSuffix = ".generation";
+// Ours, without content: from there on this replica lacks records that others may have.
+inline constexpr std::string_view kLostSuffix = ".lost";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";

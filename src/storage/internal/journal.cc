@@ -44,6 +44,21 @@ std::size_t region_bytes_for(std::size_t bytes_max) {
   return std::clamp(wanted, kRegionBytesMin, kRegionBytesMax);
 }
 
+// Those before the one that the metadata log has last need no place: their epochs are lower. Of too
+// many the oldest and the newest stay, since starts that fail in a row mostly fail to register.
+std::vector<base::Uuid> earlier_incarnations(const JournalHeader& found,
+                                             const JournalEvidence& evidence) {
+  std::vector<base::Uuid> earlier = found.earlier_incarnations;
+  earlier.push_back(found.incarnation);
+  if (evidence.latest_registration.has_value()) {
+    const auto known = std::ranges::find(earlier, evidence.latest_registration->incarnation);
+    if (known != earlier.end()) earlier.erase(earlier.begin(), known);
+  }
+  if (earlier.size() > kEarlierIncarnationsMax)
+    earlier.erase(earlier.begin() + (kEarlierIncarnationsMax / 2));
+  return earlier;
+}
+
 }  // namespace
 
 Journal::Journal(rt::Loop& loop, JournalOptions options)
@@ -120,6 +135,7 @@ Result<void> Journal::check_version() {
 
 void Journal::become_writer(const JournalEvidence& evidence) {
   header_.sealed = false;
+  if (found_.has_value()) header_.earlier_incarnations = earlier_incarnations(*found_, evidence);
   header_.incarnation = evidence.incarnation;
   header_.broker_epoch = evidence.latest_registration.has_value()
                              ? evidence.latest_registration->epoch

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "record/batch.h"
@@ -80,6 +81,9 @@ base::SharedBytes encode_journal_header(const JournalHeader& header) {
   out.put(header.broker_epoch.value());
   out.put(header.quorum_epoch.value());
   out.put(header.first_live_region);
+  ASSERT(header.earlier_incarnations.size() <= kEarlierIncarnationsMax);
+  out.put(static_cast<std::uint32_t>(header.earlier_incarnations.size()));
+  for (const base::Uuid& incarnation : header.earlier_incarnations) out.put(incarnation);
   base::store_be(to.data() + kHeaderCrcAt, crc_after(to, kHeaderCrcAt));
   return buffer.freeze();
 }
@@ -106,6 +110,8 @@ std::expected<JournalHeader, std::string> decode_journal_header(base::Bytes byte
   header.broker_epoch = base::BrokerEpoch(in.get<std::int64_t>());
   header.quorum_epoch = base::LeaderEpoch(in.get<std::int32_t>());
   header.first_live_region = in.get<std::uint64_t>();
+  const auto earlier = std::min<std::size_t>(in.get<std::uint32_t>(), kEarlierIncarnationsMax);
+  for (std::size_t i = 0; i < earlier; ++i) header.earlier_incarnations.push_back(in.get_uuid());
   return header;
 }
 

@@ -36,6 +36,8 @@ inline constexpr std::uint64_t kJournalSlotsStart = 2 * kJournalHeaderSpacing;
 inline constexpr std::size_t kRegionHeaderBytes = 64;
 inline constexpr std::size_t kEntryHeaderBytes = 96;
 
+inline constexpr std::size_t kEarlierIncarnationsMax = 24;
+
 struct JournalHeader {
   std::uint32_t version = kJournalVersion;
   std::uint64_t counter = 0;  // grows with each write of the header
@@ -49,6 +51,9 @@ struct JournalHeader {
   base::LeaderEpoch quorum_epoch{0};
   // Regions below are free: everything in them is durable in the segments.
   std::uint64_t first_live_region = 0;
+  // Writers before this one, oldest first, whose registrations may not have reached the node's
+  // metadata log yet. They lie in bytes that were zeros at first, so the version is the same.
+  std::vector<base::Uuid> earlier_incarnations;
 
   friend bool operator==(const JournalHeader&, const JournalHeader&) = default;
 };

@@ -19,13 +19,11 @@ constexpr std::uint64_t kSkippedBatchPart = 4;
 struct AppendShape {
   std::uint64_t bytes = 0;
   base::Timestamp max_timestamp{-1};
-  base::Offset first_offset{0};
   base::Offset last_offset{0};
 };
 
 AppendShape shape_of(std::span<const record::StoredBatch> batches) {
-  AppendShape shape{.first_offset = batches.front().header.base_offset,
-                    .last_offset = batches.back().header.last_offset()};
+  AppendShape shape{.last_offset = batches.back().header.last_offset()};
   for (const record::StoredBatch& batch : batches) {
     shape.bytes += batch.size();
     shape.max_timestamp = std::max(shape.max_timestamp, batch.header.max_timestamp);
@@ -76,21 +74,41 @@ void append_one(LogState& log, record::StoredBatch batch) {
   active.size += batch.size();
   log.bytes_since_checkpoint +=
       batch.size() < kSkippedBatchBytes ? batch.size() : batch.size() / kSkippedBatchPart;
+  const auto latest = log.epochs.latest();
   if (fields.partition_leader_epoch >= base::LeaderEpoch(0) &&
       log.epochs.assign(fields.partition_leader_epoch, fields.base_offset)) {
     ++log.epochs_version;
+    // This replica led an epoch without a record. A start would believe the file that says so.
+    if (latest && fields.partition_leader_epoch < latest->epoch) log.end_doubted = true;
   }
   logstate::ProducerState& producers = log.producer_state();
   if (fields.attributes.control()) {
     const auto marker = record::read_end_txn(fields, batch.body);
-    producers.replay_control(fields, marker ? *marker : std::nullopt);
+    const auto ended = producers.replay_control(fields, marker ? *marker : std::nullopt);
+    if (ended && ended->aborted) {
+      active.unsaved_aborts.push_back({.producer_id = ended->producer_id,
+                                       .first_offset = ended->first_offset,
+                                       .last_offset = ended->last_offset,
+                                       .last_stable_offset = ended->last_stable_offset});
+    }
   } else {
     producers.replay(fields);
   }
   // What is missing compaction took, on the node that this one follows.
-  if (fields.base_offset > log.end) log.cleaned_upto = std::max(log.cleaned_upto, log.log_start);
+  if (fields.base_offset > log.end && log.cleaned_upto < base::Offset(0) && !log.is_metadata) {
+    log.cleaned_upto = base::Offset(0);
+    log.gaps_unnoted = true;
+  }
   log.end = fields.next_offset();
   log.tail_cache().add(log, std::move(batch), position);
+}
+
+// A gap lies within a segment where its offsets allow that: one between segments costs a sync and a
+// checkpoint.
+void roll_for(LogState& log, const record::BatchHeader& next) {
+  if (SegmentIndex(log.end).offset_fits(next.last_offset())) return roll_to(log, log.end);
+  roll_to(log, next.base_offset);
+  log.active().behind_gap = !log.is_metadata;
 }
 
 // For what goes beyond the blocks that the segment has ahead of its end.
@@ -149,8 +167,11 @@ Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batche
     // A log that never had a file begins where it was told to.
     log.segments.push_back(new_segment(log, std::max(log.end, log.log_start)));
   }
-  if (should_roll(log, shape)) roll_to(log, std::max(log.end, shape.first_offset));
-  for (record::StoredBatch& batch : batches) append_one(log, std::move(batch));
+  // One by one, as the leader did: a follower may get many segments' worth at once.
+  for (record::StoredBatch& batch : batches) {
+    if (should_roll(log, shape_of({&batch, 1}))) roll_for(log, batch.header);
+    append_one(log, std::move(batch));
+  }
   log.pending_bytes += shape.bytes;
   log.store->pending_bytes += shape.bytes;
   log.committer->appended(log, batches.size());

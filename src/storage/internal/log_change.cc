@@ -13,6 +13,7 @@
 #include "storage/internal/log_append.h"
 #include "storage/internal/log_files.h"
 #include "storage/internal/log_loader.h"
+#include "storage/internal/log_loss.h"
 #include "storage/internal/log_mending.h"
 #include "storage/internal/space_ahead.h"
 #include "storage/internal/store_state.h"
@@ -69,19 +70,25 @@ rt::Task<Result<void>> remove_segment(LogState& log, SegmentRef segment) {
 
 struct Cut {
   std::uint64_t position = 0;
-  base::Offset end{0};  // of the batch before it
+  base::Offset end{0};     // of the batch before it
+  base::Offset border{0};  // where the batch there begins, when that is below the offset
 };
 
 class FindCut final : public BatchVisitor {
  public:
-  FindCut(base::Offset offset, base::Offset start) : offset_(offset), end_(start), next_(start) {}
+  FindCut(base::Offset offset, base::Offset start)
+      : offset_(offset), end_(start), next_(start), border_(offset) {}
   bool visit(const ScannedBatch& batch) override {
     next_ = batch.header.base_offset;
-    if (batch.header.last_offset() >= offset_) return false;
+    if (batch.header.last_offset() >= offset_) {
+      border_ = std::min(offset_, next_);
+      return false;
+    }
     end_ = batch.header.next_offset();
     return true;
   }
   [[nodiscard]] base::Offset end() const { return end_; }
+  [[nodiscard]] base::Offset border() const { return border_; }
   // There are no records right before the batch at the cut.
   [[nodiscard]] bool skips() const { return end_ < std::min(next_, offset_); }
 
@@ -89,6 +96,7 @@ class FindCut final : public BatchVisitor {
   base::Offset offset_;
   base::Offset end_;
   base::Offset next_;  // of the last batch that was looked at
+  base::Offset border_;
 };
 
 // Where the batch that holds `offset`, or the first one behind it, begins. `checked`: after a look
@@ -109,17 +117,19 @@ rt::Task<Result<Cut>> find_cut(LogState& log, SegmentRef segment, base::Offset o
   if (checked && log.dense() && find.skips()) {
     co_return note_damage(log, segment, end.position, "the offset there has no place there");
   }
-  co_return Cut{.position = end.position, .end = find.end()};
+  co_return Cut{.position = end.position, .end = find.end(), .border = find.border()};
 }
 
-// Before anything changes: damage where the log is to be cut is taken out first.
-rt::Task<Result<void>> check_cut(LogState& log, base::Offset offset) {
-  if (log.is_metadata) co_return Result<void>();
+// Before anything changes: damage where the log is to be cut is taken out first. Yields the
+// cut's border.
+rt::Task<Result<base::Offset>> check_cut(LogState& log, base::Offset offset) {
+  if (log.is_metadata) co_return offset;
   co_await log.gate.enter();
   const Gate::Pass pass(log.gate);
   const SegmentRef segment = log.segment_for(offset);
-  if (segment->exists) CO_TRY(co_await find_cut(log, segment, offset, true));
-  co_return Result<void>();
+  if (!segment->exists) co_return offset;
+  const Cut cut = CO_TRY(co_await find_cut(log, segment, offset, true));
+  co_return cut.border;
 }
 
 rt::Task<Result<void>> truncate_file(LogState& log, std::string path, std::uint64_t size,
@@ -190,11 +200,13 @@ rt::Task<Result<void>> truncate_files(LogState& log, base::Offset offset) {
   if (behind_gap) {
     // Compaction took the batches before: only a segment's name tells where the log goes on.
     roll_to(log, offset);
+    log.active().behind_gap = !log.is_metadata;
     CO_TRY(co_await open_segment(log, log.segments.back()));
   }
   // All names, too: the log may be one that only the journal had so far, and a producer snapshot of
   // what was cut off must not come back.
-  co_return co_await sync_log(log);
+  CO_TRY(co_await sync_log(log));
+  co_return co_await forget_losses(&log, offset);
 }
 
 rt::Task<Result<void>> restart_files(LogState& log, base::Offset offset) {
@@ -215,7 +227,8 @@ rt::Task<Result<void>> restart_files(LogState& log, base::Offset offset) {
   // The first segment's name says where the log begins.
   CO_TRY(co_await open_for_append(log));
   CO_TRY(co_await open_segment(log, log.segments.back()));
-  co_return co_await sync_log(log);
+  CO_TRY(co_await sync_log(log));
+  co_return co_await forget_losses(&log, base::Offset(0));
 }
 
 // The recovery point in the checkpoint must not lie above what the log has now.
@@ -352,11 +365,66 @@ rt::Task<Result<void>> note_durable(LogState& log, base::Offset offset) {
                                 .segment_base = offset});
 }
 
+namespace {
+
+SegmentRef next_written_segment(const LogState& log) {
+  if (!log.has_unwritten()) return log.segments.back();
+  return log.segment_for(log.tail().at(log.next_to_write).base_offset);
+}
+
+// Yields where the batch begins that holds `offset`, and changes nothing unless that is `offset`.
+rt::Task<Result<base::Offset>> truncate_at_batch(LogState* of, base::Offset offset) {
+  LogState& log = *of;
+  const PastChange change(log);
+  co_await settle(log);
+  if (log.failed()) co_return std::unexpected(*log.failure);
+  const base::Offset border = CO_TRY(co_await check_cut(log, offset));
+  if (border < offset) co_return border;
+  CO_TRY(co_await note_in_journal(log, EntryKind::kTruncate, offset));
+  CO_TRY(co_await lower_checkpoints(log, offset));
+  co_await log.gate.close();
+  auto done = co_await truncate_files(log, offset);
+  log.gate.reopen();
+  if (done && has_gap_to_note(log)) done = co_await note_gaps(&log);
+  if (!done) {
+    log.fail(done.error());
+    co_return std::unexpected(done.error());
+  }
+  if (log.is_metadata) log.store->loop->mark("metadata log truncated");
+  co_return offset;
+}
+
+}  // namespace
+
+bool has_gap_to_note(const LogState& log) {
+  return log.gaps_unnoted || next_written_segment(log)->behind_gap;
+}
+
+rt::Task<Result<void>> note_gaps(LogState* log) {
+  const SegmentRef segment = next_written_segment(*log);
+  if (segment->behind_gap) {
+    CO_TRY(co_await open_segment(*log, segment));
+    CO_TRY(co_await sync_log(*log));
+    log->written_end = std::max(log->written_end, segment->base_offset);
+    log->recovery_point = std::max(log->recovery_point, segment->base_offset);
+  }
+  CO_TRY(co_await write_offsets_now(*log));
+  // Else the replay of an earlier truncation would lower the recovery point again.
+  if (segment->behind_gap) CO_TRY(co_await note_durable(*log, segment->base_offset));
+  segment->behind_gap = false;
+  log->gaps_unnoted = false;
+  log->store->loop->mark("gap noted");
+  co_return Result<void>();
+}
+
 rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
   // First, since they move the start and the end that decide what is to be done.
   if (offset < log.end) CO_TRY(co_await others_done(log));
   if (offset >= log.end) {
-    if (log.epochs.truncate_from_end(offset)) ++log.epochs_version;
+    if (log.epochs.truncate_from_end(offset)) {
+      ++log.epochs_version;
+      log.end_doubted = true;
+    }
     co_return false;
   }
   if (log.segments.empty() || offset <= log.segments.front()->base_offset ||
@@ -365,20 +433,9 @@ rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
     CO_TRY(co_await restart_at(log, offset));
     co_return true;
   }
-  const PastChange change(log);
-  co_await settle(log);
-  if (log.failed()) co_return std::unexpected(*log.failure);
-  CO_TRY(co_await check_cut(log, offset));
-  CO_TRY(co_await note_in_journal(log, EntryKind::kTruncate, offset));
-  CO_TRY(co_await lower_checkpoints(log, offset));
-  co_await log.gate.close();
-  const auto done = co_await truncate_files(log, offset);
-  log.gate.reopen();
-  if (!done) {
-    log.fail(done.error());
-    co_return std::unexpected(done.error());
-  }
-  if (log.is_metadata) log.store->loop->mark("metadata log truncated");
+  const base::Offset border = CO_TRY(co_await truncate_at_batch(&log, offset));
+  // Else the records of the batch that lie before `offset` would be a gap that nobody fills.
+  if (border < offset) co_return co_await truncate(log, border);
   co_return true;
 }
 

@@ -45,4 +45,10 @@ void delete_directory_later(StoreState& store, std::string path,
 // Everything a clean stop leaves behind; the log is not used afterwards.
 [[nodiscard]] rt::Task<Result<void>> close_files(LogState& log);
 
+// A start takes a gap for lost records unless the checkpoints say that the log may have gaps, and,
+// of one between segments, that all before it is on the disk. So they say it before a follower
+// writes the batch behind a gap. The caller has not closed the gate.
+[[nodiscard]] bool has_gap_to_note(const LogState& log);
+[[nodiscard]] rt::Task<Result<void>> note_gaps(LogState* log);
+
 }  // namespace moldau::storage::internal

@@ -11,6 +11,7 @@
 #include "storage/internal/space_ahead.h"
 #include "storage/internal/store_state.h"
 #include "storage/internal/text.h"
+#include "storage/internal/txn_index.h"
 
 namespace moldau::storage::internal {
 
@@ -131,6 +132,7 @@ rt::Task<Result<bool>> sync_everything(LogState& log, std::vector<rt::FileRef> a
   CO_TRY(std::move(metadata));
   CO_TRY(std::move(others));
   const SyncedSegments synced = CO_TRY(std::move(segments));
+  if (synced.complete && has_unsaved_aborts(log)) CO_TRY(co_await save_aborts(&log, synced.upto));
   CO_TRY(co_await sync_names(log, own_name));
   log.name_doubts_settled = std::max(log.name_doubts_settled, doubts);
   if (synced.complete) log.recovery_point = std::max(log.recovery_point, synced.upto);

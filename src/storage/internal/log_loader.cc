@@ -10,6 +10,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/log_change.h"
 #include "storage/internal/log_files.h"
+#include "storage/internal/log_loss.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/segment_swap.h"
 #include "storage/internal/space_ahead.h"
@@ -55,7 +56,7 @@ rt::Task<Result<void>> LogLoader::load() {
   if (log.segments.empty()) {
     CO_TRY(check_not_lost());
   } else {
-    report_missing_segments();
+    if (report_missing_segments()) CO_TRY(co_await remember_loss(&log, log.log_start));
     log.log_start = std::max(log.log_start, log.segments.front()->base_offset);
     next_offset_ = log.segments.front()->base_offset;
     if (clean_) {
@@ -108,6 +109,8 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
                         "remove the file to give up what it holds");
   }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
+  if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
+    log.losses.push_back(*lost);
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
     auto segment = std::make_shared<Segment>(*base);
     segment->size = file.info.size;

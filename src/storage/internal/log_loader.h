@@ -66,7 +66,7 @@ class LogLoader final : private BatchVisitor {
   [[nodiscard]] Result<void> check_not_lost();
   [[nodiscard]] Result<void> check_end();
   [[nodiscard]] Result<void> check_metadata_end(base::Offset end) const;
-  void report_missing_segments() const;
+  [[nodiscard]] bool report_missing_segments() const;
   void report_open_transactions() const;
 
   [[nodiscard]] rt::Task<Result<void>> load_clean();

@@ -79,16 +79,17 @@ Result<void> LogLoader::check_not_lost() {
 }
 
 // The records below the first segment that is there, although the log is as we left it.
-void LogLoader::report_missing_segments() const {
+bool LogLoader::report_missing_segments() const {
   const LogState& log = *log_;
   const base::Offset first = log.segments.front()->base_offset;
-  if (!found_.end.has_value() || log.log_start >= first) return;
+  if (!found_.end.has_value() || log.log_start >= first) return false;
   LOG_ERROR(log.store->loop->log(), "storage",
             "{path} begins at offset {first_offset}, and the last clean stop left it from offset "
             "{log_start} on: files are missing. What is there is served; to have the rest back, "
             "stop the node and restore them from a backup",
             log.path, first, log.log_start);
   log.store->stats.lost_offsets += static_cast<std::uint64_t>(first - log.log_start);
+  return true;
 }
 
 // A node does not start on transactions that somebody could still end: the end of these is lost, or

@@ -16,6 +16,7 @@
 #include "storage/internal/pace.h"
 #include "storage/internal/random_id.h"
 #include "storage/internal/store_state.h"
+#include "storage/internal/txn_index.h"
 
 namespace moldau::storage::internal {
 
@@ -189,8 +190,9 @@ rt::Task<Result<void>> LogMove::copy_others() {
   const auto entries = co_await disk.list(log_->path);
   if (!entries) co_return io_error("list", log_->path, entries.error());
   for (const rt::DirectoryEntry& entry : *entries) {
-    const bool goes_along =
-        entry.name.ends_with(kDamagedSuffix) || entry.name.ends_with(kGenerationSuffix);
+    const bool goes_along = entry.name.ends_with(kDamagedSuffix) ||
+                            entry.name.ends_with(kGenerationSuffix) ||
+                            entry.name.ends_with(kLostSuffix);
     if (!goes_along || !others_.insert(entry.name).second) continue;
     const std::string path = log_->path + "/" + entry.name;
     const auto file = co_await disk.open(path, rt::OpenMode::kRead);
@@ -294,6 +296,7 @@ rt::Task<Result<std::unique_ptr<LogState>>> LogMove::finish() {
     std::erase_if(left, [](const SegmentRef& segment) { return segment->written == 0; });
   }
   CO_TRY(co_await finish_rolled(log));
+  if (has_unsaved_aborts(log)) CO_TRY(co_await sync_log(log));
   for (const SegmentRef& segment : left) {
     CO_TRY(co_await (log.is_finished(segment) ? copy_segment(segment) : copy_active(segment)));
   }

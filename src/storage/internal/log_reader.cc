@@ -337,10 +337,10 @@ rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, 
     for (std::size_t i = 0; i < segments.size() && !complete; ++i) {
       const SegmentRef& segment = segments[i];
       const bool below = i + 1 < segments.size() && segments[i + 1]->base_offset <= from;
-      if (below || !segment->has_txn_index) continue;
+      if (below || (!segment->has_txn_index && segment->unsaved_aborts.empty())) continue;
       // Compaction is about to give the file its name.
       while (segment->creating) co_await log.changed.wait();
-      const auto entries = co_await read_txn_index(log, segment);
+      const auto entries = co_await aborts_of(&log, segment);
       if (replacements != log.replacements) break;
       if (segment->deleted) continue;  // Retention took it.
       if (!entries) {

@@ -33,6 +33,7 @@ LogState::LogState(StoreState& owner, Committer& commits, LogSpec wanted)
       is_metadata(wanted.is_metadata),
       space_use(use_of(wanted)),
       gate(*owner.loop),
+      aborts_mutex(*owner.loop),
       epochs_mutex(*owner.loop),
       changed(*owner.loop) {}
 
@@ -198,6 +199,7 @@ void LogState::unload() {
   segments.clear();
   producer_snapshots.clear();
   producers.reset();
+  losses.clear();
   epochs.clear();
   damaged.reset();
   prepared = false;

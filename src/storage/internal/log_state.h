@@ -168,8 +168,9 @@ struct LogState : TailOwner {
   std::uint32_t name_doubts = 0;
   std::uint32_t name_doubts_settled = 0;
   // A start has found the log's end and not synced it: a truncation that was killed may have cut it
-  // off a moment before.
+  // off a moment before. Or the epochs in its file reach beyond it.
   bool end_doubted = false;
+  bool gaps_unnoted = false;  // see note_gaps()
   bool awaits_flush = false;  // it is in StoreState::unsynced
 
   std::vector<SegmentRef>
@@ -197,6 +198,7 @@ struct LogState : TailOwner {
   bool syncing_for_journal = false;  // so that regions become free
 
   SegmentRef damaged;                           // where somebody has met damage last
+  std::vector<base::Offset> losses;             // see log_loss.h
   base::Instant mend_again_at;                  // after a failure: not before this
   std::optional<base::Instant> last_disk_read;  // when a reader was behind the tail cache
   std::uint32_t reads = 0;                      // tasks of callers that use the log
@@ -208,6 +210,7 @@ struct LogState : TailOwner {
   std::vector<ReadCursor> cursors;  // at most kCursorsMax
   std::uint8_t next_cursor = 0;
   Gate gate;
+  rt::Mutex aborts_mutex;  // of the .txnindex files that still grow
   rt::Mutex epochs_mutex;  // one writer of leader-epoch-checkpoint
   rt::Signal changed;      // durable_end, failure, users
 

@@ -12,9 +12,11 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "logstate/aborted_txn.h"
 #include "rt/disk.h"
 #include "storage/internal/sparse_index.h"
 
@@ -47,12 +49,15 @@ struct Segment {
   bool creating = false;                  // a task is about to make it, or to give it its name
   bool has_txn_index = false;             // there is a .txnindex
   bool deleted = false;                   // renamed away or truncated: nobody may open it again
+  bool behind_gap = false;                // see note_gaps()
   bool index_loaded = false;              // `index` is what the files say, and goes on from there
   bool index_dirty = false;  // the index files are behind `index`, or lack its last time entry
   std::optional<base::Instant> found_whole;  // when all of its file was checked last
   std::size_t offsets_saved = 0;
   std::size_t times_saved = 0;
   SegmentIndex index;
+  // Their markers are in it, and its .txnindex lacks them until the next sync of the log.
+  std::vector<logstate::AbortedTxn> unsaved_aborts;
 
   // Of a segment that is not active: its largest timestamp and where, once known.
   bool largest_known = false;

@@ -143,6 +143,7 @@ std::string StorageState::objection(std::size_t index, const JournalEvidence& ev
   if (base::planted(base::PlantedBug::kOldJournalReplayed)) return {};
   const Registration* registration = evidence.last_owner(directory.id());
   if (registration != nullptr && registration->incarnation != header.incarnation &&
+      std::ranges::count(header.earlier_incarnations, registration->incarnation) == 0 &&
       registration->epoch > header.broker_epoch) {
     return "this node was registered by another process since, at broker epoch " +
            std::to_string(registration->epoch.value());

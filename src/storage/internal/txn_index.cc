@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <tuple>
 #include <utility>
 
 #include "base/result.h"
@@ -108,6 +109,29 @@ rt::Task<Result<void>> write_txn_index(LogState& log, SegmentRef segment,
   co_return Result<void>();
 }
 
+// An entry that is cut short would spoil all behind it.
+rt::Task<Result<void>> append_to_index(LogState* log, SegmentRef segment,
+                                       base::SharedBytes entries) {
+  rt::Disk& disk = disk_of(*log);
+  const std::string path = txn_index_path(*log, segment);
+  const bool is_new = !segment->has_txn_index;
+  const auto file =
+      co_await disk.open(path, is_new ? rt::OpenMode::kCreateTruncate : rt::OpenMode::kReadWrite);
+  if (!file) co_return io_error("open", path, file.error());
+  segment->has_txn_index = true;
+  if (is_new) ++log->names_version;
+  const auto size = co_await disk.size(*file);
+  if (!size) co_return io_error("look at", path, size.error());
+  const auto written = co_await disk.write_at(*file, *size, entries.span());
+  if (!written) {
+    std::ignore = co_await disk.truncate(*file, *size);
+    co_return io_error("write", path, written.error());
+  }
+  const auto synced = co_await disk.sync(*file);
+  if (!synced) co_return sync_error(*log, path, synced.error());
+  co_return Result<void>();
+}
+
 // `producers`: of an earlier place in the log; afterwards those at the segment's end.
 rt::Task<Result<std::vector<AbortedTxn>>> rebuild(LogState& log, SegmentRef segment,
                                                   logstate::ProducerState& producers) {
@@ -132,6 +156,9 @@ rt::Task<Result<std::vector<AbortedTxn>>> rebuild(LogState& log, SegmentRef segm
   if (!txns.empty() || segment->has_txn_index) {
     CO_TRY(co_await write_txn_index(log, segment, encode_txn_index(txns)));
     log.store->loop->mark("transaction index rebuilt");
+    std::erase_if(segment->unsaved_aborts, [&](const AbortedTxn& txn) {
+      return !txns.empty() && txn.last_offset <= txns.back().last_offset;
+    });
   }
   co_return std::move(txns);
 }
@@ -158,6 +185,41 @@ rt::Task<Result<std::vector<AbortedTxn>>> read_txn_index(LogState& log, SegmentR
   co_return std::move(*txns);
 }
 
+rt::Task<Result<std::vector<AbortedTxn>>> aborts_of(LogState* log, SegmentRef segment) {
+  if (log->is_finished(segment) && segment->has_txn_index)
+    co_return co_await read_txn_index(*log, segment);
+  auto guard = co_await log->aborts_mutex.lock();
+  std::vector<AbortedTxn> txns;
+  if (segment->has_txn_index) txns = CO_TRY(co_await read_txn_index(*log, segment));
+  txns.insert(txns.end(), segment->unsaved_aborts.begin(), segment->unsaved_aborts.end());
+  co_return std::move(txns);
+}
+
+// A finished segment has none: finishing it has synced the log.
+bool has_unsaved_aborts(const LogState& log) {
+  return (!log.segments.empty() && !log.segments.back()->unsaved_aborts.empty()) ||
+         std::ranges::any_of(log.rolled, [](const RolledSegment& one) {
+           return !one.segment->unsaved_aborts.empty();
+         });
+}
+
+rt::Task<Result<void>> save_aborts(LogState* log, base::Offset upto) {
+  auto guard = co_await log->aborts_mutex.lock();
+  std::vector<SegmentRef> growing;
+  growing.reserve(log->rolled.size() + 1);
+  for (const RolledSegment& one : log->rolled) growing.push_back(one.segment);
+  growing.push_back(log->segments.back());
+  for (const SegmentRef& segment : growing) {
+    std::vector<AbortedTxn>& unsaved = segment->unsaved_aborts;
+    const auto end = std::ranges::lower_bound(unsaved, upto, {}, &AbortedTxn::last_offset);
+    const auto count = end - unsaved.begin();
+    if (count == 0 || segment->deleted) continue;
+    CO_TRY(co_await append_to_index(log, segment, encode_txn_index({unsaved.begin(), end})));
+    unsaved.erase(unsaved.begin(), unsaved.begin() + count);
+  }
+  co_return Result<void>();
+}
+
 rt::Task<Result<std::vector<AbortedTxn>>> rebuild_txn_index(LogState& log, SegmentRef segment) {
   logstate::ProducerState producers = no_producers(log);
   co_return co_await rebuild(log, std::move(segment), producers);
@@ -182,6 +244,8 @@ rt::Task<Result<void>> recover_txn_indexes(LogState& log, base::Offset durable,
 }
 
 rt::Task<Result<void>> truncate_txn_index(LogState& log, SegmentRef segment, base::Offset offset) {
+  std::erase_if(segment->unsaved_aborts,
+                [&](const AbortedTxn& txn) { return txn.last_offset >= offset; });
   if (!segment->has_txn_index) co_return Result<void>();
   auto txns = co_await read_txn_index(log, segment);
   if (!txns) {

@@ -1,7 +1,8 @@
 // The transaction index of a segment (.txnindex): the aborted transactions whose markers lie there.
 // It follows from the batches, of which a crash, a truncation or damage may leave it behind; then
 // it is written anew, whole or not at all. A segment without such a transaction needs no file.
-// Appending does not write it: no marker comes that way before transactions are served. Callers
+// An appended marker's entry waits in memory for the next sync of the log, which writes it before
+// the recovery point passes the marker; above that point a start rebuilds the index. Callers
 // see to it that the segment stays what it is meanwhile. One loop. Source:
 // storage/.../log/{LogSegment,TransactionIndex,LogLoader}.java (behaviour).
 #pragma once
@@ -23,6 +24,15 @@ namespace moldau::storage::internal {
 // What the segment's file has; kCorruptMessage when that cannot be right.
 [[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> read_txn_index(
     LogState& log, SegmentRef segment);
+
+// The same with those that wait in memory.
+[[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborts_of(LogState* log,
+                                                                            SegmentRef segment);
+
+[[nodiscard]] bool has_unsaved_aborts(const LogState& log);
+// Adds those whose markers lie below `upto`, and are on the disk, to their files. New names are
+// durable with the next sync of the directory.
+[[nodiscard]] rt::Task<Result<void>> save_aborts(LogState* log, base::Offset upto);
 
 // Writes it anew; what it has now. Walks the batches from the newest producer snapshot on that is
 // not above the segment: a transaction may have begun before it.
