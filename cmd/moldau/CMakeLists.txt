@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group log node records usage)
+glob_parts(sources ".cc" admin bench check cluster common group log moves node records usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -16,7 +16,8 @@ target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
 add_executable(moldau_start EXCLUDE_FROM_ALL
-  testing/start_only.cc node/start.cc node/node_options.cc)
+  testing/start_only.cc node/start.cc node/node_options.cc node/local_cluster.cc
+  node/local_nodes.cc node/child_process.cc common/output.cc common/text_escape.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
@@ -31,6 +32,7 @@ add_test_binary(moldau_test TIER unit
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc group/group_lag_test.cc group/group_lag.cc
+    moves/move_plan_test.cc moves/move_plan.cc
   DEPS client sim_runtime)
 
 # Rules of `check`, and what else turns text into values.

@@ -18,11 +18,15 @@
 #include "wire/describe_quorum_request.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
+#include "wire/metadata_request.h"
 
 namespace moldau::client {
 namespace {
 
 constexpr auto kOperationTimeout = base::Milliseconds32(30'000);
+// How long a broker that hangs may hold up await_metadata().
+constexpr auto kMetadataProbeTimeout = std::chrono::seconds(1);
+constexpr auto kMetadataProbeInterval = std::chrono::milliseconds(10);
 constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
 using internal::refusal;
@@ -78,6 +82,14 @@ ClientResult<std::optional<base::Offset>> offset_of(
     return std::unexpected(refusal(id.to_string(), said.error_code));
   }
   return said.offset.value() >= 0 ? std::optional(said.offset) : std::nullopt;
+}
+
+// The leader that the metadata named is gone or not ready. A partition that is known to have no
+// leader is not waited for.
+template <class T>
+bool leader_moved(const ClientResult<T>& result) {
+  return !result && Cluster::worth_retrying(result.error()) &&
+         result.error().code != wire::ErrorCode::kLeaderNotAvailable;
 }
 
 }  // namespace
@@ -173,8 +185,56 @@ rt::Task<ClientResult<std::vector<TopicDescription>>> Admin::describe_topics(
   co_return topics;
 }
 
+rt::Task<bool> Admin::await_metadata(std::vector<base::TopicName> names, MetadataTest test) {
+  if (names.empty()) co_return true;
+  rt::Loop& loop = cluster_->loop();
+  const base::Instant deadline = loop.now() + cluster_->options().patience;
+  if (!co_await cluster_->refresh(std::nullopt, deadline)) co_return false;
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  for (const base::TopicName& name : names) request.topics->push_back({.name = name});
+  ChannelOptions options = cluster_->options().channel;
+  options.connect_timeout = options.request_timeout = kMetadataProbeTimeout;
+  bool in_time = true;
+  for (const BrokerInfo& broker : cluster_->brokers()) {
+    const auto channel =
+        co_await Channel::connect(loop, broker.endpoint, options, cluster_->token());
+    if (!channel) continue;
+    while (in_time) {
+      const auto metadata = co_await (*channel)->call<wire::MetadataResponse>(request);
+      if (!metadata || std::ranges::all_of(metadata->topics, test)) break;
+      in_time = co_await cluster_->pause(kMetadataProbeInterval, deadline);
+    }
+    co_await (*channel)->close_and_join();
+  }
+  co_return in_time;
+}
+
+rt::Task<bool> Admin::find_leaders_again(TopicInfo* topic, Backoff* delays,
+                                         base::Instant deadline) {
+  if (!co_await cluster_->pause(delays->next(cluster_->loop().rng()), deadline)) co_return false;
+  std::vector<base::TopicName> names{topic->name};
+  if (!co_await cluster_->refresh(std::move(names), deadline)) co_return false;
+  const TopicInfo* now = cluster_->cached_topic(topic->name);
+  if (now == nullptr || now->id != topic->id) co_return false;
+  for (std::size_t i = 0; i < std::min(topic->partitions.size(), now->partitions.size()); ++i) {
+    topic->partitions[i] = now->partitions[i];
+  }
+  co_return true;
+}
+
 rt::Task<std::vector<ClientResult<std::optional<base::Offset>>>> Admin::offsets_at(
     TopicInfo topic, base::Timestamp timestamp) {
+  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
+  Backoff delays = cluster_->backoff();
+  for (;;) {
+    Offsets offsets = co_await offsets_once(topic, timestamp);
+    const bool again = std::ranges::any_of(offsets, &leader_moved<std::optional<base::Offset>>);
+    if (!again || !co_await find_leaders_again(&topic, &delays, deadline)) co_return offsets;
+  }
+}
+
+rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp timestamp) {
   using Result = ClientResult<std::optional<base::Offset>>;
   std::vector<Result> offsets(
       topic.partitions.size(),
@@ -233,6 +293,20 @@ rt::Task<std::vector<ClientResult<OffsetRange>>> Admin::offsets(TopicInfo topic)
 }
 
 rt::Task<Admin::LogStarts> Admin::delete_records(
+    TopicInfo topic, std::map<base::PartitionIndex, base::Offset> before) {
+  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
+  Backoff delays = cluster_->backoff();
+  LogStarts starts;
+  do {
+    for (auto& [partition, start] : co_await delete_records_once(topic, before)) {
+      if (!leader_moved(start)) before.erase(partition);
+      starts[partition] = std::move(start);
+    }
+  } while (!before.empty() && co_await find_leaders_again(&topic, &delays, deadline));
+  co_return starts;
+}
+
+rt::Task<Admin::LogStarts> Admin::delete_records_once(
     TopicInfo topic, std::map<base::PartitionIndex, base::Offset> before) {
   LogStarts starts;
   std::map<base::BrokerId, wire::DeleteRecordsRequest> requests;  // by leader

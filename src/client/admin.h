@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -64,6 +65,7 @@ class Admin {
  public:
   using LogDir = wire::DescribeLogDirsResponse::DescribeLogDirsResult;
   using LogStarts = std::map<base::PartitionIndex, ClientResult<base::Offset>>;
+  using MetadataTest = std::function<bool(const wire::MetadataResponse::MetadataResponseTopic&)>;
 
   explicit Admin(Cluster& cluster) : cluster_(&cluster) {}
 
@@ -79,6 +81,10 @@ class Admin {
   // In the order asked for.
   rt::Task<ClientResult<std::vector<TopicDescription>>> describe_topics(
       std::vector<base::TopicName> names);
+  // Brokers learn a change some time after the controller has confirmed it. Waits until these
+  // topics pass the test in the metadata of every broker that responds; false if they do not
+  // within the cluster's `patience`.
+  rt::Task<bool> await_metadata(std::vector<base::TopicName> names, MetadataTest test);
   // One result a partition, by its index: some may have no leader that could tell.
   rt::Task<std::vector<ClientResult<OffsetRange>>> offsets(TopicInfo topic);
   // For each partition the first offset whose record is not older; none when all are.
@@ -98,6 +104,13 @@ class Admin {
   rt::Task<ClientResult<wire::DescribeQuorumResponse>> quorum();
 
  private:
+  using Offsets = std::vector<ClientResult<std::optional<base::Offset>>>;
+  rt::Task<Offsets> offsets_once(TopicInfo topic, base::Timestamp timestamp);
+  rt::Task<LogStarts> delete_records_once(TopicInfo topic,
+                                          std::map<base::PartitionIndex, base::Offset> before);
+  // Pauses, and then reads the topic's leaders anew. False when the deadline is over.
+  rt::Task<bool> find_leaders_again(TopicInfo* topic, Backoff* delays, base::Instant deadline);
+
   Cluster* cluster_;
 };
 

@@ -158,7 +158,20 @@ rt::Task<ClientResult<Response>> GroupAdmin::ask(base::GroupId group, Request re
   }
 }
 
+// A broker that has died stays in the metadata for a moment, and then its groups load elsewhere.
 rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list() {
+  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
+  Backoff delays = cluster_->backoff();
+  for (;;) {
+    auto groups = co_await list_once();
+    if (groups || !Cluster::worth_retrying(groups.error()) || cluster_->brokers().empty() ||
+        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+      co_return groups;
+    }
+  }
+}
+
+rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list_once() {
   CO_TRY(co_await cluster_->refresh(std::nullopt, cluster_->default_deadline()));
   std::vector<ListedGroup> groups;
   for (const BrokerInfo& broker : cluster_->brokers()) {
@@ -177,6 +190,8 @@ rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list() {
     }
   }
   std::ranges::sort(groups, {}, &ListedGroup::id);
+  // Two brokers may list a group whose coordinator is moving.
+  groups.erase(std::ranges::unique(groups, {}, &ListedGroup::id).begin(), groups.end());
   co_return groups;
 }
 

@@ -61,6 +61,7 @@ class GroupAdmin {
                                               std::vector<base::TopicPartition> partitions);
 
  private:
+  rt::Task<ClientResult<std::vector<ListedGroup>>> list_once();
   rt::Task<ClientResult<GroupDescription>> describe_classic(base::GroupId group);
   rt::Task<ClientResult<GroupDescription>> describe_new(base::GroupId group);
   rt::Task<ClientResult<base::BrokerId>> coordinator(base::GroupId group);

@@ -5,11 +5,12 @@
 
 #include "client/admin.h"
 #include "client/settings_admin.h"
-#include "cmd/moldau/common/client_options.h"
-#include "cmd/moldau/command.h"
-#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/admin/topic_trim.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/units.h"
+#include "cmd/moldau/moves/move_run.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -23,6 +24,7 @@ struct TopicOptions {
   std::int32_t partitions = -1;
   std::int16_t replication_factor = -1;
   std::vector<std::string> configs;
+  std::int64_t throttle = 0;
   bool unless_there = false;
   bool only_check = false;
   bool internal = false;
@@ -31,14 +33,6 @@ struct TopicOptions {
 
 std::vector<base::TopicName> topic_names(const TopicOptions& options) {
   return {options.names.begin(), options.names.end()};
-}
-
-std::string joined(const std::vector<base::BrokerId>& ids) {
-  std::string text;
-  for (const base::BrokerId id : ids) {
-    text += (text.empty() ? "" : ",") + std::to_string(id.value());
-  }
-  return text;
 }
 
 json::array numbers(const std::vector<base::BrokerId>& ids) {
@@ -70,6 +64,16 @@ int report(const std::vector<client::TopicOutcome>& outcomes, const TopicOptions
   return well ? kExitDone : kExitFailed;
 }
 
+// So that the next command finds the change, whichever broker it asks.
+rt::Task<> await_brokers(client::Admin* admin, const std::vector<client::TopicOutcome>* outcomes,
+                         client::Admin::MetadataTest test) {
+  std::vector<base::TopicName> changed;
+  for (const client::TopicOutcome& outcome : *outcomes) {
+    if (outcome.result) changed.push_back(outcome.name);
+  }
+  co_await admin->await_metadata(std::move(changed), std::move(test));
+}
+
 rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   std::vector<client::NewTopic> topics;
   for (const std::string& name : options.names) {
@@ -90,6 +94,10 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   client::Admin admin(cluster);
   const auto outcomes = co_await admin.create_topics(std::move(topics), options.only_check);
   if (!outcomes) co_return failed(outcomes.error());
+  if (!options.only_check) {
+    co_await await_brokers(&admin, &*outcomes,
+                           [](const auto& topic) { return !topic.partitions.empty(); });
+  }
   co_return report(*outcomes, options, options.only_check ? "would create" : "created",
                    wire::ErrorCode::kTopicAlreadyExists);
 }
@@ -99,14 +107,42 @@ rt::Task<int> alter(client::Cluster& cluster, const TopicOptions& options) {
   const auto outcomes = co_await admin.create_partitions(topic_names(options), options.partitions,
                                                          options.only_check);
   if (!outcomes) co_return failed(outcomes.error());
+  if (!options.only_check) {
+    co_await await_brokers(&admin, &*outcomes, [count = options.partitions](const auto& topic) {
+      return std::ssize(topic.partitions) >= count;
+    });
+  }
   co_return report(*outcomes, options, options.only_check ? "would alter" : "altered",
                    wire::ErrorCode::kNone);
+}
+
+rt::Task<int> alter_replicas(client::Cluster* cluster, const TopicOptions* options,
+                             rt::StopToken interrupted) {
+  client::Admin admin(*cluster);
+  const auto topics = co_await admin.describe_topics(topic_names(*options));
+  if (!topics) co_return failed(topics.error());
+  std::set<base::TopicName> names;
+  for (const client::TopicDescription& topic : *topics) {
+    if (!topic.info) co_return failed(topic.info.error());
+    names.insert(topic.name);
+  }
+  MoveRequest request{.execute = !options->only_check,
+                      .throttle = options->throttle,
+                      .json = options->client.json,
+                      .how_to_execute = "Leave out --dry-run to do it."};
+  request.plan = [&](const Placement& placement) {
+    return plan_replication_factor(placement, names,
+                                   static_cast<std::size_t>(options->replication_factor));
+  };
+  co_return co_await run_moves(cluster, std::move(request), interrupted);
 }
 
 rt::Task<int> remove(client::Cluster& cluster, const TopicOptions& options) {
   client::Admin admin(cluster);
   const auto outcomes = co_await admin.delete_topics(topic_names(options));
   if (!outcomes) co_return failed(outcomes.error());
+  co_await await_brokers(&admin, &*outcomes,
+                         [](const auto& topic) { return topic.partitions.empty(); });
   co_return report(*outcomes, options, "deleted", wire::ErrorCode::kUnknownTopicOrPartition);
 }
 
@@ -155,8 +191,8 @@ void print_described(const Described& topic) {
     std::vector<std::string> row{
         std::to_string(i),
         partition.leader == base::kNoBroker ? "none" : std::to_string(partition.leader.value()),
-        std::to_string(partition.leader_epoch.value()), joined(partition.replicas),
-        joined(partition.isr)};
+        std::to_string(partition.leader_epoch.value()), broker_list(partition.replicas),
+        broker_list(partition.isr)};
     if (i < topic.offsets.size()) {
       const auto& range = topic.offsets[i];
       row.push_back(range ? std::to_string(range->earliest.value()) : "-");
@@ -228,6 +264,40 @@ rt::Task<int> describe(client::Cluster& cluster, const TopicOptions& options) {
   co_return well ? kExitDone : kExitFailed;
 }
 
+void add_topic_alter(CLI::App& topic, Action& action) {
+  auto options = std::make_shared<TopicOptions>();
+  CLI::App* command = topic.add_subcommand("alter", "Add partitions, or change the replicas");
+  options->client.add_to(*command);
+  command->add_option("name", options->names, "Names of the topics")->required();
+  CLI::Option* partitions =
+      command
+          ->add_option(
+              "--partitions,-p", options->partitions,
+              "Partitions in all, more than now; records with a key go to others from then on")
+          ->check(above_zero());
+  CLI::Option* factor = command
+                            ->add_option("--replication-factor,-r", options->replication_factor,
+                                         "Replicas of each partition; waits until they are in sync")
+                            ->check(above_zero())
+                            ->excludes(partitions);
+  add_throttle_option(*command, options->throttle)->needs(factor);
+  command->add_flag("--dry-run,--validate-only", options->only_check,
+                    "Only say whether it would work");
+  command->footer(
+      "Examples:\n"
+      "  moldau topic alter orders --partitions 24\n"
+      "  moldau topic alter orders __consumer_offsets --replication-factor 3 --throttle 50MB");
+  command->callback([options, partitions, factor, &action] {
+    if (partitions->empty() && factor->empty()) {
+      throw CLI::RequiredError("--partitions or --replication-factor");
+    }
+    action = [options] {
+      if (options->partitions > 0) return with_cluster(*options, &alter);
+      return with_cluster(options->client, options.get(), &alter_replicas);
+    };
+  });
+}
+
 }  // namespace
 
 void add_topic(CLI::App& app, Action& action) {
@@ -276,19 +346,7 @@ void add_topic(CLI::App& app, Action& action) {
   command->add_flag("--offsets", told->offsets, "First and next offset of each partition");
   command->footer("Example:\n  moldau topic describe orders --offsets");
 
-  auto altered = std::make_shared<TopicOptions>();
-  command =
-      add_client_command(*topic, "alter", "Add partitions to topics", altered, &alter, action);
-  command->add_option("name", altered->names, "Names of the topics")->required();
-  command
-      ->add_option("--partitions,-p", altered->partitions,
-                   "Partitions in all, more than now; records with a key go to others from then on")
-      ->required()
-      ->check(above_zero());
-  command->add_flag("--dry-run,--validate-only", altered->only_check,
-                    "Only say whether it would work");
-  command->footer("Example:\n  moldau topic alter orders --partitions 24");
-
+  add_topic_alter(*topic, action);
   add_topic_trim(*topic, action);
 
   auto gone = std::make_shared<TopicOptions>();

@@ -4,9 +4,10 @@
 
 #include <fmt/core.h>
 
-#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/cluster/cluster_facts.h"
+#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/moves/move_run.h"
 
 namespace moldau::cmd {
 namespace {
@@ -182,7 +183,7 @@ rt::Task<int> show_disks(client::Cluster& cluster, const ClusterCommand& options
 
 void add_cluster(CLI::App& app, Action& action) {
   auto overview = std::make_shared<ClusterCommand>();
-  CLI::App* cluster = add_client_command(app, "cluster", "Nodes, disks, features and health",
+  CLI::App* cluster = add_client_command(app, "cluster", "Nodes, disks and health; move partitions",
                                          overview, &show_overview, action);
   overview->client.add_watch_to(*cluster);
   cluster->require_subcommand(0, 1);
@@ -190,6 +191,7 @@ void add_cluster(CLI::App& app, Action& action) {
       "Examples:\n"
       "  moldau cluster --watch\n"
       "  moldau cluster disks\n"
+      "  moldau cluster rebalance --execute\n"
       "  moldau cluster features --json");
 
   CLI::App* features =
@@ -203,6 +205,8 @@ void add_cluster(CLI::App& app, Action& action) {
                          overview, &show_disks, action);
   overview->client.add_watch_to(*disks);
   disks->footer("Example:\n  moldau cluster disks --watch");
+
+  add_move_commands(*cluster, overview->client, action);
 }
 
 }  // namespace moldau::cmd

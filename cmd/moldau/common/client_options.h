@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <CLI/CLI.hpp>
@@ -82,6 +83,26 @@ template <class Options>
   command.options = &options;
   command.task = task;
   return with_cluster(options.client, command);
+}
+
+// The same with pointers, which a coroutine may keep.
+template <class Options>
+using InterruptibleTask = rt::Task<int> (*)(client::Cluster*, const Options*, rt::StopToken);
+template <class Options>
+[[nodiscard]] int with_cluster(const ClientOptions& client, const Options* options,
+                               std::type_identity_t<InterruptibleTask<Options>> task) {
+  struct Run : ClientRun {
+    rt::Task<int> run(client::Cluster& cluster) override {
+      co_return co_await task(&cluster, options, rt::StopToken(source));
+    }
+    rt::StopSource* interruption() override { return &source; }
+    const Options* options = nullptr;
+    InterruptibleTask<Options> task = nullptr;
+    rt::StopSource source;
+  } command;
+  command.options = options;
+  command.task = task;
+  return with_cluster(client, command);
 }
 
 // Prints the failure, unless it only says that the user stopped us; yields the exit code.

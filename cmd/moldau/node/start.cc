@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
 #include "console/console.h"
 #include "io/process_stats.h"
@@ -43,6 +44,8 @@ struct StartOptions {
   std::size_t cores = 0;
   std::string disk = "auto";
   std::string log_level = "info";
+  int cluster_nodes = 0;
+  std::optional<std::uint16_t> first_port;
 };
 
 rt::Task<bool> format_first_time(rt::Loop& loop, const config::BrokerConfig& config,
@@ -153,7 +156,23 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
   co_return well && !node.left_unclean() ? kExitDone : kExitFailed;
 }
 
+int start_cluster(const StartOptions& options) {
+  std::vector<std::string> passed_on;
+  if (options.node.strict) passed_on.emplace_back("--strict");
+  if (options.cores != 0) passed_on.push_back("--cores=" + std::to_string(options.cores));
+  if (options.disk != StartOptions().disk) passed_on.push_back("--disk=" + options.disk);
+  if (options.log_level != StartOptions().log_level) {
+    passed_on.push_back("--log-level=" + options.log_level);
+  }
+  return run_local_cluster({.nodes = options.cluster_nodes,
+                            .folder = options.node.data_dir,
+                            .first_port = options.first_port,
+                            .overrides = options.node.overrides,
+                            .start_options = std::move(passed_on)});
+}
+
 int start(const StartOptions& options) {
+  if (options.cluster_nodes > 0) return start_cluster(options);
   const auto loaded = options.node.load();
   if (!loaded) return loaded.error();
   io::RuntimeOptions runtime_options;
@@ -196,6 +215,21 @@ void add_start(CLI::App& app, Action& action) {
   options->node.for_log = true;
   CLI::App* command = app.add_subcommand("start", "Run a node until SIGTERM");
   options->node.add_to(*command);
+  CLI::Option* file = command->add_option("file", options->node.config_file, "The same as --config")
+                          ->excludes("--config");
+  CLI::Option* cluster =
+      command
+          ->add_option("--cluster", options->cluster_nodes,
+                       "Run a cluster of so many processes on this machine, under --data-dir "
+                       "(default: cluster-data)")
+          ->check(CLI::Range(1, kLocalNodesMax))
+          ->excludes("--config")
+          ->excludes(file);
+  command
+      ->add_option("--port", options->first_port,
+                   "A new --cluster takes free ports from this one up (default: 9092)")
+      ->check(CLI::Range(1, 65535))
+      ->needs(cluster);
   command->add_flag("--strict", options->node.strict,
                     "Do not start when a key is unknown or has no effect");
   command
@@ -216,6 +250,7 @@ void add_start(CLI::App& app, Action& action) {
       "If the settings name other nodes, that needs --cluster-id, and the node joins them.\n\n"
       "Examples:\n"
       "  moldau start --data-dir /var/lib/moldau\n"
+      "  moldau start --cluster 3\n"
       "  moldau start --config server.properties --override log.retention.hours=24");
   command->callback([options, &action] { action = [options] { return start(*options); }; });
 }

@@ -1,0 +1,164 @@
+// moldau cluster rebalance|drain|moves.
+#include <algorithm>
+#include <iostream>
+#include <memory>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "client/reassignment_admin.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/moves/move_output.h"
+#include "cmd/moldau/moves/move_progress.h"
+#include "cmd/moldau/moves/move_run.h"
+#include "cmd/moldau/moves/move_throttle.h"
+#include "cmd/moldau/usage/value_checks.h"
+
+namespace moldau::cmd {
+namespace {
+
+struct MoveOptions {
+  const ClientOptions* client = nullptr;  // those of `moldau cluster`
+  std::vector<std::int32_t> brokers;      // to drain, or to exclude from a rebalance
+  std::int64_t throttle = 0;
+  bool execute = false;
+  bool wait = false;
+  bool cancel = false;
+
+  [[nodiscard]] MoveRequest request() const {
+    return {.execute = execute, .throttle = throttle, .json = client->json};
+  }
+};
+
+std::expected<std::set<base::BrokerId>, std::string> known_brokers(
+    const Placement& placement, const std::vector<std::int32_t>& numbers) {
+  BrokerIds all;
+  for (const PlacementBroker& broker : placement.brokers) all.push_back(broker.id);
+  const std::set<base::BrokerId> ids(numbers.begin(), numbers.end());
+  for (const base::BrokerId id : ids) {
+    if (std::ranges::count(all, id) > 0) continue;
+    return std::unexpected(
+        fmt::format("there is no broker {}; the cluster has {}", id.value(), broker_list(all)));
+  }
+  return ids;
+}
+
+rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* options,
+                                rt::StopToken interrupted) {
+  MoveRequest request = options->request();
+  request.elect_all_leaders = true;
+  request.plan = [options](Placement placement) -> std::expected<MovePlan, std::string> {
+    const auto excluded = TRY(known_brokers(placement, options->brokers));
+    for (PlacementBroker& broker : placement.brokers) {
+      if (excluded.contains(broker.id)) broker.available = false;
+    }
+    return plan_rebalance(placement);
+  };
+  co_return co_await run_moves(cluster, std::move(request), interrupted);
+}
+
+rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options,
+                            rt::StopToken interrupted) {
+  MoveRequest request = options->request();
+  request.plan = [options](const Placement& placement) -> std::expected<MovePlan, std::string> {
+    return plan_drain(placement, TRY(known_brokers(placement, options->brokers)));
+  };
+  co_return co_await run_moves(cluster, std::move(request), interrupted);
+}
+
+rt::Task<client::ClientResult<void>> cancel_moves(client::Cluster* cluster, MovePlan moves) {
+  std::vector<client::Reassignment> cancels;
+  for (const PartitionMove& move : moves) cancels.push_back({.partition = move.id});
+  client::ReassignmentAdmin admin(cluster);
+  const auto rejected = CO_TRY(co_await admin.alter(std::move(cancels)));
+  for (const client::PartitionError& one : rejected) print_error(one.error.message);
+  if (rejected.empty()) co_return {};
+  co_return client::fail(rejected.front().error.code, "not all moves could be cancelled");
+}
+
+rt::Task<client::ClientResult<void>> manage_moves(client::Cluster* cluster,
+                                                  const MoveOptions* options,
+                                                  rt::StopToken interrupted) {
+  const auto ongoing = CO_TRY(co_await read_ongoing_moves(cluster));
+  print_ongoing_moves(ongoing, options->client->json);
+  MovePlan moves;
+  for (const OngoingMove& one : ongoing) moves.push_back(one.move);
+  if (options->throttle > 0) CO_TRY(co_await set_move_throttle(cluster, &moves, options->throttle));
+  if (!options->cancel && !options->wait) co_return {};
+  if (options->cancel) {
+    CO_TRY(co_await cancel_moves(cluster, moves));
+  } else if (const auto waited = co_await wait_for_moves(cluster, interrupted); !waited) {
+    print_moves_go_on();
+    co_return waited;
+  }
+  CO_TRY(co_await remove_move_throttle(cluster));
+  if (!options->client->json && !moves.empty()) {
+    std::cout << (options->cancel ? "These moves are cancelled.\n" : "These moves have ended.\n");
+  }
+  co_return {};
+}
+
+rt::Task<int> show_moves(client::Cluster* cluster, const MoveOptions* options,
+                         rt::StopToken interrupted) {
+  const auto result = co_await manage_moves(cluster, options, interrupted);
+  co_return result ? kExitDone : failed(result.error());
+}
+
+void add_execute_options(CLI::App& command, MoveOptions& options) {
+  CLI::Option* execute = command.add_flag(
+      "--execute", options.execute, "Move the partitions and wait; without it the plan is shown");
+  command.add_flag("--dry-run")
+      ->description("Only show the plan, as without --execute")
+      ->excludes(execute);
+  add_throttle_option(command, options.throttle);
+}
+
+}  // namespace
+
+void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action) {
+  auto options = std::make_shared<MoveOptions>(MoveOptions{.client = &client});
+  const auto add = [&](const char* name, const char* help, InterruptibleTask<MoveOptions> task) {
+    CLI::App* command = cluster.add_subcommand(name, help);
+    client.add_to(*command);
+    command->callback([options, task, &action] {
+      action = [options, task] { return with_cluster(*options->client, options.get(), task); };
+    });
+    return command;
+  };
+
+  CLI::App* command =
+      add("rebalance", "Spread replicas and leaders evenly over the brokers", &rebalance_cluster);
+  command->add_option("--exclude", options->brokers, "Brokers that neither give nor get replicas")
+      ->delimiter(',')
+      ->check(zero_or_more());
+  add_execute_options(*command, *options);
+  command->footer(
+      "Examples:\n"
+      "  moldau cluster rebalance\n"
+      "  moldau cluster rebalance --execute --throttle 50MB");
+
+  command = add("drain", "Move all replicas off brokers", &drain_brokers);
+  command->add_option("node", options->brokers, "Ids of the brokers")
+      ->required()
+      ->delimiter(',')
+      ->check(zero_or_more());
+  add_execute_options(*command, *options);
+  command->footer("Example:\n  moldau cluster drain 3 --execute --throttle 50MB");
+
+  command = add("moves", "Show, follow, throttle or cancel the partitions that move", &show_moves);
+  CLI::Option* wait = command->add_flag("--wait", options->wait,
+                                        "Show progress until the end, then remove the throttle");
+  CLI::Option* throttle = add_throttle_option(*command, options->throttle)->needs(wait);
+  command
+      ->add_flag("--cancel", options->cancel,
+                 "Give the partitions their old replicas back, and remove the throttle")
+      ->excludes(wait)
+      ->excludes(throttle);
+  command->footer(
+      "Examples:\n"
+      "  moldau cluster moves\n"
+      "  moldau cluster moves --wait --throttle 200MB\n"
+      "  moldau cluster moves --cancel");
+}
+
+}  // namespace moldau::cmd

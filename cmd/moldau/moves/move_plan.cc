@@ -1,0 +1,292 @@
+#include "cmd/moldau/moves/move_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <numeric>
+#include <optional>
+#include <tuple>
+
+#include <fmt/core.h>
+
+namespace moldau::cmd {
+namespace {
+
+using base::BrokerId;
+using Indexes = std::vector<std::size_t>;  // into Placement::partitions
+
+bool holds(const BrokerIds& ids, BrokerId id) { return std::ranges::count(ids, id) > 0; }
+
+struct BrokerCounts {
+  std::map<BrokerId, int> replicas;
+  std::map<BrokerId, int> leaders;  // preferred leaders
+};
+
+// The assignment while it is being changed, with the counts that decide the next step.
+class Planner {
+ public:
+  explicit Planner(const Placement& placement, const std::set<BrokerId>& leaving = {})
+      : partitions_(&placement.partitions), planned_(placement.partitions.size()) {
+    for (const PlacementBroker& broker : placement.brokers) {
+      racks_[broker.id] = broker.rack;
+      if (broker.available && !leaving.contains(broker.id)) targets_.push_back(broker.id);
+    }
+    std::ranges::sort(targets_);
+    for (std::size_t i = 0; i < planned_.size(); ++i) assign(i, partition(i).replicas);
+  }
+
+  [[nodiscard]] const BrokerIds& replicas(std::size_t i) const { return planned_[i]; }
+  [[nodiscard]] std::size_t target_count() const { return targets_.size(); }
+
+  // Puts a replica on the best broker that has none; false when there is no such broker.
+  bool add_replica(std::size_t i) {
+    const std::optional<BrokerId> target = best_target(i, planned_[i]);
+    if (!target) return false;
+    BrokerIds next = planned_[i];
+    next.push_back(*target);
+    assign(i, std::move(next));
+    return true;
+  }
+
+  bool replace_replica(std::size_t i, BrokerId old) {
+    BrokerIds others = planned_[i];
+    std::erase(others, old);
+    const std::optional<BrokerId> target = best_target(i, others);
+    if (!target) return false;
+    assign(i, replaced(planned_[i], old, *target));
+    return true;
+  }
+
+  void remove_replica(std::size_t i) {
+    const PlacedPartition& placed = partition(i);
+    BrokerIds next = planned_[i];
+    const auto worth_keeping = [&](BrokerId id) {
+      return std::tuple(id == placed.leader, holds(placed.isr, id), -in_rack_of(next, id),
+                        -topic_counts(i).replicas[id], -total_.replicas[id]);
+    };
+    const BrokerId dropped = std::ranges::min(next, {}, worth_keeping);
+    std::erase(next, dropped);
+    assign(i, std::move(next));
+  }
+
+  // Moves replicas that share a rack into racks that have none.
+  void spread_over_racks(std::size_t i) {
+    for (;;) {
+      const BrokerIds& now = planned_[i];
+      const std::optional<BrokerId> target = best_target(i, now);
+      if (!target || in_rack_of(now, *target) > 0 || racks_[*target].empty()) return;
+      const BrokerId crowded = std::ranges::max(now, {}, [&](BrokerId id) {
+        return std::tuple(in_rack_of(now, id), topic_counts(i).replicas[id], total_.replicas[id]);
+      });
+      if (in_rack_of(now, crowded) < 2) return;
+      assign(i, replaced(now, crowded, *target));
+    }
+  }
+
+  // `indexes` are ordered by size. Each step goes from the fullest broker to the emptiest, so that
+  // no broker gives away a replica that it must get back.
+  void even_out_replicas(const Indexes& indexes, BrokerCounts* counts) {
+    for (bool moved = true; moved;) {
+      moved = false;
+      // For each pair of brokers, how many partitions were looked at. Without it a pass would take
+      // quadratic time.
+      std::map<std::pair<BrokerId, BrokerId>, std::size_t> cursors;
+      while (move_one_replica(indexes, counts, &cursors)) moved = true;
+    }
+  }
+
+  // Changes only the order of replicas, which copies nothing.
+  void even_out_leaders(const Indexes& indexes, BrokerCounts* counts) {
+    for (bool moved = true; moved;) {
+      moved = false;
+      for (const std::size_t i : indexes) moved = move_leadership(i, counts) || moved;
+    }
+  }
+
+  BrokerCounts& topic_counts(std::size_t i) { return topics_[partition(i).id.topic]; }
+  BrokerCounts& total_counts() { return total_; }
+
+  [[nodiscard]] MovePlan moves() const {
+    MovePlan plan;
+    for (std::size_t i = 0; i < planned_.size(); ++i) {
+      const PlacedPartition& placed = partition(i);
+      if (planned_[i] == placed.replicas) continue;
+      plan.push_back(
+          {.id = placed.id, .from = placed.replicas, .to = planned_[i], .bytes = placed.bytes});
+    }
+    std::ranges::sort(plan, {}, &PartitionMove::id);
+    return plan;
+  }
+
+ private:
+  [[nodiscard]] const PlacedPartition& partition(std::size_t i) const { return (*partitions_)[i]; }
+
+  static BrokerIds replaced(BrokerIds ids, BrokerId old, BrokerId by) {
+    std::ranges::replace(ids, old, by);
+    return ids;
+  }
+
+  void assign(std::size_t i, BrokerIds next) {
+    const auto count = [&](int step) {
+      for (BrokerCounts* counts : {&total_, &topic_counts(i)}) {
+        for (const BrokerId id : planned_[i]) counts->replicas[id] += step;
+        if (!planned_[i].empty()) counts->leaders[planned_[i].front()] += step;
+      }
+    };
+    count(-1);
+    planned_[i] = std::move(next);
+    count(1);
+  }
+
+  // How many of `ids` are in the rack of `broker`. A broker without a rack shares none.
+  int in_rack_of(const BrokerIds& ids, BrokerId broker) {
+    const std::string& rack = racks_[broker];
+    return static_cast<int>(std::ranges::count_if(
+        ids, [&](BrokerId id) { return id == broker || (!rack.empty() && racks_[id] == rack); }));
+  }
+
+  std::optional<BrokerId> best_target(std::size_t i, const BrokerIds& others) {
+    BrokerIds candidates = targets_;
+    std::erase_if(candidates, [&](BrokerId id) { return holds(planned_[i], id); });
+    if (candidates.empty()) return std::nullopt;
+    BrokerCounts& topic = topic_counts(i);
+    return std::ranges::min(candidates, {}, [&](BrokerId id) {
+      return std::tuple(in_rack_of(others, id), topic.replicas[id], total_.replicas[id]);
+    });
+  }
+
+  bool may_move(std::size_t i, BrokerId from, BrokerId to) {
+    if (!holds(planned_[i], from) || holds(planned_[i], to)) return false;
+    // A step that evens out the total must not make a topic uneven again.
+    BrokerCounts& topic = topic_counts(i);
+    if (topic.replicas[from] <= topic.replicas[to]) return false;
+    return in_rack_of(replaced(planned_[i], from, to), to) <= in_rack_of(planned_[i], from);
+  }
+
+  bool move_one_replica(const Indexes& indexes, BrokerCounts* counts,
+                        std::map<std::pair<BrokerId, BrokerId>, std::size_t>* cursors) {
+    BrokerIds order = targets_;
+    std::ranges::sort(order, {}, [&](BrokerId id) {
+      return std::tuple(counts->replicas[id], total_.replicas[id], id);
+    });
+    for (auto from = order.rbegin(); from != order.rend(); ++from) {
+      for (const BrokerId to : order) {
+        if (counts->replicas[*from] - counts->replicas[to] < 2) break;
+        std::size_t& at = (*cursors)[{*from, to}];
+        while (at < indexes.size() && !may_move(indexes[at], *from, to)) ++at;
+        if (at == indexes.size()) continue;
+        assign(indexes[at], replaced(planned_[indexes[at]], *from, to));
+        return true;
+      }
+    }
+    return false;
+  }
+
+  bool move_leadership(std::size_t i, BrokerCounts* counts) {
+    BrokerIds next = planned_[i];
+    const BrokerId leader = next.front();
+    if (!holds(targets_, leader)) return false;
+    BrokerCounts& topic = topic_counts(i);
+    const auto best = std::ranges::min_element(next, {}, [&](BrokerId id) {
+      const bool allowed = holds(targets_, id) && topic.leaders[id] < topic.leaders[leader];
+      return std::tuple(!allowed, counts->leaders[id], total_.leaders[id], id != leader);
+    });
+    if (!holds(targets_, *best) || topic.leaders[*best] >= topic.leaders[leader] ||
+        counts->leaders[leader] - counts->leaders[*best] < 2) {
+      return false;
+    }
+    std::iter_swap(next.begin(), best);
+    assign(i, std::move(next));
+    return true;
+  }
+
+  const std::vector<PlacedPartition>* partitions_;
+  std::vector<BrokerIds> planned_;  // parallel to partitions_
+  std::map<BrokerId, std::string> racks_;
+  BrokerIds targets_;  // brokers that may get replicas
+  BrokerCounts total_;
+  std::map<base::TopicName, BrokerCounts> topics_;
+};
+
+std::unexpected<std::string> no_source(const PlacedPartition& partition) {
+  return std::unexpected(fmt::format(
+      "{} has no leader, so its replicas cannot be changed; start one of its brokers ({}) first",
+      partition.id.to_string(), broker_list(partition.replicas)));
+}
+
+}  // namespace
+
+BrokerIds PartitionMove::added() const {
+  BrokerIds ids = to;
+  std::erase_if(ids, [this](BrokerId broker) { return holds(from, broker); });
+  return ids;
+}
+
+MovePlan plan_rebalance(const Placement& placement) {
+  const std::vector<PlacedPartition>& partitions = placement.partitions;
+  Indexes movable(partitions.size());
+  std::iota(movable.begin(), movable.end(), 0);
+  std::erase_if(movable, [&](std::size_t i) {
+    return partitions[i].leader == base::kNoBroker || partitions[i].replicas.empty();
+  });
+  std::ranges::sort(movable, {}, [&](std::size_t i) { return std::pair(partitions[i].bytes, i); });
+  std::map<base::TopicName, Indexes> topics;
+  for (const std::size_t i : movable) topics[partitions[i].id.topic].push_back(i);
+
+  Planner planner(placement);
+  for (const std::size_t i : movable) planner.spread_over_racks(i);
+  // Topic by topic first: otherwise a new broker would get only the partitions of idle topics.
+  for (const auto& [name, indexes] : topics) {
+    planner.even_out_replicas(indexes, &planner.topic_counts(indexes.front()));
+  }
+  planner.even_out_replicas(movable, &planner.total_counts());
+  for (const auto& [name, indexes] : topics) {
+    planner.even_out_leaders(indexes, &planner.topic_counts(indexes.front()));
+  }
+  planner.even_out_leaders(movable, &planner.total_counts());
+  return planner.moves();
+}
+
+std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
+                                                const std::set<BrokerId>& leaving) {
+  Planner planner(placement, leaving);
+  for (std::size_t i = 0; i < placement.partitions.size(); ++i) {
+    const PlacedPartition& partition = placement.partitions[i];
+    for (const BrokerId id : partition.replicas) {
+      if (!leaving.contains(id)) continue;
+      if (partition.leader == base::kNoBroker) return no_source(partition);
+      if (planner.replace_replica(i, id)) continue;
+      return std::unexpected(fmt::format(
+          "{0} has its replicas on {1}, and no other broker is up to take the one of broker {2}; "
+          "add a broker, or keep fewer replicas: moldau topic alter {3} --replication-factor {4}",
+          partition.id.to_string(), broker_list(partition.replicas), id.value(),
+          partition.id.topic.value(), std::max<std::size_t>(planner.target_count(), 1)));
+    }
+  }
+  return planner.moves();
+}
+
+std::expected<MovePlan, std::string> plan_replication_factor(
+    const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor) {
+  Planner planner(placement);
+  for (std::size_t i = 0; i < placement.partitions.size(); ++i) {
+    const PlacedPartition& partition = placement.partitions[i];
+    if (!topics.contains(partition.id.topic) || partition.replicas.size() == factor) continue;
+    if (partition.leader == base::kNoBroker) return no_source(partition);
+    while (planner.replicas(i).size() > factor) planner.remove_replica(i);
+    while (planner.replicas(i).size() < factor) {
+      if (planner.add_replica(i)) continue;
+      return std::unexpected(
+          fmt::format("{} replicas need {} brokers, and the cluster has {} that can take them",
+                      factor, factor, planner.target_count()));
+    }
+  }
+  return planner.moves();
+}
+
+std::string broker_list(const BrokerIds& ids) {
+  std::string text;
+  for (const BrokerId id : ids) text += (text.empty() ? "" : ",") + std::to_string(id.value());
+  return text;
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,35 @@
+// What the commands that move partitions share: make a plan, show it, carry it out.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "client/cluster.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/moves/move_plan.h"
+
+namespace moldau::cmd {
+
+struct MoveRequest {
+  std::function<std::expected<MovePlan, std::string>(const Placement&)> plan;
+  bool execute = false;
+  // Also for partitions that the plan does not move.
+  bool elect_all_leaders = false;
+  std::int64_t throttle = 0;  // bytes a second; 0: none
+  bool json = false;
+  std::string how_to_execute = "Add --execute to do it.";
+};
+
+// Returns the exit code. Moves go on in the cluster when `interrupted` stops.
+[[nodiscard]] rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request,
+                                      rt::StopToken interrupted);
+
+// --throttle, which takes a size with a unit.
+CLI::Option* add_throttle_option(CLI::App& command, std::int64_t& bytes_per_second);
+
+// cluster rebalance, cluster drain and cluster moves.
+void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action);
+
+}  // namespace moldau::cmd

@@ -1,0 +1,120 @@
+#include "client/reassignment_admin.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "client/internal/refusal.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
+#include "wire/elect_leaders_request.h"
+#include "wire/elect_leaders_response.h"
+#include "wire/list_partition_reassignments_request.h"
+#include "wire/list_partition_reassignments_response.h"
+
+namespace moldau::client {
+namespace {
+
+// A controller limits the records that one request may write.
+constexpr std::size_t kPartitionsPerRequest = 1000;
+
+template <class Response, class Request>
+rt::Task<ClientResult<Response>> call_controller(Cluster* cluster, Request request) {
+  const base::Instant deadline = cluster->default_deadline();
+  Backoff delays = cluster->backoff();
+  for (;;) {
+    auto response = CO_TRY(co_await cluster->call_any<Response>(request, deadline));
+    if (response.error_code == wire::ErrorCode::kNone) co_return response;
+    if (!wire::is_retriable(response.error_code) ||
+        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
+      co_return std::unexpected(
+          internal::refusal(std::string(Request::kName), response.error_code));
+    }
+  }
+}
+
+template <class Result>
+PartitionError partition_error(const base::TopicPartition& partition, const Result& result) {
+  return {
+      .partition = partition,
+      .error = internal::refusal(partition.to_string(), result.error_code, result.error_message)};
+}
+
+}  // namespace
+
+rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::alter(
+    std::vector<Reassignment> reassignments) {
+  std::ranges::sort(reassignments, {}, &Reassignment::partition);
+  std::vector<PartitionError> rejected;
+  for (std::size_t at = 0; at < reassignments.size();) {
+    wire::AlterPartitionReassignmentsRequest request;
+    const std::size_t end = std::min(reassignments.size(), at + kPartitionsPerRequest);
+    for (; at < end; ++at) {
+      const auto& [id, replicas] = reassignments[at];
+      if (request.topics.empty() || request.topics.back().name != id.topic) {
+        request.topics.push_back({.name = id.topic});
+      }
+      request.topics.back().partitions.push_back(
+          {.partition_index = id.partition, .replicas = replicas});
+    }
+    const auto response =
+        CO_TRY(co_await call_controller<wire::AlterPartitionReassignmentsResponse>(
+            cluster_, std::move(request)));
+    for (const auto& topic : response.responses) {
+      for (const auto& result : topic.partitions) {
+        if (result.error_code == wire::ErrorCode::kNone ||
+            result.error_code == wire::ErrorCode::kNoReassignmentInProgress) {
+          continue;
+        }
+        rejected.push_back(partition_error({topic.name, result.partition_index}, result));
+      }
+    }
+  }
+  co_return rejected;
+}
+
+rt::Task<ClientResult<std::vector<OngoingReassignment>>> ReassignmentAdmin::list() {
+  const auto response = CO_TRY(co_await call_controller<wire::ListPartitionReassignmentsResponse>(
+      cluster_, wire::ListPartitionReassignmentsRequest()));
+  std::vector<OngoingReassignment> ongoing;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      ongoing.push_back({.partition = {topic.name, partition.partition_index},
+                         .replicas = partition.replicas,
+                         .adding = partition.adding_replicas,
+                         .removing = partition.removing_replicas});
+    }
+  }
+  std::ranges::sort(ongoing, {}, &OngoingReassignment::partition);
+  co_return ongoing;
+}
+
+rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::elect_preferred_leaders(
+    std::vector<base::TopicPartition> partitions) {
+  std::ranges::sort(partitions);
+  std::vector<PartitionError> rejected;
+  for (std::size_t at = 0; at < partitions.size();) {
+    std::vector<wire::ElectLeadersRequest::TopicPartitions> topics;
+    const std::size_t end = std::min(partitions.size(), at + kPartitionsPerRequest);
+    for (; at < end; ++at) {
+      const base::TopicPartition& id = partitions[at];
+      if (topics.empty() || topics.back().topic != id.topic) topics.push_back({.topic = id.topic});
+      topics.back().partitions.push_back(id.partition);
+    }
+    wire::ElectLeadersRequest request{.topic_partitions = std::move(topics)};
+    const auto response =
+        CO_TRY(co_await call_controller<wire::ElectLeadersResponse>(cluster_, std::move(request)));
+    for (const auto& topic : response.replica_election_results) {
+      for (const auto& result : topic.partition_result) {
+        if (result.error_code == wire::ErrorCode::kNone ||
+            result.error_code == wire::ErrorCode::kElectionNotNeeded) {
+          continue;
+        }
+        rejected.push_back(partition_error({topic.topic, result.partition_id}, result));
+      }
+    }
+  }
+  co_return rejected;
+}
+
+}  // namespace moldau::client

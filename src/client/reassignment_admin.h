@@ -1,0 +1,51 @@
+// ReassignmentAdmin starts, lists and cancels partition reassignments, and elects preferred
+// leaders. Any broker forwards these requests to the controller; they are retried while the
+// controller changes. One loop. The Cluster outlives it. Source: KIP-455, KIP-183.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "client/client_error.h"
+#include "client/cluster.h"
+#include "rt/task.h"
+
+namespace moldau::client {
+
+struct Reassignment {
+  base::TopicPartition partition;
+  std::optional<std::vector<base::BrokerId>> replicas;  // nothing: cancel the reassignment
+};
+
+struct OngoingReassignment {
+  base::TopicPartition partition;
+  std::vector<base::BrokerId> replicas;  // the old and the new ones
+  std::vector<base::BrokerId> adding;
+  std::vector<base::BrokerId> removing;
+};
+
+struct PartitionError {
+  base::TopicPartition partition;
+  ClientError error;
+};
+
+class ReassignmentAdmin {
+ public:
+  // The partitions that the controller rejected. It has accepted all others.
+  using Rejected = ClientResult<std::vector<PartitionError>>;
+
+  explicit ReassignmentAdmin(Cluster* cluster) : cluster_(cluster) {}
+
+  // Cancelling a reassignment that has just finished is no error.
+  rt::Task<Rejected> alter(std::vector<Reassignment> reassignments);
+  // Ordered by partition.
+  rt::Task<ClientResult<std::vector<OngoingReassignment>>> list();
+  // A partition that has its preferred leader already is no error.
+  rt::Task<Rejected> elect_preferred_leaders(std::vector<base::TopicPartition> partitions);
+
+ private:
+  Cluster* cluster_;
+};
+
+}  // namespace moldau::client
