@@ -32,7 +32,8 @@ add_test_binary(moldau_test TIER unit
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc group/group_lag_test.cc group/group_lag.cc
-    moves/move_plan_test.cc moves/move_plan.cc
+    moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
+    group/offsets_file_test.cc group/offsets_file.cc
   DEPS client sim_runtime)
 
 # Rules of `check`, and what else turns text into values.
@@ -41,5 +42,5 @@ add_test_binary(moldau_rules_test TIER unit
     common/units_test.cc common/units.cc
     check/settings_rules_test.cc check/settings_rules.cc check/file_rules.cc check/finding.cc
     check/cluster_rules_test.cc check/cluster_rules.cc check/topic_rules.cc
-    cluster/cluster_facts.cc common/output.cc
+    cluster/cluster_facts.cc common/output.cc common/text_escape.cc
   DEPS client config metadata)

@@ -3,20 +3,25 @@
 #include <vector>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/usage/command_tree.h"
 #include "cmd/moldau/usage/completion.h"
-#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/usage/usage_error.h"
 
 namespace {
 
-// `moldau --config FILE` (or -c) is `moldau start --config FILE`, for harnesses that start Kafka
-// that way.
-std::vector<const char*> with_start(int argc, char** argv) {
+// Spellings from other tools. `moldau --config FILE` (or -c) is `moldau start --config FILE`, for
+// harnesses that start Kafka that way.
+std::vector<const char*> usual_spelling(int argc, char** argv) {
   std::vector<const char*> arguments(argv, argv + argc);
   const std::string_view first = argc > 1 ? argv[1] : "";
   if (first == "-c" || first == "--config" || first.starts_with("--config=")) {
     arguments.insert(arguments.begin() + 1, "start");
+  } else if (first == "--version") {
+    arguments[1] = "version";
+  } else if (first == "help") {
+    arguments.erase(arguments.begin() + 1);
+    arguments.push_back("--help");
   }
   return arguments;
 }
@@ -28,7 +33,7 @@ int main(int argc, char** argv) {
   CLI::App app("Moldau: Apache Kafka in C++, one binary");
   app.require_subcommand(1);
   app.footer(
-      "Run `moldau COMMAND --help` for a command's options and examples.\n"
+      "Run `moldau COMMAND --help` or `moldau help COMMAND` for its options and examples.\n"
       "`moldau --config FILE` is short for `moldau start --config FILE`.\n\n"
       "First steps:\n"
       "  moldau start --data-dir data\n"
@@ -57,7 +62,7 @@ int main(int argc, char** argv) {
     return print_candidates(app, {argv + 2, argv + argc});
   }
   if (argc > 1 && argv[1] == kTreeCommand) return print_command_tree(app);
-  const std::vector<const char*> arguments = with_start(argc, argv);
+  const std::vector<const char*> arguments = usual_spelling(argc, argv);
   try {
     app.parse(static_cast<int>(arguments.size()), arguments.data());
   } catch (const CLI::Success& help) {

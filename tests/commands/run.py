@@ -20,6 +20,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 import data
+import habits
 import health
 import metrics
 import nodes
@@ -477,7 +478,7 @@ def dump(commands):
 
 CHECKS = (first_steps, topics, keys_headers_partitions, where_to_begin, groups, codecs, acks,
           names_behind_options, usage,
-          mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS,
+          mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS, *habits.CHECKS,
           benchmark, storage, raw_frames,
           killed_before_a_commit, killed_while_a_group_is_watched, killed_while_producing,
           killed_with_disk_workers_on_three_loops, listeners, dump)

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/units.h"
 #include "config/describe.h"
 
@@ -77,9 +78,9 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
                                      {"no_effect", no_effect}});
     if (options.client.json) continue;
     std::cout << (options.dry_run ? "would set " : "") << change.name << ": "
-              << (setting == nullptr ? "not set" : value_text(*setting)) << " -> "
-              << (change.value ? explained_value(change.name, *change.value)
-                               : value_behind(kind, name, setting))
+              << (setting == nullptr ? "not set" : printable(value_text(*setting))) << " -> "
+              << printable(change.value ? explained_value(change.name, *change.value)
+                                        : value_behind(kind, name, setting))
               << "\n";
     if (!no_effect.empty()) std::cout << "  without effect: " << no_effect << "\n";
   }

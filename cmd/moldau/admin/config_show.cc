@@ -4,6 +4,7 @@
 
 #include "cmd/moldau/admin/config.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/units.h"
 #include "config/layers.h"
 #include "config/table.h"
@@ -67,7 +68,7 @@ config::Scope scope_of(ConfigResource kind) {
 }
 
 void print_long(const Setting& setting) {
-  std::cout << setting.name << " = " << value_text(setting) << "\n";
+  std::cout << printable(setting.name + " = " + value_text(setting)) << "\n";
   if (setting.documentation && !setting.documentation->empty()) {
     std::cout << "  " << *setting.documentation << "\n";
   }
@@ -76,7 +77,7 @@ void print_long(const Setting& setting) {
   for (std::size_t i = 1; i < setting.synonyms.size(); ++i) {
     const auto& behind = setting.synonyms[i];
     std::cout << (i == 1 ? "  without it: " : "  then: ") << behind.name << " = "
-              << explained_value(behind.name, behind.value.value_or("(null)")) << ", "
+              << printable(explained_value(behind.name, behind.value.value_or("(null)"))) << ", "
               << source_text(behind.source) << "\n";
   }
 }

@@ -9,6 +9,8 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/common/units.h"
 #include "cmd/moldau/moves/move_run.h"
 #include "cmd/moldau/usage/value_checks.h"
@@ -74,6 +76,12 @@ rt::Task<> await_brokers(client::Admin* admin, const std::vector<client::TopicOu
   co_await admin->await_metadata(std::move(changed), std::move(test));
 }
 
+rt::Task<> suggest_topics(client::Cluster* cluster, std::vector<client::TopicOutcome>* outcomes) {
+  for (auto& [name, result] : *outcomes) {
+    if (!result) result.error() = co_await with_similar_topic(cluster, name, result.error());
+  }
+}
+
 rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   std::vector<client::NewTopic> topics;
   for (const std::string& name : options.names) {
@@ -104,14 +112,15 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
 
 rt::Task<int> alter(client::Cluster& cluster, const TopicOptions& options) {
   client::Admin admin(cluster);
-  const auto outcomes = co_await admin.create_partitions(topic_names(options), options.partitions,
-                                                         options.only_check);
+  auto outcomes = co_await admin.create_partitions(topic_names(options), options.partitions,
+                                                   options.only_check);
   if (!outcomes) co_return failed(outcomes.error());
   if (!options.only_check) {
     co_await await_brokers(&admin, &*outcomes, [count = options.partitions](const auto& topic) {
       return std::ssize(topic.partitions) >= count;
     });
   }
+  co_await suggest_topics(&cluster, &*outcomes);
   co_return report(*outcomes, options, options.only_check ? "would alter" : "altered",
                    wire::ErrorCode::kNone);
 }
@@ -123,7 +132,9 @@ rt::Task<int> alter_replicas(client::Cluster* cluster, const TopicOptions* optio
   if (!topics) co_return failed(topics.error());
   std::set<base::TopicName> names;
   for (const client::TopicDescription& topic : *topics) {
-    if (!topic.info) co_return failed(topic.info.error());
+    if (!topic.info) {
+      co_return failed(co_await with_similar_topic(cluster, topic.name, topic.info.error()));
+    }
     names.insert(topic.name);
   }
   MoveRequest request{.execute = !options->only_check,
@@ -139,10 +150,11 @@ rt::Task<int> alter_replicas(client::Cluster* cluster, const TopicOptions* optio
 
 rt::Task<int> remove(client::Cluster& cluster, const TopicOptions& options) {
   client::Admin admin(cluster);
-  const auto outcomes = co_await admin.delete_topics(topic_names(options));
+  auto outcomes = co_await admin.delete_topics(topic_names(options));
   if (!outcomes) co_return failed(outcomes.error());
   co_await await_brokers(&admin, &*outcomes,
                          [](const auto& topic) { return topic.partitions.empty(); });
+  if (!options.unless_there) co_await suggest_topics(&cluster, &*outcomes);
   co_return report(*outcomes, options, "deleted", wire::ErrorCode::kUnknownTopicOrPartition);
 }
 
@@ -181,7 +193,7 @@ void print_described(const Described& topic) {
   std::cout << topic.info.name.value() << "  id " << topic.info.id.to_string() << "\n";
   for (const auto& config : topic.configs.configs) {
     if (config.config_source != kTopicSource) continue;
-    std::cout << "  " << config.name << " = " << config.value.value_or("") << "\n";
+    std::cout << "  " << config.name << " = " << printable(config.value.value_or("")) << "\n";
   }
   std::vector<std::string> heads{">PARTITION", ">LEADER", ">EPOCH", "REPLICAS", "ISR"};
   if (!topic.offsets.empty()) heads.insert(heads.end(), {">EARLIEST", ">LATEST"});
@@ -251,7 +263,7 @@ rt::Task<int> describe(client::Cluster& cluster, const TopicOptions& options) {
     const auto described = co_await describe_one(cluster, std::move(topic), options.offsets);
     if (!described) {
       well = false;
-      print_error(described.error().message);
+      failed(co_await with_similar_topic(&cluster, base::TopicName(name), described.error()));
       documents.push_back(
           json::object{{"topic", name}, {"error", wire::to_string(described.error().code)}});
     } else if (options.client.json) {
@@ -268,7 +280,8 @@ void add_topic_alter(CLI::App& topic, Action& action) {
   auto options = std::make_shared<TopicOptions>();
   CLI::App* command = topic.add_subcommand("alter", "Add partitions, or change the replicas");
   options->client.add_to(*command);
-  command->add_option("name", options->names, "Names of the topics")->required();
+  command->add_option("name,--topic", options->names, "Names of the topics; also as --topic")
+      ->required();
   CLI::Option* partitions =
       command
           ->add_option(
@@ -314,7 +327,8 @@ void add_topic(CLI::App& app, Action& action) {
 
   auto made = std::make_shared<TopicOptions>();
   CLI::App* command = add_client_command(*topic, "create", "Create topics", made, &create, action);
-  command->add_option("name", made->names, "Names of the topics")->required();
+  command->add_option("name,--topic", made->names, "Names of the topics; also as --topic")
+      ->required();
   command->add_option("--partitions,-p", made->partitions, "Partitions (default: the cluster's)")
       ->check(above_zero());
   command
@@ -342,7 +356,8 @@ void add_topic(CLI::App& app, Action& action) {
   command = add_client_command(*topic, "describe", "Show partitions, replicas and settings", told,
                                &describe, action);
   told->client.add_watch_to(*command);
-  command->add_option("name", told->names, "Names of the topics")->required();
+  command->add_option("name,--topic", told->names, "Names of the topics; also as --topic")
+      ->required();
   command->add_flag("--offsets", told->offsets, "First and next offset of each partition");
   command->footer("Example:\n  moldau topic describe orders --offsets");
 
@@ -352,7 +367,8 @@ void add_topic(CLI::App& app, Action& action) {
   auto gone = std::make_shared<TopicOptions>();
   command = add_client_command(*topic, "delete", "Delete topics and their records", gone, &remove,
                                action);
-  command->add_option("name", gone->names, "Names of the topics")->required();
+  command->add_option("name,--topic", gone->names, "Names of the topics; also as --topic")
+      ->required();
   command->add_flag("--if-exists", gone->unless_there, "A topic that is not there is no error");
   command->footer("Example:\n  moldau topic delete orders --if-exists");
 }

@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -120,16 +121,16 @@ void print_cuts(const TrimPlan& plan, const TrimOptions& options, bool done) {
 }
 
 rt::Task<int> trim_topic(client::Cluster& cluster, const TrimOptions& options) {
-  const auto before = parse_start(options.before);
-  if (!before) {
-    print_error("--before " + options.before + ": " + std::string(kStartForms));
-    co_return kExitUsage;
-  }
+  const auto before = parse_start("--before", options.before, cluster.loop().wall_now());
+  if (!before) co_return failed(before.error());
+  const base::TopicName name(options.name);
   client::Admin admin(cluster);
-  const auto described = co_await admin.describe_topics({base::TopicName(options.name)});
+  const auto described = co_await admin.describe_topics({name});
   if (!described) co_return failed(described.error());
   const ClientResult<client::TopicInfo>& topic = described->front().info;
-  if (!topic) co_return failed(topic.error());
+  if (!topic) co_return failed(co_await with_similar_topic(&cluster, name, topic.error()));
+  const auto plausible = co_await reject_time_as_offset(&cluster, *before, {name});
+  if (!plausible) co_return failed(plausible.error());
   auto plan = co_await plan_trim(cluster, options, *topic, *before);
   if (!plan) co_return failed(plan.error());
   if (options.execute) co_await carry_out(cluster, *topic, *plan);
@@ -145,14 +146,15 @@ void add_topic_trim(CLI::App& topic, Action& action) {
   auto options = std::make_shared<TrimOptions>();
   CLI::App* command = add_client_command(topic, "trim", "Delete the oldest records of a topic",
                                          options, &trim_topic, action);
-  command->add_option("name", options->name, "Name of the topic")->required();
+  command->add_option("name,--topic", options->name, "Name of the topic; also as --topic")
+      ->required();
   command->add_option("--partition,-p", options->partitions, "Only these partitions (default: all)")
       ->allow_extra_args(false)
       ->check(zero_or_more());
   command
       ->add_option("--before", options->before,
                    "Delete what lies before this: an offset, end, -N (keep the last N of each "
-                   "partition), @MILLISECONDS or an ISO time")
+                   "partition), @MILLISECONDS, an ISO time or one like -7d")
       ->required();
   CLI::Option* execute =
       command->add_flag("--execute", options->execute, "Do it; without this it is only shown");

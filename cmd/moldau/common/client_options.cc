@@ -16,10 +16,14 @@ constexpr std::uint16_t kDefaultPort = 9092;
 constexpr auto kPatience = std::chrono::seconds(5);
 constexpr auto kInterruptionTime = std::chrono::seconds(2);
 
-std::expected<rt::Endpoint, std::string> parse_endpoint(const std::string& text) {
+std::expected<rt::Endpoint, std::string> parse_endpoint(std::string text) {
   const auto wrong = [&] {
     return std::unexpected("--bootstrap " + text + ": write host:port, for example localhost:9092");
   };
+  // Kafka's clients ignore a listener's name, as in PLAINTEXT://host:9092.
+  if (const std::size_t scheme = text.find("://"); scheme != std::string::npos) {
+    text.erase(0, scheme + 3);
+  }
   const std::size_t bracket = text.find(']');
   const std::size_t colon = text.find(':', bracket == std::string::npos ? 0 : bracket);
   std::string host = text.substr(0, colon);
@@ -64,7 +68,7 @@ void ClientOptions::add_to(CLI::App& command, bool with_json) {
   bootstrap = from_environment != nullptr ? from_environment : "127.0.0.1:9092";
   const CLI::Option* where =
       command
-          .add_option("--bootstrap,-b", bootstrap,
+          .add_option("--bootstrap,--bootstrap-server,-b", bootstrap,
                       "Brokers to ask first, host:port with commas between (or MOLDAU_BOOTSTRAP)")
           ->capture_default_str();
   const CLI::Option* timeout =

@@ -13,6 +13,7 @@
 
 #include "client/cluster.h"
 #include "cmd/moldau/command.h"
+#include "config/properties.h"
 #include "io/runtime.h"
 #include "rt/stop.h"
 
@@ -33,7 +34,8 @@ struct ClientOptions {
 
  private:
   void add_profile_to(CLI::App& command, const CLI::Option* where, const CLI::Option* timeout);
-  void use_profile(const std::string& name, bool with_bootstrap, bool with_timeout);
+  void use_settings(const std::string& source, const config::Properties& settings,
+                    bool with_bootstrap, bool with_timeout);
 
   std::string profile_;
   bool settled_ = false;  // the command line has said where the cluster is

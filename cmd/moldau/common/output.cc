@@ -13,14 +13,22 @@
 
 #include <fmt/core.h>
 
+#include "cmd/moldau/common/text_escape.h"
+
 namespace moldau::cmd {
 namespace {
 
 constexpr std::string_view kPlain = "\x1b[0m";
 constexpr std::int64_t kMillisecondsPerSecond = 1000;
 
+// In characters; the text is UTF-8.
+std::size_t width_of(const std::string& text) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(text, [](char byte) { return (byte & 0xC0) != 0x80; }));
+}
+
 std::string padded(const std::string& text, std::size_t width, bool right) {
-  const std::string space(width - std::min(width, text.size()), ' ');
+  const std::string space(width - std::min(width, width_of(text)), ' ');
   return right ? space + text : text + space;
 }
 
@@ -38,10 +46,13 @@ void append_json(const boost::json::value& value, std::string& text) {
     text += '{';
     for (const auto& [name, member] : *object) {
       if (text.back() != '{') text += ',';
-      text += boost::json::serialize(boost::json::string(name)) + ':';
+      append_json_string(with_valid_utf8(name), text);
+      text += ':';
       append_json(member, text);
     }
     text += '}';
+  } else if (const auto* string = value.if_string()) {
+    append_json_string(with_valid_utf8(*string), text);
   } else {
     text += boost::json::serialize(value);
   }
@@ -69,6 +80,7 @@ Table::Table(std::vector<std::string> heads) : heads_(std::move(heads)) {
 
 void Table::add(std::vector<std::string> row) {
   row.resize(heads_.size());
+  for (std::string& cell : row) cell = printable(cell);
   rows_.push_back(std::move(row));
 }
 
@@ -76,7 +88,7 @@ void Table::print() const {
   std::vector<std::size_t> widths;
   for (const std::string& head : heads_) widths.push_back(head.size());
   for (const auto& row : rows_) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
   }
   const auto line = [&](const std::vector<std::string>& cells) {
     std::string text;
@@ -105,7 +117,9 @@ void print_json(const boost::json::value& document) {
 
 void print_error(std::string_view message) {
   std::cout.flush();
-  std::cerr << "moldau: " << message << "\n";
+  std::string line = "moldau: ";
+  append_escaped(message, Escape::kTerminal, line);
+  std::cerr << line << "\n";
 }
 
 std::string human_bytes(double bytes) {
@@ -145,27 +159,6 @@ std::string iso_time(base::Timestamp time) {
   return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", parts.tm_year + 1900,
                      parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
                      time.value() % kMillisecondsPerSecond);
-}
-
-std::optional<base::Timestamp> parse_iso_time(const std::string& text) {
-  std::tm parts{};
-  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::int64_t milliseconds = 0;
-  if (rest == nullptr) {
-    parts = {};
-    rest = strptime(text.c_str(), "%Y-%m-%d", &parts);
-    if (rest == nullptr) return std::nullopt;
-  } else if (*rest == '.') {
-    std::int64_t scale = kMillisecondsPerSecond;
-    for (++rest; *rest >= '0' && *rest <= '9'; ++rest) {
-      scale /= 10;
-      milliseconds += (*rest - '0') * scale;
-    }
-  }
-  if (*rest == 'Z') ++rest;
-  if (*rest != '\0') return std::nullopt;
-  return base::Timestamp(static_cast<std::int64_t>(timegm(&parts)) * kMillisecondsPerSecond +
-                         milliseconds);
 }
 
 std::string base64(base::Bytes bytes) {

@@ -24,6 +24,7 @@ class Table {
  public:
   // A head that starts with '>' makes a column of numbers: aligned to the right.
   explicit Table(std::vector<std::string> heads);
+  // Control characters and what is not UTF-8 are escaped.
   void add(std::vector<std::string> row);
   // To standard output.
   void print() const;
@@ -34,10 +35,10 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
 };
 
-// On one line; numbers as people write them, 17.5 and not 1.75E1.
+// On one line and always UTF-8; numbers as people write them, 17.5 and not 1.75E1.
 [[nodiscard]] std::string json_text(const boost::json::value& document);
 void print_json(const boost::json::value& document);
-// "moldau: <message>" on standard error.
+// "moldau: <message>" on standard error, with control characters escaped.
 void print_error(std::string_view message);
 
 // "12.3 MB", "950 B"; decimal units.
@@ -48,8 +49,6 @@ void print_error(std::string_view message);
 [[nodiscard]] std::string human_duration(base::Duration duration);
 // "2026-01-31T12:00:00.123Z"; empty for none.
 [[nodiscard]] std::string iso_time(base::Timestamp time);
-// What iso_time() prints, also without the fraction or the time of day; in UTC.
-[[nodiscard]] std::optional<base::Timestamp> parse_iso_time(const std::string& text);
 
 [[nodiscard]] std::string base64(base::Bytes bytes);
 [[nodiscard]] bool is_utf8(base::Bytes bytes);

@@ -31,5 +31,20 @@ TEST(Output, JsonIsAsPeopleWriteIt) {
   EXPECT_EQ(json_text(boost::json::value(std::nan(""))), "null");
 }
 
+TEST(Output, JsonIsUtf8AndHasNoControlCharacters) {
+  EXPECT_EQ(json_text(boost::json::object{{"caf\xe9", "\xc3\xa9\x1b\xc2\x9b\xe2\x82"}}),
+            "{\"caf\xef\xbf\xbd\":\"\xc3\xa9\\u001b\\u009b\xef\xbf\xbd\xef\xbf\xbd\"}");
+}
+
+TEST(Output, ACellStaysInItsColumn) {
+  Table table({"NAME", "X"});
+  table.add({"\x1b[2J\n", "1"});
+  table.add({"Z\xc3\xbcrich\\", "2"});
+  testing::internal::CaptureStdout();
+  table.print();
+  EXPECT_TRUE(
+      testing::internal::GetCapturedStdout().ends_with("\n\\x1b[2J\\n  1\nZ\xc3\xbcrich\\    2\n"));
+}
+
 }  // namespace
 }  // namespace moldau::cmd

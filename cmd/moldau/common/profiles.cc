@@ -3,7 +3,10 @@
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
+#include "base/result.h"
+#include "base/text_file.h"
 #include "config/value.h"
 
 namespace moldau::cmd {
@@ -30,9 +33,27 @@ std::expected<config::Properties, std::string> parse_settings(std::string_view t
                          parsed.error().message);
 }
 
+// The name in "[name]" or "[name] # comment"; nothing when other text follows.
+std::optional<std::string_view> heading_name(std::string_view line) {
+  const std::size_t close = line.find(']');
+  if (close == std::string_view::npos) return std::nullopt;
+  const std::string_view rest = config::trim(line.substr(close + 1));
+  if (!rest.empty() && !std::string_view("#;!").contains(rest.front())) return std::nullopt;
+  return config::trim(line.substr(1, close - 1));
+}
+
+bool goes_on_in_next_line(std::string_view line) {
+  if (line.starts_with('#') || line.starts_with('!')) return false;
+  return (line.size() - (line.find_last_not_of('\\') + 1)) % 2 == 1;
+}
+
 }  // namespace
 
 std::expected<Profiles, std::string> parse_profiles(std::string_view text) {
+  const auto decoded = base::decode_text_file(text);
+  if (!decoded) return std::unexpected("the file " + decoded.error());
+  text = *decoded;
+  bool continued = false;  // An IPv6 address may begin such a line.
   Profiles profiles;
   std::string name;
   std::string section;
@@ -52,12 +73,16 @@ std::expected<Profiles, std::string> parse_profiles(std::string_view text) {
     const std::string_view line = config::trim(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     ++number;
-    if (!line.starts_with('[') || !line.ends_with(']')) {
+    if (std::exchange(continued, goes_on_in_next_line(line)) || !line.starts_with('[')) {
       section += std::string(line) + "\n";
       continue;
     }
     if (auto ended = end_section(); !ended) return std::unexpected(ended.error());
-    name = config::trim(line.substr(1, line.size() - 2));
+    const auto next_name = heading_name(line);
+    if (!next_name) {
+      return std::unexpected("line " + std::to_string(number) + ": write a heading as [name]");
+    }
+    name = *next_name;
     if (name.empty()) {
       return std::unexpected("line " + std::to_string(number) + ": a profile needs a name");
     }
@@ -77,21 +102,24 @@ std::string profiles_path() {
   return std::string(home == nullptr ? "" : home) + "/.config/moldau/profiles";
 }
 
+std::expected<config::Properties, std::string> read_client_properties(const std::string& path) {
+  const auto bytes = text_of_file(path);
+  if (!bytes) return std::unexpected("cannot read " + path);
+  const auto text = base::decode_text_file(*bytes);
+  if (!text) return std::unexpected(path + " " + text.error());
+  auto settings = parse_settings(*text, 0);
+  if (!settings) return std::unexpected(path + ", " + settings.error());
+  return settings;
+}
+
 std::expected<std::optional<config::Properties>, std::string> find_profile(
     const std::string& name) {
-  const bool is_file = name.find('/') != std::string::npos;
-  const std::string path = is_file ? name : profiles_path();
+  if (name.contains('/')) return TRY(read_client_properties(name));
+  const std::string path = profiles_path();
   const auto text = text_of_file(path);
   const bool optional = name == kDefaultProfile;
   if (!text && optional) return std::nullopt;
-  if (!text) {
-    return std::unexpected("cannot read " + path + (is_file ? "" : ", where profiles are kept"));
-  }
-  if (is_file) {
-    auto settings = parse_settings(*text, 0);
-    if (!settings) return std::unexpected(path + ", " + settings.error());
-    return std::move(*settings);
-  }
+  if (!text) return std::unexpected("cannot read " + path + ", where profiles are kept");
   auto profiles = parse_profiles(*text);
   if (!profiles) return std::unexpected(path + ", " + profiles.error());
   const auto found = profiles->find(name);

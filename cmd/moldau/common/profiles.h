@@ -29,6 +29,10 @@ using Profiles = std::map<std::string, config::Properties, std::less<>>;
 // MOLDAU_PROFILES, else moldau/profiles in the user's folder for settings.
 [[nodiscard]] std::string profiles_path();
 
+// A client.properties.
+[[nodiscard]] std::expected<config::Properties, std::string> read_client_properties(
+    const std::string& path);
+
 // Nothing when it is the default one and nobody wrote it. A name with a slash is a file of its own:
 // a client.properties.
 [[nodiscard]] std::expected<std::optional<config::Properties>, std::string> find_profile(

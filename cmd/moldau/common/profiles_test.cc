@@ -22,6 +22,21 @@ TEST(Profiles, EachSectionHoldsSettingsOfKafkasClients) {
   EXPECT_EQ(profiles->at("production").get("request.timeout.ms"), "60000");
 }
 
+TEST(Profiles, AHeadingIsNeverTakenForASetting) {
+  const auto profiles = parse_profiles(
+      "\xef\xbb\xbf[dev]\r\n"
+      "bootstrap.servers=dev:1,\\\r\n"
+      "  [::1]:2\r\n"
+      "# C:\\\r\n"
+      "[prod] # careful [sic]\r\n"
+      "bootstrap.servers=prod:1\r\n");
+  ASSERT_TRUE(profiles.has_value()) << profiles.error();
+  EXPECT_EQ(profiles->at("dev").get("bootstrap.servers"), "dev:1,[::1]:2");
+  EXPECT_EQ(profiles->at("prod").get("bootstrap.servers"), "prod:1");
+  EXPECT_EQ(parse_profiles("[dev]\n[prod\n").error(), "line 2: write a heading as [name]");
+  EXPECT_EQ(parse_profiles("[dev]\n[prod] careful\n").error(), "line 2: write a heading as [name]");
+}
+
 TEST(Profiles, AnErrorNamesTheLine) {
   EXPECT_EQ(parse_profiles("bootstrap.servers=a:1\n[x]\n").error(),
             "line 1: settings belong under a [name]");

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
@@ -109,6 +110,22 @@ void append_escaped(std::string_view text, Escape escape, std::string& out) {
 std::string escaped(std::string_view text) {
   std::string out;
   append_escaped(text, Escape::kAll, out);
+  return out;
+}
+
+std::string printable(std::string_view text) {
+  std::string out;
+  append_escaped(text, Escape::kLine, out);
+  return out;
+}
+
+std::string with_valid_utf8(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const std::string_view character = first_character(text);
+    text.remove_prefix(character.size());
+    out += is_utf8(base::as_bytes(character)) ? character : base::kUtf8Replacement;
+  }
   return out;
 }
 

@@ -6,9 +6,9 @@
 
 #include "client/group_admin.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/group/group_lag.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/group/group_lag.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -62,7 +62,7 @@ std::optional<base::Duration> behind(const PartitionLag& lag, base::Timestamp no
 void print_group(const GroupLag& lag, base::Timestamp now) {
   const auto& group = lag.group;
   std::cout << escaped(group.id.value()) << "  " << group.state;
-  if (!group.assignor.empty()) std::cout << ", " << group.assignor;
+  if (!group.assignor.empty()) std::cout << ", " << escaped(group.assignor);
   std::cout << ", " << group.members.size() << (group.members.size() == 1 ? " member" : " members")
             << "\n";
   Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">END", ">LAG", ">BEHIND", "MEMBER", "HOST"});
@@ -150,17 +150,18 @@ void add_reset(CLI::App& group, Action& action) {
   CLI::App* command =
       add_client_command(group, "reset", "Let a stopped group go on from somewhere else", options,
                          reset_group, action);
-  command->add_option("name", options->names, "Name of the group")->required()->expected(1);
+  command->add_option("name,--group", options->names, "Name of the group; also as --group")
+      ->required()
+      ->expected(1);
   command
       ->add_option("--topic,-t", options->topics,
                    "Only these, TOPIC or TOPIC:0,2 (default: all that the group committed)")
       ->allow_extra_args(false)
       ->type_name("TOPIC[:PARTITIONS]");
   CLI::Option_group* where = command->add_option_group("Where to");
-  where->add_option(
-      "--to", options->to,
-      "beginning, end, committed, an offset, -N (the last N), @MILLISECONDS or an ISO "
-      "time");
+  where->add_option("--to", options->to,
+                    "beginning, end, committed, an offset, -N (the last N), @MILLISECONDS, an ISO "
+                    "time or one like -1h");
   where->add_option("--shift", options->shift, "So many records on, or back when negative");
   where
       ->add_option("--ago", options->ago_seconds,
@@ -189,7 +190,9 @@ void add_watch(CLI::App& group, Action& action) {
   CLI::App* command = group.add_subcommand(
       "watch", "Tell what happens in a group: who comes and goes, who gets what, how it keeps up");
   options->client.add_to(*command);
-  command->add_option("name", options->names, "Name of the group")->required()->expected(1);
+  command->add_option("name,--group", options->names, "Name of the group; also as --group")
+      ->required()
+      ->expected(1);
   command->add_option("--interval", options->interval_seconds, "Seconds from one look to the next")
       ->capture_default_str()
       ->check(above_zero());
@@ -222,7 +225,8 @@ void add_group(CLI::App& app, Action& action) {
       add_client_command(*group, "describe", "Show how far a group is behind, and who reads what",
                          told, describe_groups, action);
   told->client.add_watch_to(*command);
-  command->add_option("name", told->names, "Names of the groups")->required();
+  command->add_option("name,--group", told->names, "Names of the groups; also as --group")
+      ->required();
   command->footer("Example:\n  moldau group describe billing --json");
 
   add_watch(*group, action);
@@ -232,14 +236,17 @@ void add_group(CLI::App& app, Action& action) {
   command = add_client_command(*group, "export",
                                "Print a group's offsets as lines that reset --file reads", exported,
                                export_group, action);
-  command->add_option("name", exported->names, "Name of the group")->required()->expected(1);
+  command->add_option("name,--group", exported->names, "Name of the group; also as --group")
+      ->required()
+      ->expected(1);
   command->footer("Example:\n  moldau group export billing >billing.csv");
 
   auto gone = std::make_shared<GroupOptions>();
   command =
       add_client_command(*group, "delete", "Delete groups that have no members, with their offsets",
                          gone, delete_groups, action);
-  command->add_option("name", gone->names, "Names of the groups")->required();
+  command->add_option("name,--group", gone->names, "Names of the groups; also as --group")
+      ->required();
   command
       ->add_option(
           "--topic,-t", gone->topics,

@@ -5,14 +5,17 @@
 #include <iostream>
 #include <map>
 #include <set>
+#include <sstream>
 
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/group_admin.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/group/group.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/group/group.h"
+#include "cmd/moldau/group/offsets_file.h"
 
 namespace moldau::cmd {
 namespace {
@@ -46,7 +49,7 @@ rt::Task<ClientResult<std::vector<base::TopicPartition>>> wanted_partitions(
   for (const std::string& text : options.topics) {
     auto named = CO_TRY(parse_partitions(text));
     if (named.empty()) {
-      const client::TopicInfo topic = CO_TRY(co_await cluster.topic(base::TopicName(text)));
+      const client::TopicInfo topic = CO_TRY(co_await find_topic(&cluster, base::TopicName(text)));
       for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
         named.push_back(
             {.topic = topic.name, .partition = base::PartitionIndex(static_cast<std::int32_t>(i))});
@@ -59,23 +62,12 @@ rt::Task<ClientResult<std::vector<base::TopicPartition>>> wanted_partitions(
 
 ClientResult<Offsets> read_offsets_file(const std::string& path) {
   std::ifstream in(path);
-  Offsets offsets;
-  std::string line;
-  for (std::size_t number = 1; std::getline(in, line); ++number) {
-    if (CLI::detail::trim(line).empty()) continue;
-    const auto parts = CLI::detail::split(line, ',');
-    const auto partition = parts.size() == 3 ? parse_number(parts[1]) : std::nullopt;
-    const auto offset = parts.size() == 3 ? parse_number(parts[2]) : std::nullopt;
-    if (!partition || !offset || *partition < 0 || *offset < 0) {
-      return wrong_usage(path + ", line " + std::to_string(number) +
-                         ": write TOPIC,PARTITION,OFFSET");
-    }
-    offsets[{.topic = base::TopicName(parts[0]),
-             .partition = base::PartitionIndex(static_cast<std::int32_t>(*partition))}] =
-        base::Offset(*offset);
-  }
-  if (offsets.empty()) return wrong_usage(path + " names no offset");
-  return offsets;
+  if (!in) return wrong_usage("cannot read " + path);
+  std::ostringstream bytes;
+  bytes << in.rdbuf();
+  auto offsets = parse_offsets_file(bytes.str());
+  if (!offsets) return wrong_usage(path + offsets.error());
+  return std::move(*offsets);
 }
 
 ClientResult<client::StartAt> start_of(const GroupOptions& options, base::Timestamp now) {
@@ -84,8 +76,7 @@ ClientResult<client::StartAt> start_of(const GroupOptions& options, base::Timest
     return client::StartAt{.kind = client::StartAt::Kind::kTimestamp,
                            .value = std::max<std::int64_t>(0, now.value() - ago.count())};
   }
-  if (const auto start = parse_start(options.to)) return *start;
-  return wrong_usage("--to " + options.to + ": " + std::string(kStartForms) + ", or committed");
+  return parse_start("--to", options.to, now, std::string(kStartForms) + ", or committed");
 }
 
 // From where the group is: as it is, or some records on or back.
@@ -110,6 +101,9 @@ rt::Task<ClientResult<Offsets>> new_offsets(client::Cluster& cluster, const Grou
   if (options.shift) co_return shifted(wanted, committed, *options.shift);
   if (options.to == "committed") co_return shifted(wanted, committed, 0);
   const client::StartAt start = CO_TRY(start_of(options, cluster.loop().wall_now()));
+  std::set<base::TopicName> topics;
+  for (const base::TopicPartition& partition : wanted) topics.insert(partition.topic);
+  CO_TRY(co_await reject_time_as_offset(&cluster, start, {topics.begin(), topics.end()}));
   client::Consumer consumer(cluster, {});  // finds offsets; it is never asked for records
   Offsets offsets;
   for (const base::TopicPartition& partition : wanted) {
@@ -125,7 +119,7 @@ rt::Task<ClientResult<void>> keep_in_range(client::Cluster& cluster, Offsets& of
   for (const auto& [partition, offset] : offsets) names.insert(partition.topic);
   client::Admin admin(cluster);
   for (const base::TopicName& name : names) {
-    const client::TopicInfo topic = CO_TRY(co_await cluster.topic(name));
+    const client::TopicInfo topic = CO_TRY(co_await find_topic(&cluster, name));
     const auto ranges = co_await admin.offsets(topic);
     for (auto& [partition, offset] : offsets) {
       if (partition.topic != name) continue;

@@ -8,8 +8,8 @@
 
 #include "base/endian.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/records/record_json.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/records/record_json.h"
 #include "record/control.h"
 #include "record/reader.h"
 #include "wire/printer.h"
@@ -191,7 +191,7 @@ bool BatchDumper::print_records(const record::BatchView& batch) {
       append_record_json({}, record, line);
       std::cout << line << "\n";
     } else if (decode) {
-      std::cout << "  " << record.offset.value() << "  " << text << "\n";
+      std::cout << "  " << record.offset.value() << "  " << printable(text) << "\n";
     } else {
       const auto shown = [escape](const std::optional<base::Bytes>& bytes) {
         if (!bytes) return std::string("null");

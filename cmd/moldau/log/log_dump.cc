@@ -4,15 +4,17 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <unistd.h>
 
 #include <fmt/core.h>
 
 #include "base/endian.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/log/dump_batches.h"
-#include "cmd/moldau/log/log_check.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/run_on_loop.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/log/dump_batches.h"
+#include "cmd/moldau/log/log_check.h"
 #include "logstate/aborted_txn.h"
 #include "logstate/producer_snapshot.h"
 #include "rt/disk.h"
@@ -181,7 +183,10 @@ class LogDump {
       print_json(json::object{{"file", path}, {"text", content.text()}});
       return true;
     }
-    std::cout << content.text();
+    std::string text;
+    append_escaped(content.text(), is_terminal(STDOUT_FILENO) ? Escape::kTerminal : Escape::kNone,
+                   text);
+    std::cout << text;
     if (!content.text().ends_with('\n')) std::cout << "\n";
     return true;
   }

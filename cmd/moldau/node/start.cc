@@ -101,6 +101,11 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
     LOG_ERROR(loop.log(), "server", "cannot start: {error}", started.error());
     co_return false;
   }
+  for (const config::Listener& listener : node.config().network.advertised_broker_listeners) {
+    const std::string host = listener.host.empty() ? loop.net().host_name() : listener.host;
+    LOG_INFO(loop.log(), "server", "clients connect to {address} (listener {listener})",
+             rt::Endpoint{host, listener.port}.to_string(), listener.name);
+  }
   scope.spawn(wait_for_failure(node, scope.token(), end, failed));
   tell_service_manager(loop.log(), "READY=1");
   co_await end.wait();

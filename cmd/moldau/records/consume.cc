@@ -1,12 +1,13 @@
 // moldau consume: records of a topic on standard output.
 #include <memory>
+#include <set>
 #include <unistd.h>
 
-#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/records/consume_run.h"
+#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/records/consume_run.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -18,7 +19,7 @@ constexpr std::string_view kKeyFormat = "%k\\t%s\\n";
 
 struct ConsumeOptions {
   ClientOptions client;
-  std::string topic;
+  std::vector<std::string> topics;
   std::vector<std::int32_t> partitions;
   std::string group;
   std::string from = "end";
@@ -47,20 +48,24 @@ Escape escape_of(const ConsumeOptions& options) {
   return is_terminal(STDOUT_FILENO) && !options.raw ? Escape::kTerminal : Escape::kNone;
 }
 
-std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options) {
-  ConsumePlan plan{.topic = base::TopicName(options.topic),
+std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
+                                                base::Timestamp now) {
+  const std::set<base::TopicName> topics(options.topics.begin(), options.topics.end());
+  ConsumePlan plan{.topics = {topics.begin(), topics.end()},
                    .partitions = {options.partitions.begin(), options.partitions.end()},
                    .group = options.group};
   plan.count = options.count;
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
+  plan.say_waiting = !options.quiet && is_terminal(STDERR_FILENO);
   plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
-  const auto from = parse_start(options.from);
-  if (!from) return std::unexpected("--from " + options.from + ": " + std::string(kStartForms));
+  const auto from = parse_start("--from", options.from, now);
+  if (!from) return std::unexpected(from.error().message);
   plan.from = *from;
   const std::string& until = options.exit ? "end" : options.until;
   if (!until.empty()) {
-    plan.until = parse_start(until);
-    if (!plan.until) return std::unexpected("--until " + until + ": " + std::string(kStartForms));
+    const auto end = parse_start("--until", until, now);
+    if (!end) return std::unexpected(end.error().message);
+    plan.until = *end;
   }
   if (!options.client.json)
     plan.format = TRY(RecordFormat::parse(format_of(options), escape_of(options)));
@@ -69,7 +74,7 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options) {
 
 rt::Task<int> consume(client::Cluster& cluster, const ConsumeOptions& options,
                       rt::StopToken interrupted) {
-  auto plan = plan_of(options);
+  auto plan = plan_of(options, cluster.loop().wall_now());
   if (!plan) {
     print_error(plan.error());
     co_return kExitUsage;
@@ -83,7 +88,9 @@ rt::Task<int> consume(client::Cluster& cluster, const ConsumeOptions& options,
 }
 
 void add_range(CLI::App& command, ConsumeOptions& options) {
-  command.add_option("topic", options.topic, "Topic to read")->required();
+  command.add_option("topic,--topic", options.topics, "Topics to read; also as --topic")
+      ->required()
+      ->delimiter(',');
   CLI::Option* partitions =
       command
           .add_option("--partition,-p", options.partitions, "Only these partitions (default: all)")
@@ -94,16 +101,23 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
                   "Read as a member of this group: on from what it committed, --from where there "
                   "is nothing; commits what is written")
       ->excludes(partitions);
+  CLI::Option* from =
+      command
+          .add_option(
+              "--from,-f", options.from,
+              "beginning, end, an offset, -N (the last N of each partition), @MILLISECONDS, "
+              "an ISO time or one like -1h")
+          ->capture_default_str();
   command
-      .add_option("--from,-f", options.from,
-                  "beginning, end, an offset, -N (the last N of each partition), @MILLISECONDS or "
-                  "an ISO time")
-      ->capture_default_str();
+      .add_flag_callback(
+          "--from-beginning", [&options] { options.from = "beginning"; },
+          "The same as --from beginning")
+      ->excludes(from);
   CLI::Option* until = command.add_option(
       "--until,-u", options.until,
       "Stop before this, written as for --from; end is the one that the topic has at the start");
   command.add_flag("--exit,-e", options.exit, "The same as --until end")->excludes(until);
-  command.add_option("--count,-n", options.count, "Stop after so many records");
+  command.add_option("--count,--max-messages,-n", options.count, "Stop after so many records");
   command
       .add_option("--key,-k", options.keys,
                   "Only records with this key; * stands for anything, \\* for a star")
@@ -134,13 +148,14 @@ void add_output(CLI::App& command, ConsumeOptions& options) {
 
 void add_consume(CLI::App& app, Action& action) {
   auto options = std::make_shared<ConsumeOptions>();
-  CLI::App* command = app.add_subcommand("consume", "Print the records of a topic");
+  CLI::App* command = app.add_subcommand("consume", "Print the records of topics");
   options->client.add_to(*command);
   add_range(*command, *options);
   add_output(*command, *options);
   command->footer(
       "Examples:\n"
       "  moldau consume hello --from beginning --exit\n"
+      "  moldau consume orders refunds --from -1h --format '%t %s\\n'\n"
       "  moldau consume orders --from -10 --exit --json\n"
       "  moldau consume orders -p 0 --from 2026-01-31T12:00:00Z --format '%o %k: %s\\n'\n"
       "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"

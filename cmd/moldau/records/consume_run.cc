@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/records/record_json.h"
 
 namespace moldau::cmd {
@@ -36,15 +38,27 @@ ConsumeRun::ConsumeRun(client::Cluster& cluster, ConsumePlan plan, rt::StopToken
       progress_(cluster.loop(), plan_.progress) {}
 
 rt::Task<ClientResult<void>> ConsumeRun::run() {
-  Result result = plan_.group.empty() ? co_await read_topic() : co_await read_as_member();
+  CO_TRY(co_await check_plan());
+  Result result = plan_.group.empty() ? co_await read_topics() : co_await read_as_member();
   co_await out_.finish();
   progress_.clear();
   co_return result;
 }
 
-rt::Task<ClientResult<void>> ConsumeRun::read_topic() {
+rt::Task<ClientResult<void>> ConsumeRun::check_plan() {
+  // A group may read a topic that is not there, and would get no partitions and no word about it.
+  for (const base::TopicName& topic : plan_.topics) CO_TRY(co_await find_topic(cluster_, topic));
+  CO_TRY(co_await reject_time_as_offset(cluster_, plan_.from, plan_.topics));
+  if (plan_.until) CO_TRY(co_await reject_time_as_offset(cluster_, *plan_.until, plan_.topics));
+  co_return {};
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
   client::Consumer consumer(*cluster_, {});
-  Result result = co_await consumer.assign(plan_.topic, plan_.partitions, plan_.from);
+  Result result;
+  for (const base::TopicName& topic : plan_.topics) {
+    if (result) result = co_await consumer.assign(topic, plan_.partitions, plan_.from);
+  }
   if (result) result = co_await set_end(consumer);
   while (result && !over(consumer)) result = co_await step(consumer);
   // Ends the fetch that waits for more.
@@ -56,10 +70,8 @@ rt::Task<ClientResult<void>> ConsumeRun::read_topic() {
 // --- In a group ---------------------------------------------------------------------------------
 
 rt::Task<ClientResult<void>> ConsumeRun::read_as_member() {
-  // A group may read a topic that is not there, and would get no partitions and no word about it.
-  CO_TRY(co_await cluster_->topic(plan_.topic));
   client::GroupMember member(*cluster_,
-                             {.group = base::GroupId(plan_.group), .topics = {plan_.topic}});
+                             {.group = base::GroupId(plan_.group), .topics = plan_.topics});
   Result result;
   while (result && member.must_join() && !enough()) {
     result = co_await member.join(interrupted_);
@@ -174,6 +186,10 @@ rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
     co_await out_.flush();
     batch = CO_TRY(co_await consumer.poll(loop.now() + kPollTime));
   }
+  if (!batch && !over(consumer)) {
+    out_.check_reader();
+    if (printed_ == 0 && consumer.caught_up()) say_waiting();
+  }
   if (batch) CO_TRY(print(*batch));
   if (out_.text().size() >= kFlushBytes) co_await out_.flush();
   if (progress_.due()) show_progress(consumer);
@@ -201,6 +217,14 @@ ClientResult<void> ConsumeRun::print(client::ConsumedBatch& batch) {
   }
   if (!plan_.group.empty()) positions_[batch.partition()] = next;
   return {};
+}
+
+void ConsumeRun::say_waiting() {
+  if (!std::exchange(plan_.say_waiting, false)) return;
+  progress_.clear();
+  const bool from_end = plan_.from.kind == Start::kLatest && plan_.group.empty();
+  print_error(std::string("waiting for new records; ") +
+              (from_end ? "--from-beginning shows the old ones too, " : "") + "Ctrl-C ends");
 }
 
 void ConsumeRun::show_progress(const client::Consumer& consumer) {

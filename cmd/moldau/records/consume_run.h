@@ -1,4 +1,4 @@
-// What `moldau consume` does once its options are understood: reads a topic, or its share of it as
+// What `moldau consume` does once its options are understood: reads topics, or its share of them as
 // a member of a group, and prints the records that pass the filter.
 #pragma once
 
@@ -10,8 +10,8 @@
 
 #include "client/consumer.h"
 #include "client/group_member.h"
-#include "cmd/moldau/records/output_stream.h"
 #include "cmd/moldau/common/progress_line.h"
+#include "cmd/moldau/records/output_stream.h"
 #include "cmd/moldau/records/record_filter.h"
 #include "cmd/moldau/records/record_format.h"
 #include "rt/stop.h"
@@ -19,8 +19,8 @@
 namespace moldau::cmd {
 
 struct ConsumePlan {
-  base::TopicName topic;
-  std::vector<base::PartitionIndex> partitions;  // empty: all
+  std::vector<base::TopicName> topics;
+  std::vector<base::PartitionIndex> partitions;  // of each topic; empty: all
   std::string group;                             // empty: outside of any
   client::StartAt from;                          // of a group: where it has committed nothing
   std::optional<client::StartAt> until;
@@ -28,6 +28,7 @@ struct ConsumePlan {
   RecordFilter filter;
   std::optional<RecordFormat> format;  // nothing: JSON
   bool progress = false;
+  bool say_waiting = false;  // once, on standard error, when no record comes at first
 };
 
 class ConsumeRun {
@@ -42,7 +43,8 @@ class ConsumeRun {
  private:
   using Result = client::ClientResult<void>;
 
-  rt::Task<Result> read_topic();
+  rt::Task<Result> check_plan();
+  rt::Task<Result> read_topics();
   rt::Task<Result> read_as_member();
   rt::Task<Result> read_assigned(client::GroupMember& member);
   rt::Task<Result> assign_committed(client::GroupMember& member, client::Consumer& consumer);
@@ -55,6 +57,7 @@ class ConsumeRun {
   rt::Task<Result> step(client::Consumer& consumer);
   rt::Task<Result> set_end(client::Consumer& consumer);
   Result print(client::ConsumedBatch& batch);
+  void say_waiting();
   void show_progress(const client::Consumer& consumer);
 
   client::Cluster* cluster_;

@@ -7,19 +7,24 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/result.h"
 #include "rt/work.h"
 
 namespace moldau::cmd {
 
-std::expected<LineInput, std::string> LineInput::open(const std::string& path) {
-  if (path == "-") return LineInput(STDIN_FILENO, "standard input");
+std::expected<LineInput, std::string> LineInput::open(const std::string& path,
+                                                      LineOptions options) {
+  if (path == "-") return LineInput(STDIN_FILENO, "standard input", options);
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return std::unexpected("cannot read " + path + ": " + std::strerror(errno));
-  return LineInput(descriptor, path);
+  return LineInput(descriptor, path, options);
 }
 
 LineInput::LineInput(LineInput&& other) noexcept
-    : descriptor_(std::exchange(other.descriptor_, -1)), path_(std::move(other.path_)) {}
+    : descriptor_(std::exchange(other.descriptor_, -1)),
+      path_(std::move(other.path_)),
+      options_(other.options_),
+      sniffed_(other.sniffed_) {}
 
 LineInput::~LineInput() {
   if (descriptor_ > STDIN_FILENO) ::close(descriptor_);
@@ -29,7 +34,8 @@ std::optional<std::string_view> LineInput::next_line() {
   const std::string_view all(buffer_.get(), end_);
   const std::size_t end = all.find('\n', scanned_);
   if (end != std::string_view::npos) {
-    const std::string_view line = all.substr(at_, end - at_);
+    std::string_view line = all.substr(at_, end - at_);
+    if (!options_.keep_cr && !options_.raw && line.ends_with('\r')) line.remove_suffix(1);
     at_ = scanned_ = end + 1;
     ++lines_;
     return line;
@@ -45,8 +51,10 @@ std::string LineInput::place() const { return path_ + ", line " + std::to_string
 // Keeps the line that has begun, and has space for another piece behind it.
 void LineInput::make_room() {
   const std::size_t begun = end_ - at_;
-  if (begun + kInputPieceBytes > capacity_) {
-    const std::size_t capacity = std::max(2 * capacity_, begun + kInputPieceBytes);
+  // Two bytes of UTF-16 become up to three of UTF-8.
+  const std::size_t needed = begun + 2 * kInputPieceBytes;
+  if (needed > capacity_) {
+    const std::size_t capacity = std::max(2 * capacity_, needed);
     auto larger = std::make_unique_for_overwrite<char[]>(capacity);
     std::copy_n(buffer_.get() + at_, begun, larger.get());
     buffer_ = std::move(larger);
@@ -57,6 +65,31 @@ void LineInput::make_room() {
   scanned_ -= at_;
   end_ = begun;
   at_ = 0;
+}
+
+std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
+  if (!sniffed_) {
+    const std::string_view start(buffer_.get(), end_);
+    // No line is handed out before this is decided.
+    if (start.size() < base::kByteOrderMarkBytesMax && !start.contains('\n') && !ended_) return {};
+    sniffed_ = true;
+    const base::ByteOrderMark mark = base::byte_order_mark(start);
+    if (mark.encoding == base::TextEncoding::kUtf32) {
+      return std::unexpected(path_ + " is UTF-32; save it as UTF-8, or send its bytes with --raw");
+    }
+    if (mark.encoding == base::TextEncoding::kUtf16Little ||
+        mark.encoding == base::TextEncoding::kUtf16Big) {
+      utf16_.emplace(mark.encoding);
+    }
+    at_ = scanned_ = fresh = mark.bytes;
+  }
+  if (!utf16_) return {};
+  std::string utf8;
+  utf16_->append(std::string_view(buffer_.get() + fresh, end_ - fresh), utf8);
+  std::ranges::copy(utf8, buffer_.get() + fresh);
+  end_ = fresh + utf8.size();
+  if (!ended_ || utf16_->complete()) return {};
+  return std::unexpected(path_ + " begins as UTF-16 and ends inside a character");
 }
 
 rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) {
@@ -83,7 +116,7 @@ rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) 
     co_return std::unexpected("cannot read " + path_ + ": " + std::strerror(piece.error));
   }
   ended_ = piece.bytes == 0;
-  end_ += static_cast<std::size_t>(piece.bytes);
+  CO_TRY(decode(std::exchange(end_, end_ + static_cast<std::size_t>(piece.bytes))));
   co_return !ended_ || at_ < end_;
 }
 

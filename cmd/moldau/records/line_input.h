@@ -1,5 +1,6 @@
 // LineInput reads a file or standard input in large pieces off the loop, so that what was read is
-// sent while a terminal or a pipe is slow, and cuts it into lines.
+// sent while a terminal or a pipe is slow, and cuts it into lines. Input that begins with a byte
+// order mark loses it, and is converted to UTF-8 if the mark says UTF-16.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text_file.h"
 #include "rt/loop.h"
 #include "rt/task.h"
 
@@ -18,10 +20,16 @@ namespace moldau::cmd {
 inline constexpr std::size_t kInputPieceBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kLineBytesMax = std::size_t{64} << 20;
 
+struct LineOptions {
+  bool keep_cr = false;  // of a CRLF
+  bool raw = false;      // and a byte order mark means nothing
+};
+
 class LineInput {
  public:
   // "-" is standard input. Fails with a sentence.
-  [[nodiscard]] static std::expected<LineInput, std::string> open(const std::string& path);
+  [[nodiscard]] static std::expected<LineInput, std::string> open(const std::string& path,
+                                                                  LineOptions options);
   LineInput(LineInput&& other) noexcept;
   LineInput& operator=(LineInput&&) = delete;
   ~LineInput();
@@ -35,11 +43,17 @@ class LineInput {
   [[nodiscard]] std::string place() const;
 
  private:
-  LineInput(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
+  LineInput(int descriptor, std::string path, LineOptions options)
+      : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
   void make_room();
+  // Converts the bytes from `fresh` on, which were just read.
+  std::expected<void, std::string> decode(std::size_t fresh);
 
   int descriptor_;
   std::string path_;
+  LineOptions options_;
+  bool sniffed_;  // whether there is a byte order mark is known
+  std::optional<base::Utf16Decoder> utf16_;
   std::unique_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;
   std::size_t at_ = 0;       // what is before was given out

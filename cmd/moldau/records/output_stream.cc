@@ -52,6 +52,12 @@ rt::Task<> OutputStream::finish() {
   co_await scope_.join();
 }
 
+void OutputStream::check_reader() {
+  pollfd output{.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  const bool gone = ::poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
+  if (gone && error_ == 0) error_ = EPIPE;
+}
+
 std::string OutputStream::failure() const {
   if (error_ == 0 || error_ == EPIPE) return {};
   return std::string("cannot write to standard output: ") + std::strerror(error_);

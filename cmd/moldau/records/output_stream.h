@@ -23,6 +23,8 @@ class OutputStream {
   // Writes it all, and waits for it.
   rt::Task<> finish();
 
+  // Finds out without writing whether the reader of a pipe has gone.
+  void check_reader();
   // Nobody reads any more, or the disk is full: what is not written yet is dropped.
   [[nodiscard]] bool closed() const { return error_ != 0; }
   // Why, as a sentence; empty when the reader has just gone, which is his right.

@@ -1,13 +1,14 @@
 // moldau produce: lines, or whole files, as records of a topic.
+#include <charconv>
 #include <iostream>
 #include <memory>
 
+#include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/codec_option.h"
-#include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/records/produce_run.h"
 #include "cmd/moldau/common/start_position.h"
+#include "cmd/moldau/records/produce_run.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -45,9 +46,22 @@ client::ProducerOptions producer_options(const ProduceOptions& options) {
   return chosen;
 }
 
+// \t, \0 and \xHH as in --format. Any other backslash is part of the separator.
+std::string separator_of(const std::string& text) {
+  if (text == "\\t") return "\t";
+  if (text == "\\0") return std::string(1, '\0');
+  if (text.size() != 4 || !text.starts_with("\\x")) return text;
+  unsigned byte = 0;
+  const char* end = text.data() + text.size();
+  if (std::from_chars(text.data() + 2, end, byte, 16).ptr != end) return text;
+  return std::string(1, static_cast<char>(byte));
+}
+
 // Its headers are views of the options.
-std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options) {
+std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
+                                                base::Timestamp now) {
   ProducePlan plan = options.plan;
+  plan.key_separator = separator_of(plan.key_separator);
   plan.topic = base::TopicName(options.topic);
   plan.producer = producer_options(options);
   plan.progress = !options.quiet;
@@ -63,10 +77,12 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options) {
         {.key = text.substr(0, equals), .value = base::as_bytes(text.substr(equals + 1))});
   }
   if (!options.timestamp.empty()) {
-    const auto at = parse_start(options.timestamp);
-    if (!at || at->kind != client::StartAt::Kind::kTimestamp) {
-      return std::unexpected("--timestamp " + options.timestamp +
-                             ": write @MILLISECONDS or a time like 2026-01-31T12:00:00Z");
+    const std::string forms =
+        "write @MILLISECONDS, a time like 2026-01-31T12:00:00Z, or one like -1h";
+    const auto at = parse_start("--timestamp", options.timestamp, now, forms);
+    if (!at) return std::unexpected(at.error().message);
+    if (at->kind != client::StartAt::Kind::kTimestamp) {
+      return std::unexpected("--timestamp " + options.timestamp + ": " + forms);
     }
     plan.timestamp = base::Timestamp(at->value);
   }
@@ -97,7 +113,7 @@ void report(const ProduceResult& result, const ProduceOptions& options) {
 }
 
 rt::Task<int> produce(client::Cluster& cluster, const ProduceOptions& options) {
-  auto plan = plan_of(options);
+  auto plan = plan_of(options, cluster.loop().wall_now());
   if (!plan) {
     print_error(plan.error());
     co_return kExitUsage;
@@ -113,7 +129,10 @@ rt::Task<int> produce(client::Cluster& cluster, const ProduceOptions& options) {
 
 void add_input_options(CLI::App& command, ProduceOptions& options) {
   ProducePlan& plan = options.plan;
-  command.add_option("topic", options.topic, "Topic to write to")->required();
+  command
+      .add_option("topic,--topic", options.topic,
+                  "Topic to write to, also as --topic; it is created where the cluster allows it")
+      ->required();
   CLI::Option* inputs = command.add_option(
       "input", plan.inputs, "Files whose lines are records (default: - for standard input)");
   CLI::Option* files =
@@ -127,6 +146,9 @@ void add_input_options(CLI::App& command, ProduceOptions& options) {
                 "Lines are records in JSON, as `consume --json` prints them, and go to the "
                 "partitions that they name")
       ->excludes(files);
+  command.add_flag("--keep-cr", plan.lines.keep_cr, "Keep the CR of lines that end with CRLF");
+  command.add_flag("--raw", plan.lines.raw,
+                   "Keep the CR, and a byte order mark too; do not convert UTF-16");
   command.add_flag("--repartition", plan.partitions_anew,
                    "With --json-lines: choose partitions anew, by key");
 }
@@ -136,7 +158,7 @@ void add_record_options(CLI::App& command, ProduceOptions& options) {
   CLI::Option* json = command.get_option("--json-lines");
   command
       .add_option("--key-separator,-K", plan.key_separator,
-                  "What is before it in a line is the key")
+                  "What is before it in a line is the key; may be \\t, \\0 or \\xHH")
       ->excludes(json);
   command.add_option("--key,-k", plan.key, "The key of every record")->excludes(json);
   command.add_option("--header,-H", options.headers, "A header of every record")
@@ -144,8 +166,9 @@ void add_record_options(CLI::App& command, ProduceOptions& options) {
       ->allow_extra_args(false)
       ->excludes(json);
   command
-      .add_option("--timestamp,-T", options.timestamp,
-                  "The time of every record, @MILLISECONDS or an ISO time (default: now)")
+      .add_option(
+          "--timestamp,-T", options.timestamp,
+          "The time of every record, @MILLISECONDS, an ISO time or one like -1h (default: now)")
       ->excludes(json);
   command.add_flag("--null", plan.empty_is_null, "An empty value is null: a tombstone")
       ->excludes(json);

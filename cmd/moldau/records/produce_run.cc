@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/common/topic_lookup.h"
 #include "rt/disk.h"
 #include "rt/sleep.h"
 
@@ -28,7 +30,8 @@ ClientResult<void> all_readable(const std::vector<std::string>& paths) {
 }  // namespace
 
 ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
-    : loop_(&cluster.loop()),
+    : cluster_(&cluster),
+      loop_(&cluster.loop()),
       plan_(std::move(plan)),
       producer_(cluster, plan_.producer,
                 [this](const client::Delivery& delivery) {
@@ -50,16 +53,19 @@ rt::Task<ClientResult<void>> ProduceRun::run() {
 rt::Task<ClientResult<void>> ProduceRun::send_all() {
   CO_TRY(all_readable(plan_.inputs));
   CO_TRY(all_readable(plan_.files));
+  CO_TRY(co_await find_or_create_topic(cluster_, plan_.topic));
   for (const std::string& path : plan_.inputs) CO_TRY(co_await send_lines(path));
   for (const std::string& path : plan_.files) CO_TRY(co_await send_file(path));
   co_return {};
 }
 
 rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
-  auto input = LineInput::open(path);
+  auto input = LineInput::open(path, plan_.lines);
   if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
   for (;;) {
     while (const auto line = input->next_line()) {
+      if (plan_.json_lines && line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
+      check_separator(*input, *line);
       if (plan_.rate > 0) co_await keep_rate();
       const auto record = record_of(*line);
       if (!record) {
@@ -121,6 +127,14 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
   }
   if (plan_.empty_is_null && record.value->empty()) record.value.reset();
   return result;
+}
+
+void ProduceRun::check_separator(const LineInput& input, std::string_view line) {
+  if (warned_of_separator_ || plan_.key || line.contains(plan_.key_separator)) return;
+  warned_of_separator_ = true;
+  progress_.clear();
+  print_error(input.place() + " has no key separator \"" + printable(plan_.key_separator) +
+              "\"; such lines are sent as values without a key");
 }
 
 void ProduceRun::count(const InputRecord& record) {

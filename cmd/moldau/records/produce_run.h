@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "client/producer.h"
-#include "cmd/moldau/records/line_input.h"
 #include "cmd/moldau/common/progress_line.h"
+#include "cmd/moldau/records/line_input.h"
 #include "cmd/moldau/records/record_json.h"
 
 namespace moldau::cmd {
@@ -19,6 +19,7 @@ struct ProducePlan {
   base::TopicName topic;
   std::vector<std::string> inputs;  // of lines; "-" is standard input
   std::vector<std::string> files;   // a record each; then there are no inputs
+  LineOptions lines;
   bool json_lines = false;
   bool partitions_anew = false;  // not those that JSON lines name
   std::string key_separator;     // empty: lines are values
@@ -56,11 +57,13 @@ class ProduceRun {
   rt::Task<Result> send_file(std::string path);
   rt::Task<Result> send(InputRecord record);
   [[nodiscard]] std::expected<InputRecord, std::string> record_of(std::string_view line);
+  void check_separator(const LineInput& input, std::string_view line);
   void count(const InputRecord& record);
   void look_at_clock();
   rt::Task<> keep_rate();
   void show_progress();
 
+  client::Cluster* cluster_;
   rt::Loop* loop_;
   ProducePlan plan_;
   JsonRecordReader json_;
@@ -69,6 +72,7 @@ class ProduceRun {
   base::Instant began_;
   base::Timestamp now_;  // asked once for many records: the clock costs more than all else
   ProduceResult result_;
+  bool warned_of_separator_ = false;
 };
 
 }  // namespace moldau::cmd

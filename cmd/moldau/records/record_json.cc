@@ -71,6 +71,35 @@ std::optional<Number> whole_number(const json::value& value) {
   return static_cast<Number>(*number);
 }
 
+// The text of a member of the object in `json`, which is valid. Parsing and printing it again would
+// round numbers. Empty when the member's name is written with escapes.
+std::string_view member_text(std::string_view json, std::string_view name) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  std::string_view found;
+  std::string_view member_name;
+  std::size_t value_start = 0;  // 0 while a name is read
+  int depth = 0;
+  for (std::size_t i = 0; i < json.size(); ++i) {
+    const char letter = json[i];
+    if (letter == '"') {
+      const std::size_t start = ++i;
+      while (json[i] != '"') i += json[i] == '\\' ? 2 : 1;
+      if (value_start == 0) member_name = json.substr(start, i - start);
+    } else if (depth == 1 && letter == ':') {
+      value_start = json.find_first_not_of(kSpace, i + 1);
+    } else if (depth == 1 && (letter == ',' || letter == '}')) {
+      const std::size_t end = json.find_last_not_of(kSpace, i - 1) + 1;
+      if (member_name == name) found = json.substr(value_start, end - value_start);
+      value_start = 0;
+    } else if (letter == '{' || letter == '[') {
+      ++depth;
+    } else if (letter == '}' || letter == ']') {
+      --depth;
+    }
+  }
+  return found;
+}
+
 std::string wrong(std::string_view name, std::string_view wanted) {
   return "\"" + std::string(name) + "\" must be " + std::string(wanted);
 }
@@ -104,6 +133,8 @@ void append_record_json(const base::TopicPartition& partition, const record::Rec
 }
 
 std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view line) {
+  // Files that were joined with `cat` have a mark each.
+  if (line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
   document_.reset();
   memory_.release();
   decoded_.clear();
@@ -117,6 +148,14 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
   if (members == nullptr) return std::unexpected("not a JSON object");
   InputRecord result;
   for (const auto& member : *members) {
+    const bool is_key = member.key() == "key";
+    const bool is_text = member.value().is_string() || member.value().is_null();
+    if (!is_text && (is_key || member.key() == "value")) {
+      if (const std::string_view text = member_text(line, member.key()); !text.empty()) {
+        (is_key ? result.record.key : result.record.value) = base::as_bytes(text);
+        continue;
+      }
+    }
     if (auto failure = take(member.key(), member.value(), result)) {
       return std::unexpected(std::move(*failure));
     }
@@ -156,6 +195,12 @@ JsonRecordReader::Failure JsonRecordReader::take_bytes(std::string_view name,
     return "\"" + std::string(name) + "\" is not known; write key, value or value_base64";
   }
   const json::string* text = value.if_string();
+  if (!encoded && (value.is_int64() || value.is_bool())) {
+    const std::string written = json::serialize(value);
+    const base::Bytes bytes = base::as_bytes(written);
+    into = decoded_.emplace_back(bytes.begin(), bytes.end());
+    return std::nullopt;
+  }
   if (text == nullptr) {
     into.reset();
     return value.is_null() ? std::nullopt : Failure(wrong(name, "a string or null"));
@@ -191,7 +236,7 @@ JsonRecordReader::Failure JsonRecordReader::take_header(const json::object& head
   MaybeBytes name;
   MaybeBytes value;
   for (const auto& member : header) {
-    MaybeBytes& into = member.key().starts_with("name") ? name : value;
+    MaybeBytes& into = member.key().starts_with("value") ? value : name;
     if (auto failure = take_bytes(member.key(), member.value(), into)) return failure;
   }
   if (!name) return "a header has no name";

@@ -32,6 +32,7 @@ class JsonRecordReader {
  public:
   // Fails with a sentence. The record's views are valid until the next call. Topic and offset are
   // passed over: they say where the record was. Headers may also be written {"name": "value"}.
+  // A key or value that is an object, an array, a number or a boolean is its own JSON text.
   [[nodiscard]] std::expected<InputRecord, std::string> parse(std::string_view line);
 
  private:

@@ -131,6 +131,21 @@ TEST(RecordJson, ReadsWhatPeopleWrite) {
   EXPECT_EQ(read->record.headers[0].key, "type");
 }
 
+TEST(RecordJson, WhatIsNoStringIsSentAsItIsWritten) {
+  JsonRecordReader reader;
+  for (const std::string value : {"1", "0.10", "123456789012345678901234567890", "true", "[]",
+                                  R"({"value": {"a\"},": [1, "\\"]}, "key": 2})"}) {
+    const std::string line = R"( {"topic": "\",\"value\":", "value" : )" + value +
+                             R"( , "headers": [{"key": "h", "value": 7}], "key":1e3})";
+    const auto read = reader.parse(line);
+    ASSERT_TRUE(read) << line << ": " << read.error();
+    EXPECT_EQ(base::as_text(*read->record.value), value);
+    EXPECT_EQ(base::as_text(*read->record.key), "1e3");
+    EXPECT_EQ(read->record.headers[0].key, "h");
+    EXPECT_EQ(base::as_text(*read->record.headers[0].value), "7");
+  }
+}
+
 TEST(RecordJson, NamesWhatIsWrong) {
   JsonRecordReader reader;
   for (const auto& [line, named] : std::vector<std::pair<std::string, std::string>>{
@@ -139,7 +154,7 @@ TEST(RecordJson, NamesWhatIsWrong) {
            {"[]", "not a JSON object"},
            {R"({"vlaue": "v"})", "vlaue"},
            {R"({"valuex": "v"})", "valuex"},
-           {R"({"value": 1})", "a string or null"},
+           {R"({"value_base64": 1})", "a string or null"},
            {R"({"value_base64": "?"})", "base64"},
            {R"({"timestamp": "now"})", "timestamp"},
            {R"({"partition": 4000000000})", "partition"},

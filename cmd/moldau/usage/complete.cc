@@ -29,7 +29,8 @@ std::vector<std::string> allowed_words(const CLI::Option& option) {
 
 // Which of the cluster's names an option or argument takes; empty for none.
 std::string names_for(const CLI::App& command, const CLI::Option& option) {
-  const std::string name = option.get_single_name();
+  const std::string name =
+      option.get_positional() ? option.get_name(true) : option.get_single_name();
   if (name == "topic" || name == "group") return name;
   const CLI::App* parent = command.get_parent();
   const std::string of = parent == nullptr ? "" : parent->get_name();

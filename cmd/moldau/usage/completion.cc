@@ -7,8 +7,9 @@
 #include "client/admin.h"
 #include "client/group_admin.h"
 #include "cmd/moldau/common/client_options.h"
-#include "cmd/moldau/usage/complete.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/usage/complete.h"
 #include "config/table.h"
 
 namespace moldau::cmd {
@@ -89,7 +90,8 @@ struct NamesWanted {
 
 // bash shows what it is given, the others choose for themselves.
 void print_fitting(const Completion& completion, const std::string& word, std::string_view help) {
-  if (!word.starts_with(completion.begun)) return;
+  // A shell would put the control characters of a name on the command line.
+  if (!word.starts_with(completion.begun) || printable(word) != word) return;
   std::cout << completion.option << word << "\t" << help << "\n";
 }
 
