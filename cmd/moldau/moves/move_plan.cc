@@ -83,23 +83,21 @@ class Planner {
   }
 
   // `indexes` are ordered by size. Each step goes from the fullest broker to the emptiest, so that
-  // no broker gives away a replica that it must get back.
-  void even_out_replicas(const Indexes& indexes, BrokerCounts* counts) {
-    for (bool moved = true; moved;) {
-      moved = false;
-      // For each pair of brokers, how many partitions were looked at. Without it a pass would take
-      // quadratic time.
-      std::map<std::pair<BrokerId, BrokerId>, std::size_t> cursors;
-      while (move_one_replica(indexes, counts, &cursors)) moved = true;
-    }
+  // no broker gives away a replica that it must get back. True when something has moved.
+  bool even_out_replicas(const Indexes& indexes, BrokerCounts* counts) {
+    // For each pair of brokers, how many partitions were looked at. Without it a pass would take
+    // quadratic time.
+    std::map<std::pair<BrokerId, BrokerId>, std::size_t> cursors;
+    bool moved = false;
+    while (move_one_replica(indexes, counts, &cursors)) moved = true;
+    return moved;
   }
 
   // Changes only the order of replicas, which copies nothing.
-  void even_out_leaders(const Indexes& indexes, BrokerCounts* counts) {
-    for (bool moved = true; moved;) {
-      moved = false;
-      for (const std::size_t i : indexes) moved = move_leadership(i, counts) || moved;
-    }
+  bool even_out_leaders(const Indexes& indexes, BrokerCounts* counts) {
+    bool moved = false;
+    for (const std::size_t i : indexes) moved = move_leadership(i, counts) || moved;
+    return moved;
   }
 
   BrokerCounts& topic_counts(std::size_t i) { return topics_[partition(i).id.topic]; }
@@ -234,15 +232,18 @@ MovePlan plan_rebalance(const Placement& placement) {
 
   Planner planner(placement);
   for (const std::size_t i : movable) planner.spread_over_racks(i);
-  // Topic by topic first: otherwise a new broker would get only the partitions of idle topics.
-  for (const auto& [name, indexes] : topics) {
-    planner.even_out_replicas(indexes, &planner.topic_counts(indexes.front()));
+  // Topic by topic first: otherwise a new broker would get only the partitions of idle topics. A
+  // step for the total can make room for another within a topic, hence the rounds. They end because
+  // each step makes its counts more even and no topic less even.
+  for (const auto pass : {&Planner::even_out_replicas, &Planner::even_out_leaders}) {
+    for (bool moved = true; moved;) {
+      for (const auto& [name, indexes] : topics) {
+        while ((planner.*pass)(indexes, &planner.topic_counts(indexes.front()))) {
+        }
+      }
+      moved = (planner.*pass)(movable, &planner.total_counts());
+    }
   }
-  planner.even_out_replicas(movable, &planner.total_counts());
-  for (const auto& [name, indexes] : topics) {
-    planner.even_out_leaders(indexes, &planner.topic_counts(indexes.front()));
-  }
-  planner.even_out_leaders(movable, &planner.total_counts());
   return planner.moves();
 }
 
