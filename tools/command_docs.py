@@ -156,7 +156,7 @@ class Page:
             least, most = choice["least"], choice["most"]
             count = least if least == most else f"{least} to {most}"
             yield from ("", f"Give {count} of {codes(choice['options'])}.")
-        names = [option["name"].split(",")[-1] for option in shared]
+        names = ["--" + option["name"].split("--")[1].rstrip(",") for option in shared]
         if names != ["--help"]:
             yield from ("", f"{'Also' if own else 'Options:'} "
                             f"[{codes(names[1:])}]({anchor(SHARED_HEADING)}).")
