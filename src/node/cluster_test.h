@@ -66,8 +66,11 @@ class TestCluster {
     members_.at(id).broker.reset();
     machine(id).crash(sim::CrashKind::kProcess);
   }
-  void restart(int id) {
-    machine(id).restart();
+  // `without`: a directory that is removed first.
+  void restart(int id, const std::string& without = "") {
+    sim::Node& node = machine(id);
+    node.restart();
+    if (!without.empty()) EXPECT_TRUE(sim::run_task(world, node.loop(0), remove(&node, without)));
     launch(id);
   }
   void isolate(int id, bool cut = true) {
@@ -210,6 +213,9 @@ class TestCluster {
     member.broker = std::make_unique<Broker>(member.machine->loops(), config_of(id));
     member.starting = std::make_unique<rt::Scope>(member.machine->loop(0));
     member.starting->spawn(start(member.broker.get()));
+  }
+  static rt::Task<bool> remove(sim::Node* node, std::string path) {
+    co_return (co_await node->disk().remove_tree(path)).has_value();
   }
   static rt::Task<> start(Broker* broker) {
     const auto started = co_await broker->start();

@@ -334,6 +334,11 @@ constexpr Shown kShown[] = {
 // of a node in storage/compaction_test.cc, that it hears of a change and slow requests below, the
 // rate of moves and cordoned directories in handlers/log_dirs_test.cc.
 constexpr std::string_view kShownElsewhere[] = {
+    // replication_test.cc
+    "follower.replication.throttled.rate",
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.rate",
+    "leader.replication.throttled.replicas",
     "max.connection.creation.rate",
     "max.connections",
     "max.connections.per.ip",

@@ -205,5 +205,71 @@ TEST(Replication, ALeaderWithAFullDiskHandsOverAndCatchesUpLater) {
   expect_equal_replicas(cluster, 2);
 }
 
+void spoil(TestCluster& cluster, int id) {
+  cluster.stop(id);
+  ASSERT_TRUE(
+      cluster.machine(id).damage("/data/t-0/00000000000000000000.log", sim::Damage::kFlippedBit));
+  cluster.restart(id);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.serves(id); }));
+}
+
+// Offsets as a consumer gets them that follows the leader.
+std::vector<std::int64_t> consume(TestCluster& cluster, std::int64_t end) {
+  std::vector<std::int64_t> offsets;
+  std::int64_t next = 0;
+  for (int attempt = 0; attempt < 300 && next < end; ++attempt) {
+    const int id = 1 + attempt % TestCluster::kNodes;
+    cluster.world.run_for(20ms);
+    if (!cluster.leads(id, "t")) continue;
+    const auto records = part_of(cluster.fetch(id, "t", next), 0).records;
+    record::BatchIterator batches(records.value_or(base::ByteChain()).flatten());
+    for (auto batch = batches.next().value_or(std::nullopt); batch;
+         batch = batches.next().value_or(std::nullopt)) {
+      if (!batch->header().attributes.control())
+        offsets.push_back(batch->header().base_offset.value());
+      next = batch->header().next_offset().value();
+    }
+  }
+  return offsets;
+}
+
+TEST(Replication, ADamagedLeaderHandsOverBeforeAConsumerSkipsRecords) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 20, {.value_bytes = 5'000});
+  const std::string whole = cluster.bytes(1, "t");
+  spoil(cluster, 1);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(2, "t") == Ids{1, 2, 3}; }));
+  cluster.stop(2);
+  cluster.restart(2);
+  EXPECT_EQ(consume(cluster, 20).size(), 20U);
+  ASSERT_TRUE(cluster.eventually(
+      [&] { return cluster.isr(2, "t").size() == 3 || cluster.isr(3, "t").size() == 3; }));
+  EXPECT_TRUE(cluster.bytes(1, "t") == whole);
+}
+
+TEST(Replication, TheLastInSyncReplicaKeepsWhatItHas) {
+  TestCluster cluster(TestCluster::Settings{{"min.insync.replicas", "1"}});
+  cluster.create("t", {1, 2});
+  cluster.stop(2);
+  fill(cluster, 1, 20, {.value_bytes = 5'000});
+  spoil(cluster, 1);
+  cluster.restart(2);
+  EXPECT_EQ(consume(cluster, 20).size(), 19U);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(1, "t") == Ids{1, 2}; }));
+  EXPECT_TRUE(cluster.bytes(2, "t") == cluster.bytes(1, "t"));
+}
+
+TEST(Replication, AReplicaWhoseFilesAreGoneCopiesAllOfThem) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 20);
+  cluster.stop(3);
+  cluster.restart(3, "/data/t-0");
+  ASSERT_TRUE(
+      cluster.eventually([&] { return cluster.serves(3) && cluster.durable_end(3, "t") == 20; }));
+  expect_equal_replicas(cluster, 1);
+}
+
 }  // namespace replication
 }  // namespace moldau::broker::testing

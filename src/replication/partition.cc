@@ -151,6 +151,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   follows_in_sync_ = registration.isr.contains(replicas_->node_id());
   isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
   if (!replica_ || failed_ || stopped_ || withdrawn_) return;
+  if (withdraws_for_loss(registration)) return;
   if (truncating_) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
     return;

@@ -260,6 +260,8 @@ class Partition final : public storage::LogListener {
   // Whether consumers may read here although another replica leads.
   [[nodiscard]] bool serves_as_follower() const;
 
+  // Before the first registration: trouble with the log makes the replica withdraw.
+  void expect_other_replicas() { replicated_ = true; }
   // The replica has told the controller that it is offline, and takes no role until it is well.
   [[nodiscard]] bool withdrawn() const { return withdrawn_; }
 
@@ -286,6 +288,7 @@ class Partition final : public storage::LogListener {
   void durable_end_moved(storage::Log& log, base::Offset durable_end) override;
   void log_start_moved(storage::Log& log, base::Offset log_start) override;
   void log_failed(storage::Log& log, const storage::Error& error) override;
+  void records_lost(storage::Log& log) override;
   void directory_changed(storage::Log& log) override;
 
  private:
@@ -306,6 +309,11 @@ class Partition final : public storage::LogListener {
   void append_failed(const storage::Error& error);
   static rt::Task<> repair_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<> repair();
+  // False while it is not known yet whether another replica has what this one has lost.
+  rt::Task<bool> repair_loss(metadata::Partition registration, base::Instant since);
+  // True when the replica may not take this role, because its log has lost records.
+  [[nodiscard]] bool withdraws_for_loss(const metadata::Partition& registration);
+  static rt::Task<> settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id);
   // Nothing when the partition is about to go.
   rt::Task<std::optional<metadata::Partition>> wait_until_offline();
 
@@ -347,6 +355,7 @@ class Partition final : public storage::LogListener {
   bool loading_ = false;          // for a follower's fetch
   bool truncating_ = false;
   bool withdrawn_ = false;
+  bool leads_with_loss_ = false;                   // no other replica can have what it has lost
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   ReplicaFetcher* fetcher_ = nullptr;

@@ -16,11 +16,16 @@ namespace {
 // as long each time.
 constexpr base::Duration kOpenPauseMin = std::chrono::seconds(1);
 constexpr base::Duration kOpenPauseMax = std::chrono::seconds(30);
+// Logs that are loaded at one time; each opens files.
+constexpr std::size_t kReplicaLoadsMax = 16;
 
 }  // namespace
 
 PartitionHost::PartitionHost(ReplicaManager& replicas)
-    : replicas_(&replicas), removed_(replicas.loop()), changing_(replicas.loop()) {}
+    : replicas_(&replicas),
+      removed_(replicas.loop()),
+      loads_(replicas.loop(), kReplicaLoadsMax),
+      changing_(replicas.loop()) {}
 PartitionHost::~PartitionHost() = default;
 
 Partition* PartitionHost::find(const base::TopicIdPartition& id) {
@@ -125,9 +130,8 @@ void PartitionHost::follow(Partition& partition, const metadata::Partition& regi
   if (partition.withdrawn()) return;
   // A replica that was offline may lack committed records. It stays offline for the controller,
   // which therefore does not elect it, until it has caught up with the leader.
-  const base::BrokerId self = replicas_->node_id();
-  if (registration.directory_of(self) == base::kDirectoryLost && registration.has_leader() &&
-      !registration.isr.contains(self)) {
+  if (registration.has_leader() && !registration.isr.contains(replicas_->node_id()) &&
+      replicas_->is_offline(registration)) {
     return;
   }
   replicas_->tell_directory(partition.id(), log->directory_id());
@@ -142,9 +146,7 @@ void PartitionHost::brokers_changed() {
 void PartitionHost::tell_offline(const Partition& partition) {
   const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition.id());
-  const metadata::BrokerRegistration* self = image->broker(replicas_->node_id());
-  if (registration == nullptr || self == nullptr) return;
-  if (!self->has_online_dir(registration->directory_of(self->id))) return;
+  if (registration == nullptr || replicas_->is_offline(*registration)) return;
   replicas_->tell_directory(partition.id(), base::kDirectoryLost);
 }
 
@@ -228,10 +230,24 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
   partition->opened(**opened);
   // They may have changed while the log was opened, which takes as long as its recovery.
   (*opened)->set_options(replicas_->log_options(partition->config()));
+  co_await load_if_replicated(partition);
   const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition->id());
   if (registration != nullptr) follow(*partition, *registration);
   partition->opening_done();
+}
+
+// Only a loaded log knows whether it has lost records, and such a replica must not lead.
+rt::Task<> PartitionHost::load_if_replicated(Partition* partition) {
+  const ImagePtr image = replicas_->image();
+  const metadata::Partition* registration = image->partition(partition->id());
+  if (registration == nullptr || registration->replicas.size() == 1) co_return;
+  partition->expect_other_replicas();
+  if (partition->log()->prepared() || !co_await loads_.acquire(1, changing_.token())) co_return;
+  // A log that fails for good tells its partition; after other errors the first request tries
+  // again.
+  static_cast<void>(co_await partition->log()->prepare());
+  loads_.release(1);
 }
 
 // Clients are told to try again meanwhile.

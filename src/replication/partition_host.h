@@ -115,6 +115,7 @@ class PartitionHost {
              base::PartitionIndex index, std::shared_ptr<const config::TopicConfig> config,
              bool is_new);
   rt::Task<> open(Partition* partition, bool is_new);
+  rt::Task<> load_if_replicated(Partition* partition);
   rt::Task<storage::Result<storage::Log*>> open_log(Partition& partition, bool is_new);
   rt::Task<storage::Result<storage::Log*>> open_later(Partition& partition, bool is_new,
                                                       storage::Error cause);
@@ -133,6 +134,7 @@ class PartitionHost {
   std::map<const Partition*, rt::StopSource> waiting_;  // stopped when it is about to go
   Recovery recovery_;
   rt::Signal removed_;
+  rt::Semaphore loads_;
   rt::Scope changing_;
 };
 

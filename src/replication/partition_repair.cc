@@ -1,9 +1,12 @@
 // What a replica does when its own disk lets it down and other replicas exist. It tells the
-// controller that its directory is lost, which takes the leadership from it and takes it out of the
-// ISR. Only then does it take a role again, so whatever it has lost, it has lost in an old leader
-// epoch. PartitionHost::follow() names the real directory again.
+// controller that its directory is offline, which takes the leadership from it and takes it out of
+// the ISR. Only then does it take a role again, so whatever it has lost, it has lost in an old
+// leader epoch. PartitionHost::follow() names the real directory again.
+#include <algorithm>
 #include <chrono>
+#include <string>
 
+#include "metadata/withdrawn_directory.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 
@@ -13,6 +16,27 @@ namespace {
 // When all disks are full, each new leader refuses too: the leadership must not go round and round.
 constexpr base::Duration kWithdrawAgainAfter = std::chrono::seconds(30);
 constexpr base::Duration kRepairLook = std::chrono::milliseconds(100);
+// How long a replica that has lost records leaves its partition without a leader, because an
+// eligible replica whose broker is down has them. After a power loss the brokers return one by one.
+constexpr base::Duration kOtherCopyWait = std::chrono::seconds(60);
+
+bool has_other_candidate(const metadata::Partition& registration, base::BrokerId self) {
+  const auto other = [&](base::BrokerId id) { return id != self; };
+  return std::ranges::any_of(registration.isr, other) ||
+         std::ranges::any_of(registration.eligible_leader_replicas, other);
+}
+
+std::string loss_text(base::Offset from) {
+  return "its log has lost records from offset " + std::to_string(from.value()) + " on";
+}
+
+// stop() ends the wait as it does a fetch's.
+rt::Task<> wait_before_next_look(rt::Loop* loop, Partition* partition) {
+  rt::TimedEvent look(*loop, loop->now() + kRepairLook);
+  FetchWatch stopping(look);
+  partition->watch(stopping);
+  co_await look.wait();
+}
 
 }  // namespace
 
@@ -28,16 +52,48 @@ void Partition::append_failed(const storage::Error& error) {
   withdraw(error.message);
 }
 
+void Partition::records_lost(storage::Log& log) {
+  const std::optional<base::Offset> from = log.lost_from();
+  if (from && may_withdraw()) withdraw(loss_text(*from));
+}
+
+bool Partition::withdraws_for_loss(const metadata::Partition& registration) {
+  const std::optional<base::Offset> from = log_->lost_from();
+  if (!from || !may_withdraw()) return false;
+  if (leads_with_loss_ && !registration.has_leader()) return false;
+  if (leads_with_loss_ && registration.leader == replicas_->node_id()) {
+    if (!is_leader()) replicas_->spawn(settle_loss_of(replicas_, id_));
+    return false;
+  }
+  withdraw(loss_text(*from));
+  return true;
+}
+
+rt::Task<> Partition::settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+  Partition* partition = replicas->partitions().find_awake(id);
+  if (partition == nullptr || !partition->is_leader()) co_return;
+  const Use use(*partition);
+  LOG_ERROR(replicas->loop().log(), "replication",
+            "{topic}-{partition} goes on without the records that it has lost: no other in-sync "
+            "replica has them",
+            partition->topic_, id.partition);
+  replicas->loop().mark("last replica leads with a loss");
+  // Should this fail, the replica withdraws once more after its next start.
+  static_cast<void>(co_await partition->log_->settle_loss());
+}
+
 void Partition::withdraw(std::string_view cause) {
   if (withdrawn_ || stopped_) return;
   withdrawn_ = true;
+  leads_with_loss_ = false;
+  deferred_.reset();
   LOG_WARN(replicas_->loop().log(), "replication",
            "this replica of {topic}-{partition} leaves the ISR, and another one leads: {error}; it "
            "copies what it lacks as soon as it can",
            topic_, id_.partition, cause);
   replicas_->loop().mark("replica withdrew");
   apply(replica_->stop(wire::ErrorCode::kNotLeaderOrFollower));
-  replicas_->tell_directory(id_, base::kDirectoryLost);
+  replicas_->tell_directory(id_, metadata::withdrawn_from(log_->directory_id()));
   replicas_->spawn(repair_of(replicas_, id_));
 }
 
@@ -51,25 +107,52 @@ rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
     const ImagePtr image = replicas_->image();
     const metadata::Partition* registration = image->partition(id_);
     if (registration != nullptr && !truncating_ && log_->failure() == nullptr &&
-        registration->directory_of(replicas_->node_id()) == base::kDirectoryLost) {
+        replicas_->is_offline(*registration)) {
       co_return *registration;
     }
-    // A log does not tell when it takes records again. stop() ends the wait as it does a fetch's.
-    rt::TimedEvent look(replicas_->loop(), now() + kRepairLook);
-    FetchWatch stopping(look);
-    watch(stopping);
-    co_await look.wait();
+    // A log does not tell when it takes records again.
+    co_await wait_before_next_look(&replicas_->loop(), this);
   }
   co_return std::nullopt;
 }
 
+rt::Task<bool> Partition::repair_loss(metadata::Partition registration, base::Instant since) {
+  const std::optional<base::Offset> from = log_->lost_from();
+  if (!from) co_return true;
+  const base::BrokerId self = replicas_->node_id();
+  if (!registration.has_leader()) {
+    leads_with_loss_ = !has_other_candidate(registration, self) || now() - since > kOtherCopyWait;
+    co_return leads_with_loss_;
+  }
+  if (registration.eligible_leader_replicas.contains(self)) {
+    // After the truncation it will not have all committed records any more.
+    replicas_->tell_directory(id_, base::kDirectoryLost);
+    co_return false;
+  }
+  if (registration.isr.contains(self)) co_return false;
+  // The next look finds what is left: the truncation may fail, or meet more damage.
+  const storage::Result<void> truncated = co_await truncate_log({.end = *from});
+  if (truncated && log_->end_offset() <= *from && log_->lost_from() >= log_->end_offset()) {
+    static_cast<void>(co_await log_->settle_loss());
+  }
+  replicas_->loop().mark("replica dropped its damage");
+  co_return false;
+}
+
 rt::Task<> Partition::repair() {
   const Use use(*this);
-  const std::optional<metadata::Partition> registration = co_await wait_until_offline();
-  if (!registration) co_return;
-  withdrawn_ = false;
-  apply(replica_->step(replica::LogChanged{log_offsets()}, now()));
-  replicas_->partitions().follow(*this, *registration);
+  const base::Instant since = now();
+  for (;;) {
+    const std::optional<metadata::Partition> registration = co_await wait_until_offline();
+    if (!registration) co_return;
+    if (co_await repair_loss(*registration, since)) {
+      withdrawn_ = false;
+      apply(replica_->step(replica::LogChanged{log_offsets()}, now()));
+      replicas_->partitions().follow(*this, *registration);
+      co_return;
+    }
+    if (!stopped_) co_await wait_before_next_look(&replicas_->loop(), this);
+  }
 }
 
 }  // namespace moldau::broker

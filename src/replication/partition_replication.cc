@@ -65,6 +65,7 @@ rt::Task<> Partition::load_log_of(ReplicaManager* replicas, base::TopicIdPartiti
   // A log that fails for good tells its listener; after other errors the next fetch tries again.
   static_cast<void>(co_await partition->log_->prepare());
   partition->loading_ = false;
+  if (!partition->leads_with_loss_) partition->records_lost(*partition->log_);
 }
 
 void Partition::follower_fetched(const replica::FetchPosition& position, base::Offset log_start) {
@@ -125,6 +126,7 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   const Use use(*this);
   const ReplicaFetcher* fetcher = fetcher_;
   CO_TRY(co_await log_->prepare());
+  records_lost(*log_);
   CO_TRY(co_await log_->wait_durable(log_->end_offset()));
   // This replica led an epoch without records. The leader may send more of the epoch before it.
   const auto latest = log_->epochs().latest();

@@ -13,8 +13,6 @@ namespace moldau::broker {
 namespace {
 
 constexpr base::Duration kReconnectPauseMin = std::chrono::milliseconds(20);
-// Logs that are loaded at one time; each opens files.
-constexpr std::size_t kFollowerLoadsMax = 16;
 // Lines in half a minute about single partitions.
 constexpr std::uint32_t kFetcherLinesMax = 10;
 // From this version on a follower says its broker epoch (KIP-903).
@@ -42,7 +40,6 @@ auto& entry_of_topic(Topics& topics, const base::TopicId& id) {
 ReplicaFetcher::ReplicaFetcher(ReplicaManager& replicas, base::BrokerId leader)
     : replicas_(&replicas),
       leader_(leader),
-      loads_(replicas.loop(), kFollowerLoadsMax),
       connection_log_(replicas.loop(), "replication", 1),
       partition_log_(replicas.loop(), "replication", kFetcherLinesMax),
       scope_(replicas.loop()) {

@@ -96,7 +96,6 @@ class ReplicaFetcher {
   std::shared_ptr<client::Channel> channel_;
   bool polling_ = false;  // the leader may be waiting for records, and nothing hurries it
   rt::TimedEvent* paused_ = nullptr;
-  rt::Semaphore loads_;
   PacedLog connection_log_;
   PacedLog partition_log_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -172,13 +172,10 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
     co_await rt::sleep_until(
         loop, std::min(throttle.free_at(), loop.now() + std::chrono::seconds(1)), scope_.token());
   }
-  if (!co_await loads_.acquire(1, scope_.token())) co_return;
-  storage::Result<void> prepared;
-  if (const Followed* followed = find(ticket)) {
-    prepared = co_await followed->partition->prepare_to_follow();
-  }
-  loads_.release(1);
   Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  const storage::Result<void> prepared = co_await followed->partition->prepare_to_follow();
+  followed = find(ticket);
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
   followed->ready = true;

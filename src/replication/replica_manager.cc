@@ -133,6 +133,12 @@ rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
   }
 }
 
+bool ReplicaManager::is_offline(const metadata::Partition& partition) const {
+  const ImagePtr seen = image();
+  const metadata::BrokerRegistration* self = seen->broker(node_id());
+  return self != nullptr && !self->has_online_dir(partition.directory_of(self->id));
+}
+
 void ReplicaManager::tell_directory(const base::TopicIdPartition& id,
                                     const base::DirectoryId& directory) {
   const auto version = image()->metadata_version();

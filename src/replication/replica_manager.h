@@ -68,6 +68,8 @@ class ReplicaManager {
   void alter_partition(const base::TopicIdPartition& id, const replica::AlterPartition& change) {
     alter_partitions_.send(id, change);
   }
+  // Whether the controller takes this broker's replica of the partition for offline.
+  [[nodiscard]] bool is_offline(const metadata::Partition& partition) const;
   // The controller shall know that the replica lies there.
   void tell_directory(const base::TopicIdPartition& id, const base::DirectoryId& directory);
 
