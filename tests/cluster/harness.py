@@ -140,18 +140,18 @@ class ClusterNode(Node):
 class Cluster:
     """`with Cluster(folder) as cluster:` starts three combined nodes and waits until they serve.
 
-    roles: the number of combined nodes, or process.roles of each node. Ids count from 1.
+    roles: the number of combined nodes, or process.roles of each node. Ids count from first_id.
     settings: further keys for all nodes.
     dynamic: kraft.version 1, with controller.quorum.bootstrap.servers and --initial-controllers.
     start: False leaves format() and start() to the test.
     """
 
-    def __init__(self, folder, roles=3, settings=None, dynamic=False, start=True):
+    def __init__(self, folder, roles=3, settings=None, dynamic=False, start=True, first_id=1):
         self.folder = pathlib.Path(folder)
         self.dynamic, self.starts = dynamic, start
         roles = [COMBINED] * roles if isinstance(roles, int) else roles
         self.nodes = {number: ClusterNode(self.folder, number, each)
-                      for number, each in enumerate(roles, 1)}
+                      for number, each in enumerate(roles, first_id)}
         self.voters = [node for node in self if "controller" in node.roles]
         replicas = min(3, sum("broker" in node.roles for node in self))
         self.settings = {

@@ -12,7 +12,6 @@ KINDS = {
     "transactions": "transactions are not served yet",
     "groups": "the newer kinds of groups are not served yet",
     "security": "TLS, SASL and ACLs are not served yet",
-    "cluster": "needs several nodes, which are not served yet",
     "kafka": "fails on Apache Kafka too",
     "sometimes": "fails on Apache Kafka too, now and then",
 }

@@ -19,7 +19,9 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 sys.path.insert(0, str(HERE.parent / "clients"))
+sys.path.insert(0, str(HERE.parent / "cluster"))
 
+from harness import Cluster, Failure
 import judge
 from node import Node, NodeError
 import runners
@@ -63,10 +65,31 @@ def run_twice(suite, tests, broker, logs, verdict):
             print(line, flush=True)
 
 
+def run_on_cluster(options, tests, logs, verdict):
+    settings = dict(line.split("=", 1) for line in judge.read_list(HERE / "cluster.properties"))
+    # kfake's tests have the ids 0 to 2 written into them.
+    with Cluster(logs, 3, settings, start=False, first_id=0) as cluster:
+        for node in cluster:
+            node.settings["broker.rack"] = f"RACK{node.id}"  # as librdkafka's tests name them
+        cluster.format()
+        cluster.start()
+        run_twice(options.suite, tests, cluster[1].bootstrap, logs, verdict)
+
+
 def run(options, tests, logs, verdict):
     if options.broker:
         run_twice(options.suite, tests, options.broker, logs, verdict)
         return
+    on_cluster = judge.read_list(HERE / options.suite / "on-cluster")
+    on_node = [test for test in tests if test not in on_cluster]
+    if on_node or not tests:
+        run_on_node(options, on_node, logs, verdict)
+    if on_node != tests:
+        run_on_cluster(options, [test for test in tests if test in on_cluster], logs / "cluster",
+                       verdict)
+
+
+def run_on_node(options, tests, logs, verdict):
     # Of a key that comes twice the later line holds.
     settings = [HERE / "node.properties", HERE / options.suite / "node.properties"]
     node = Node(logs, "node", [line for path in settings for line in judge.read_list(path)])
@@ -98,7 +121,7 @@ def main():
         tests = judge.read_list(HERE / options.suite / ("quick" if options.quick else "all"))
     try:
         run(options, tests, logs, verdict)
-    except NodeError as error:
+    except (NodeError, Failure) as error:
         print(verdict.fail(f"the node: {error}"))
     verdict.end(tests, whole=not options.quick and not options.only)
     for failure in verdict.failures:
