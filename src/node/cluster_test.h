@@ -113,6 +113,8 @@ class TestCluster {
     }
     ASSERT_EQ(ask<wire::CreateTopicsResponse>(replicas.front(), request).topics.at(0).error_code,
               wire::ErrorCode::kNone);
+    // A partition without other replicas is loaded by its first request.
+    if (replicas.size() == 1) return;
     ASSERT_TRUE(eventually([&] { return leads(replicas.front(), name, partitions - 1); }));
   }
 

@@ -2,6 +2,8 @@
 // equal again.
 #include "apis/follower_fetch.h"
 #include "node/cluster_test.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/delete_records_request.h"
 #include "wire/delete_records_response.h"
 
@@ -203,6 +205,57 @@ TEST(Replication, ALeaderWithAFullDiskHandsOverAndCatchesUpLater) {
   EXPECT_LT(cluster.world.now() - began, 5s) << "the full replica does not hold up producers";
   full.disk_options().capacity_bytes.reset();
   expect_equal_replicas(cluster, 2);
+}
+
+void reassign(TestCluster& cluster, const Ids& replicas) {
+  wire::AlterPartitionReassignmentsRequest request;
+  request.timeout_ms = 20s;
+  request.topics.emplace_back().name = base::TopicName("t");
+  auto& wanted = request.topics.back().partitions.emplace_back().replicas.emplace();
+  for (const int id : replicas) wanted.emplace_back(id);
+  const auto response = cluster.ask<wire::AlterPartitionReassignmentsResponse>(1, request);
+  ASSERT_EQ(response.responses.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+}
+
+TEST(Replication, AReplicaThatIsRemovedAndAddedAtOnceKeepsItsNewFiles) {
+  TestCluster cluster;
+  cluster.create("t", {1});
+  fill(cluster, 1, 5);
+  reassign(cluster, {1, 2, 3});
+  expect_equal_replicas(cluster, 1);
+  cluster.machine(3).disk_faults().odd_path = "t-0";
+  cluster.machine(3).disk_faults().odd_sync_lag = 500ms;
+  ASSERT_EQ(cluster.produce(1, "t", {.value_bytes = 500'000}, 1), ErrorCode::kNone);
+  reassign(cluster, {1, 2});
+  reassign(cluster, {1, 2, 3});
+  cluster.world.run_for(10s);
+  expect_equal_replicas(cluster, 1);
+  cluster.crash(3, sim::CrashKind::kPower);
+  cluster.restart(3);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.serves(3); }));
+  expect_equal_replicas(cluster, 1);
+  EXPECT_EQ(cluster.world.marks().count("replica withdrew"), 0U);
+}
+
+TEST(Replication, GoesOnWhileClientsHoldAllMemoryForResponses) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 1);
+  Broker& leader = cluster.broker(1);
+  const std::size_t all = leader.shard(0).answer_budget().bytes_max() + 1;
+  for (const std::size_t loop : {0U, 1U}) leader.shard(loop).answer_budget().add(all);
+  for (int i = 0; i < 3; ++i) {
+    wire::Writer out;
+    encode(TestNode::produce_request("t", {{0, batch_of({})}}), kTestedProduceVersion, out);
+    Request request{.context = {.listener = leader.listener("PLAINTEXT"),
+                                .api_key = wire::ApiKey::kProduce,
+                                .api_version = kTestedProduceVersion},
+                    .frame = out.finish().value().flatten()};
+    const Answer answer = sim::run_task(cluster.world, cluster.machine(1).loop(0),
+                                        serve_produce(leader.shard(0), std::move(request)));
+    EXPECT_TRUE(answer.errors.empty());
+  }
+  EXPECT_EQ(cluster.durable_end(3, "t"), 4);
 }
 
 void spoil(TestCluster& cluster, int id) {

@@ -296,6 +296,10 @@ class Partition final : public storage::LogListener {
   friend class FollowerWatch;
   struct Ticker;
 
+  // Only while the log is open.
+  [[nodiscard]] replica::Replica& core() { return replica_.value(); }
+  [[nodiscard]] const replica::Replica& core() const { return replica_.value(); }
+
   // partition_replication.cc
   void notify_followers(bool urgent);
   void change_fetcher();

@@ -119,7 +119,7 @@ void PartitionHost::begin(std::unique_ptr<Partition>& slot, const metadata::Topi
     found->second->hold(*slot);
   }
   if (!is_new) ++recovery_.total;
-  changing_.spawn(open(slot.get(), is_new));
+  changing_.spawn(open(slot.get(), is_new, removals_));
 }
 
 void PartitionHost::follow(Partition& partition, const metadata::Partition& registration) {
@@ -205,8 +205,13 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_log(Partition& part
 
 // The image may have moved on while the log was opened, and the partition may even be gone: it is
 // then deleted by the task that its removal has started, which waits for the end of this one.
-rt::Task<> PartitionHost::open(Partition* partition, bool is_new) {
+rt::Task<> PartitionHost::open(Partition* partition, bool is_new, std::uint64_t removals) {
   const Partition::Use use(*partition);
+  // A reassignment may bring a replica back before its former files are gone.
+  const auto is_former = [&](const auto& left) {
+    return left.first <= removals && left.second->id() == partition->id();
+  };
+  while (std::ranges::any_of(leaving_, is_former)) co_await removed_.wait();
   auto opened = co_await open_log(*partition, is_new);
   if (!is_new) ++recovery_.done;
   if (!opened && storage::passes(opened.error())) {

@@ -114,7 +114,8 @@ class PartitionHost {
   void begin(std::unique_ptr<Partition>& slot, const metadata::Topic& topic,
              base::PartitionIndex index, std::shared_ptr<const config::TopicConfig> config,
              bool is_new);
-  rt::Task<> open(Partition* partition, bool is_new);
+  // `removals`: how many had begun when the partition came.
+  rt::Task<> open(Partition* partition, bool is_new, std::uint64_t removals);
   rt::Task<> load_if_replicated(Partition* partition);
   rt::Task<storage::Result<storage::Log*>> open_log(Partition& partition, bool is_new);
   rt::Task<storage::Result<storage::Log*>> open_later(Partition& partition, bool is_new,

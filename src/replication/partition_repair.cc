@@ -92,7 +92,7 @@ void Partition::withdraw(std::string_view cause) {
            "copies what it lacks as soon as it can",
            topic_, id_.partition, cause);
   replicas_->loop().mark("replica withdrew");
-  apply(replica_->stop(wire::ErrorCode::kNotLeaderOrFollower));
+  apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
   replicas_->tell_directory(id_, metadata::withdrawn_from(log_->directory_id()));
   replicas_->spawn(repair_of(replicas_, id_));
 }
@@ -147,7 +147,7 @@ rt::Task<> Partition::repair() {
     if (!registration) co_return;
     if (co_await repair_loss(*registration, since)) {
       withdrawn_ = false;
-      apply(replica_->step(replica::LogChanged{log_offsets()}, now()));
+      apply(core().step(replica::LogChanged{log_offsets()}, now()));
       replicas_->partitions().follow(*this, *registration);
       co_return;
     }

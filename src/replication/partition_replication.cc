@@ -48,7 +48,7 @@ ReadOutcome Partition::check_follower_fetch(const replica::FetchPosition& positi
   ReadOutcome outcome;
   outcome.error = unavailable();
   if (outcome.error != wire::ErrorCode::kNone) return outcome;
-  if (replica_->is_leader() && !log_->prepared()) {
+  if (core().is_leader() && !log_->prepared()) {
     // The follower asks again in a moment, and its other partitions do not wait for this disk.
     if (!std::exchange(loading_, true)) replicas_->spawn(load_log_of(replicas_, id_));
     outcome.error = wire::ErrorCode::kLeaderNotAvailable;
@@ -69,16 +69,16 @@ rt::Task<> Partition::load_log_of(ReplicaManager* replicas, base::TopicIdPartiti
 }
 
 void Partition::follower_fetched(const replica::FetchPosition& position, base::Offset log_start) {
-  apply(replica_->step(replica::FollowerFetched{.id = position.replica,
-                                                .broker_epoch = position.broker_epoch,
-                                                .fetch_offset = position.fetch_offset,
-                                                .log_start = log_start,
-                                                .leader_end = replica_->log_end()},
-                       now()));
+  apply(core().step(replica::FollowerFetched{.id = position.replica,
+                                             .broker_epoch = position.broker_epoch,
+                                             .fetch_offset = position.fetch_offset,
+                                             .log_start = log_start,
+                                             .leader_end = core().log_end()},
+                    now()));
 }
 
 bool Partition::is_in_sync(base::BrokerId replica) const {
-  return replica_ && std::ranges::find(replica_->isr(), replica) != replica_->isr().end();
+  return replica_ && std::ranges::find(core().isr(), replica) != core().isr().end();
 }
 
 bool Partition::throttled_as_leader() const {
@@ -91,14 +91,14 @@ bool Partition::throttled_as_follower() const {
 }
 
 void Partition::brokers_changed(const metadata::Image& image) {
-  if (!is_leader() || replica_->is_sole()) return;
+  if (!is_leader() || core().is_sole()) return;
   replica::BrokersChanged changed;
-  for (const base::BrokerId id : replica_->followers()) {
+  for (const base::BrokerId id : core().followers()) {
     if (const metadata::BrokerRegistration* broker = image.broker(id)) {
       changed.brokers.push_back({.id = id, .epoch = broker->epoch, .alive = broker->active()});
     }
   }
-  apply(replica_->step(changed, now()));
+  apply(core().step(changed, now()));
 }
 
 base::BrokerId Partition::replica_in_rack(std::string_view rack, base::Offset offset) const {
@@ -109,7 +109,7 @@ base::BrokerId Partition::replica_in_rack(std::string_view rack, base::Offset of
     return broker != nullptr && broker->rack == rack;
   };
   if (in_rack(replicas_->node_id())) return base::kNoBroker;
-  for (const base::BrokerId id : replica_->followers_with(offset)) {
+  for (const base::BrokerId id : core().followers_with(offset)) {
     if (in_rack(id)) return id;
   }
   return base::kNoBroker;
@@ -117,8 +117,8 @@ base::BrokerId Partition::replica_in_rack(std::string_view rack, base::Offset of
 
 void Partition::change_fetcher() {
   if (fetcher_ != nullptr) std::exchange(fetcher_, nullptr)->remove(id_);
-  if (replica_->role() != replica::Role::kFollower || replica_->leader() == base::kNoBroker) return;
-  fetcher_ = &replicas_->fetchers().of_leader(replica_->leader());
+  if (core().role() != replica::Role::kFollower || core().leader() == base::kNoBroker) return;
+  fetcher_ = &replicas_->fetchers().of_leader(core().leader());
   fetcher_->add(*this);
 }
 
@@ -145,12 +145,12 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
     return std::unexpected(appended.error());
   }
   replicas_->traffic().replicated_in_bytes += bytes;
-  apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
+  apply(core().step(replica::Appended{log_->end_offset()}, now()));
   return {};
 }
 
 void Partition::set_leader_high_watermark(base::Offset offset) {
-  apply(replica_->step(replica::LeaderHighWatermark{offset}, now()));
+  apply(core().step(replica::LeaderHighWatermark{offset}, now()));
 }
 
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
@@ -172,17 +172,17 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
 // The replica must not begin to lead in the middle of this, so a registration waits for its end.
 rt::Task<storage::Result<void>> Partition::truncate(Truncation truncation) {
   const Use use(*this);
-  if (!truncation.everything && truncation.end < replica_->high_watermark() &&
-      replica_->log_start() < replica_->high_watermark()) {
+  if (!truncation.everything && truncation.end < core().high_watermark() &&
+      core().log_start() < core().high_watermark()) {
     LOG_WARN(replicas_->loop().log(), "replication",
              "the leader of {topic}-{partition} lacks the committed offsets from {offset} to "
              "{high_watermark}, as after an unclean election; this replica drops them too",
-             topic_, id_.partition, truncation.end, replica_->high_watermark());
+             topic_, id_.partition, truncation.end, core().high_watermark());
   }
   truncating_ = true;
   const storage::Result<void> truncated = co_await truncate_log(truncation);
   truncating_ = false;
-  apply(replica_->step(replica::LogChanged{log_offsets()}, now()));
+  apply(core().step(replica::LogChanged{log_offsets()}, now()));
   if (const auto registration = std::exchange(deferred_, nullptr)) set_registration(*registration);
   co_return truncated;
 }

@@ -71,7 +71,7 @@ rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicNam
   const base::TopicPartition partition{.topic = std::move(topic), .partition = id.partition};
   storage::LogSpec spec{.partition = partition,
                         .topic_id = id.topic_id,
-                        .options = std::move(options),
+                        .options = options,
                         .is_internal = is_internal_topic(partition.topic.view())};
   storage::ReplicaOrigin origin{.is_new = is_new};
   if (const auto* registration = image()->partition(id); registration != nullptr) {
