@@ -49,10 +49,20 @@ inline constexpr std::int16_t kStrictQuotaSince<wire::DeleteTopicsRequest> = 5;
 template <>
 inline constexpr std::int16_t kStrictQuotaSince<wire::CreatePartitionsRequest> = 3;
 
+// What nodes ask for themselves, and never waits behind what clients ask.
+template <class Request>
+inline constexpr bool kOfNodes = Request::kApiKey == wire::ApiKey::kBrokerHeartbeat ||
+                                 Request::kApiKey == wire::ApiKey::kBrokerRegistration ||
+                                 Request::kApiKey == wire::ApiKey::kControllerRegistration ||
+                                 Request::kApiKey == wire::ApiKey::kAlterPartition ||
+                                 Request::kApiKey == wire::ApiKey::kAllocateProducerIds ||
+                                 Request::kApiKey == wire::ApiKey::kAssignReplicasToDirs;
+
 // On loop 0, where the controller lives. The log tells what has changed.
 template <class Request>
 rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext context,
                                      Request request) {
+  if constexpr (!kOfNodes<Request>) co_await broker.controller().take_turn();
   AdminChanges changes;
   ResponseOf<Request> response;
   if constexpr (kStrictQuotaSince<Request> < 0) {

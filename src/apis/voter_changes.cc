@@ -22,6 +22,13 @@ void add_registered_listeners(const metadata::Image& image, raft::VoterNode& vot
   }
 }
 
+// As a voter it would count for majorities and could never lead.
+bool is_only_broker(const metadata::Image& image, base::BrokerId id) {
+  const auto version = image.metadata_version();
+  return version && version->controller_registration() && image.brokers().contains(id) &&
+         !image.controllers().contains(id);
+}
+
 rt::Task<raft::VoterChangeResponse> ask_quorum(ApiContext* shard, raft::VoterChangeRequest change) {
   co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
                               shard->broker().raft().change_voters(std::move(change)));
@@ -33,6 +40,8 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request, Operatio
   Message message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   const std::string& cluster_id = shard->broker().cluster_id();
+  raft::VoterChangeRequest change = raft::voter_change_of(message);
+  const bool adds = change.kind == raft::VoterChangeRequest::Kind::kAdd;
   raft::VoterChangeResponse outcome;
   if (!shard->authorizer().authorize(context, operation, ResourceType::kCluster,
                                      kClusterResource)) {
@@ -40,11 +49,11 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request, Operatio
   } else if (message.cluster_id.value_or(cluster_id) != cluster_id) {
     outcome.error = wire::ErrorCode::kInconsistentClusterId;
     outcome.message = "The request names another cluster than this one, " + cluster_id + ".";
+  } else if (adds && is_only_broker(*shard->image(), change.voter.key.id)) {
+    outcome.error = wire::ErrorCode::kInvalidRequest;
+    outcome.message = "The node is only a broker. Start it with controller in process.roles.";
   } else {
-    raft::VoterChangeRequest change = raft::voter_change_of(message);
-    if (change.kind == raft::VoterChangeRequest::Kind::kAdd) {
-      add_registered_listeners(*shard->image(), change.voter);
-    }
+    if (adds) add_registered_listeners(*shard->image(), change.voter);
     outcome = co_await ask_quorum(shard, std::move(change));
   }
   Answer answered = answer(*shard, context,

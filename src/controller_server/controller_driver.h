@@ -21,6 +21,7 @@
 #include "metadata/record.h"
 #include "quorum/raft_driver.h"
 #include "rt/scope.h"
+#include "rt/sleep.h"
 #include "rt/timed_event.h"
 
 namespace moldau::broker {
@@ -36,6 +37,12 @@ class ControllerDriver final : public RaftListener {
   [[nodiscard]] bool active() const { return core_.active(); }
   void set_voters(std::vector<base::BrokerId> voters, std::int16_t kraft_version) {
     core_.set_voters(std::move(voters), kraft_version);
+  }
+  // Lets one caller through in each turn of the loop. Clients' requests wait here before serve(),
+  // so that heartbeats and the quorum's fetches wait for one decision and not for a flood of them.
+  rt::Task<> take_turn() {
+    const auto turn = co_await turns_.lock();
+    co_await rt::sleep_for(*loop_, {});
   }
   [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
@@ -76,6 +83,7 @@ class ControllerDriver final : public RaftListener {
   void fail(std::string why);
 
   rt::Loop* loop_;
+  rt::Mutex turns_{*loop_};
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;

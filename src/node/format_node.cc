@@ -269,9 +269,14 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     if (meta && meta->has_value()) {
       const std::optional<std::string>& has = (*meta)->cluster_id;
       if (!cluster_id || !has || *has == *cluster_id) co_return FormatOutcome{};
-      co_return std::unexpected("data directory " + directory + " belongs to cluster " + *has +
+      const std::string other = "data directory " + directory + " belongs to cluster " + *has +
                                 ", not to " + *cluster_id +
-                                ": correct --cluster-id, or name another directory in log.dirs");
+                                ": correct --cluster-id or CLUSTER_ID, or name another directory "
+                                "in log.dirs";
+      if (!(co_await other_named_nodes(&loop, &config)).empty()) co_return std::unexpected(other);
+      // A container may have had CLUSTER_ID all along, and a lone node disagrees with nobody.
+      LOG_WARN(loop.log(), "server", "{}", other);
+      co_return FormatOutcome{};
     }
     if (!meta) unreadable = meta.error().message;
   }

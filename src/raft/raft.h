@@ -293,6 +293,7 @@ class Raft {
   [[nodiscard]] bool on_response(base::BrokerId from, const FetchSnapshotResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const DescribeQuorumResponse& response);
   [[nodiscard]] bool on_response(base::BrokerId from, const VoterChangeResponse& response);
+  void note_other_directory(base::BrokerId from, wire::ErrorCode error);
   [[nodiscard]] bool on_failure(base::BrokerId from, RpcFailure failure);
 
   // follower.cc
@@ -360,6 +361,7 @@ class Raft {
   // A leader that left a fetch without a response: for a while others are asked who leads.
   HostPort silent_;
   base::Instant silent_until_{};
+  std::set<ReplicaKey> misplaced_;  // voters of which note_other_directory() has told
 
   // Of the step at hand.
   Now now_{};

@@ -27,7 +27,8 @@ def identity(node, key):
 def join(cluster, node):
     """Formats and starts a node, which is an observer then."""
     node.settings.pop(VOTERS, None)
-    node.settings[SERVERS] = ",".join(each.controller for each in cluster)
+    node.settings[SERVERS] = ",".join(each.controller for each in cluster
+                                      if "controller" in each.roles)
     node.format("--no-initial-controllers", cluster_id=identity(
         next(each for each in cluster if each.is_up), "cluster.id"))
     cluster.start(node)
@@ -123,6 +124,11 @@ def test_controllers_join_by_themselves(folder):
         cluster.run("quorum", "remove", 1)
         expect(cluster.active_controller().id != 1, "a node that is no voter leads")
         cluster.run("topic", "create", "after")
+        broker = cluster.add_node("broker")
+        join(cluster, broker)
+        refused = cluster.run("quorum", "add", broker.id, "--address", cluster[2].controller,
+                              status=1).stderr
+        expect("only a broker" in refused, refused)
         expect(voters(cluster) == {2, 3}, f"voters: {voters(cluster)}")
 
 

@@ -143,6 +143,15 @@ def test_a_second_quorum_is_not_founded(folder):
         expect_refusal(second, "has a quorum already", "--no-initial-controllers")
 
 
+def test_first_voters_that_disagree_are_named(folder):
+    with Cluster(folder, ["controller"] * 2, ONE_REPLICA, dynamic=True, start=False) as cluster:
+        for node, letter in zip(cluster, "XY", strict=True):
+            node.format("--initial-controllers", ",".join(
+                f"{each.id}@{each.controller}:{each.id:{letter}>21}A" for each in cluster))
+            node.launch()
+        cluster.wait("node 1 says why", lambda: has_logged(cluster[1], "--initial-controllers"))
+
+
 @thorough
 def test_five_and_seven_voters(folder):
     for count in (5, 7):
@@ -180,9 +189,10 @@ def validate_topic(address, responses):
 
 @thorough
 def test_a_flood_of_admin_requests_fences_nobody(folder):
+    """It also costs the quorum no election."""
     with Cluster(folder, settings=ONE_REPLICA) as cluster:
         addresses = [node.bootstrap for node in cluster] + [cluster.active_controller().controller]
-        responses = []
+        responses, epoch = [], cluster.query("quorum")["epoch"]
         clients = [threading.Thread(target=validate_topic, args=(address, responses))
                    for address in addresses * 200]
         for client in clients:
@@ -191,3 +201,4 @@ def test_a_flood_of_admin_requests_fences_nobody(folder):
             client.join()
         expect(len(responses) == len(clients) and all(responses), "requests went without response")
         expect(not any(has_logged(node, "fences broker") for node in cluster), "one was fenced")
+        expect(cluster.query("quorum")["epoch"] == epoch, "the leader changed")

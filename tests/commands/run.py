@@ -380,9 +380,8 @@ def storage(commands):
     used.rmdir()
     meta.write_bytes(kept)
     configure(second, f"controller.quorum.voters=7@127.0.0.1:{controller},8@127.0.0.1:1")
-    commands.run("format", "-t", identity, *where)
     refused = commands.run("start", *where, status=1)
-    expect(b"the quorum has 2 voters" in refused.stdout + refused.stderr,
+    expect(b"does not found a cluster by itself" in refused.stdout + refused.stderr,
            f"{(refused.stdout + refused.stderr)[-500:]}")
 
 

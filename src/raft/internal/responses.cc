@@ -56,7 +56,18 @@ bool Raft::on_failure(base::BrokerId from, RpcFailure failure) {
   return false;
 }
 
+void Raft::note_other_directory(base::BrokerId from, ErrorCode error) {
+  const VoterNode* voter = voters().find(from);
+  if (error != ErrorCode::kInvalidVoterKey || voter == nullptr) return;
+  if (!misplaced_.insert(voter->key).second) return;
+  fault("the node at the address of voter " + voter->key.to_string() +
+        " has another node id or directory id, and cannot vote: correct the address, format all "
+        "first voters with the same --initial-controllers, or, if its disk was replaced, run "
+        "moldau quorum remove and then moldau quorum add for it");
+}
+
 bool Raft::on_response(base::BrokerId from, const VoteResponse& response) {
+  note_other_directory(from, response.error);
   if (!common_response(response.error, response.view)) return false;
   if (response.error != ErrorCode::kNone) return false;
   if (auto* prospective = std::get_if<Prospective>(&state_)) {
@@ -68,7 +79,8 @@ bool Raft::on_response(base::BrokerId from, const VoteResponse& response) {
   return true;
 }
 
-bool Raft::on_response(base::BrokerId, const BeginQuorumEpochResponse& response) {
+bool Raft::on_response(base::BrokerId from, const BeginQuorumEpochResponse& response) {
+  note_other_directory(from, response.error);
   return common_response(response.error, response.view) && response.error == ErrorCode::kNone;
 }
 

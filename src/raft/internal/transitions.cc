@@ -47,7 +47,8 @@ void Raft::initial_state(const ElectionState& stored) {
         .leader = stored.leader, .voted = stored.voted, .election_deadline = election_deadline()};
   }
   // Nobody else could win: do not wait for a timeout. The new election bumps the epoch.
-  if (role() != Role::kCandidate && voters().is_only_voter(options_.self)) become_prospective();
+  if (role() != Role::kCandidate && may_stand() && voters().is_only_voter(options_.self))
+    become_prospective();
 }
 
 base::Instant Raft::election_deadline() { return may_stand() ? random_deadline() : base::kNever; }
