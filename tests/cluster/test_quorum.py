@@ -176,13 +176,14 @@ def test_a_broker_finds_the_successor_of_a_controller_that_hangs(folder):
         expect(not any(has_logged(node, "fences broker") for node in cluster), "it was fenced")
 
 
-def validate_topic(address, responses):
+def validate_topic(address, together, responses):
     """CreateTopics version 2 that only validates 3,000 partitions."""
     topic = struct.pack(">h5sihii", 5, b"flood", 3000, 1, 0, 0)
     body = struct.pack(">hhih", 19, 2, 1, -1) + struct.pack(">i", 1) + topic
     body += struct.pack(">i?", 600_000, True)
     host, port = address.split(":")
     with socket.create_connection((host, int(port)), timeout=300) as connection:
+        together.wait(timeout=300)
         connection.sendall(struct.pack(">i", len(body)) + body)
         responses.append(len(connection.recv(1000)))
 
@@ -191,10 +192,12 @@ def validate_topic(address, responses):
 def test_a_flood_of_admin_requests_fences_nobody(folder):
     """It also costs the quorum no election."""
     with Cluster(folder, settings=ONE_REPLICA) as cluster:
-        addresses = [node.bootstrap for node in cluster] + [cluster.active_controller().controller]
+        addresses = [node.bootstrap for node in cluster] * 50
+        addresses += [cluster.active_controller().controller] * 500
+        together = threading.Barrier(len(addresses))
         responses, epoch = [], cluster.query("quorum")["epoch"]
-        clients = [threading.Thread(target=validate_topic, args=(address, responses))
-                   for address in addresses * 200]
+        clients = [threading.Thread(target=validate_topic, args=(address, together, responses))
+                   for address in addresses]
         for client in clients:
             client.start()
         for client in clients:
