@@ -17,6 +17,7 @@ import sys
 READ_OTHERWISE = {
     "advertised.listeners": r"advertised_broker_listeners",
     "broker.id": r"node_id",
+    "config.providers": r"resolve_references",
     "controller.listener.names": r"controller_listener_names",
     "controller.quorum.bootstrap.servers": r"bootstrap_servers",
     "controller.quorum.voters": r"quorum\.voters",

@@ -16,7 +16,7 @@ namespace {
 using internal::ValuesReader;
 
 // Keys that plugins of Apache Kafka read for themselves.
-constexpr std::string_view kPluginPrefixes[] = {"rsm.config.", "rlmm.config.", "config.providers."};
+constexpr std::string_view kPluginPrefixes[] = {"rsm.config.", "rlmm.config."};
 
 constexpr std::string_view kOverridesKey = "max.connections.per.ip.overrides";
 
@@ -27,7 +27,14 @@ Problem no_effect(const std::string& key, std::string_view why, int line) {
           .line = line};
 }
 
-std::optional<Problem> judge_unknown(const std::string& key, int line) {
+// A search for the nearest name takes half a millisecond, and a wrong file has many thousand lines.
+constexpr std::size_t kSuggestionsMax = 100;
+
+std::optional<Problem> judge_unknown(const std::string& key, int line, bool suggest) {
+  if (key.starts_with("config.providers.")) {
+    if (key.ends_with(".class")) return std::nullopt;
+    return no_effect(key, "the built-in config providers take no parameters", line);
+  }
   for (const auto prefix : kPluginPrefixes) {
     if (key.starts_with(prefix)) return no_effect(key, "this node loads no Java classes", line);
   }
@@ -38,7 +45,9 @@ std::optional<Problem> judge_unknown(const std::string& key, int line) {
     if (!synonyms.empty()) {
       message += "; for all topics set " + std::string(synonyms.front().broker_key);
     }
-  } else if (const auto nearest = nearest_key(Scope::kBroker, key)) {
+  } else if (key.starts_with("zookeeper.")) {
+    message += ": there is no ZooKeeper, the controllers keep the metadata";
+  } else if (const auto nearest = suggest ? nearest_key(Scope::kBroker, key) : std::nullopt) {
     message += "; did you mean " + std::string(*nearest) + "?";
   }
   return Problem{.kind = Problem::Kind::kUnknownKey, .key = key, .message = message, .line = line};
@@ -74,10 +83,12 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
 
 // What is to be said about a line of the file, other than that its value is wrong.
 std::optional<Problem> judge(const std::string& name, const Property& property,
-                             const std::vector<Listener>& broker_listeners) {
+                             const std::vector<Listener>& broker_listeners, bool suggest) {
   const Key* key = find_broker_key(name);
-  if (key == nullptr) return judge_unknown(name, property.line);
-  if (auto parsed = parse_value(*key, property.value); !parsed) {
+  if (key == nullptr) return judge_unknown(name, property.line, suggest);
+  // A reference that nothing depends on need not resolve.
+  const bool unresolved = !key->honoured() && property.value.contains("${");
+  if (auto parsed = parse_value(*key, property.value); !parsed && !unresolved) {
     return Problem{.kind = Problem::Kind::kError,
                    .key = name,
                    .message = parsed.error(),
@@ -254,13 +265,32 @@ void read_groups(ValuesReader& values, GroupSettings& groups, OffsetsSettings& o
   groups.count_max = values.int32("moldau.groups.max");
   offsets.topic_partitions = values.int32("offsets.topic.num.partitions");
   offsets.topic_replication_factor = values.int32("offsets.topic.replication.factor");
-  offsets.topic_segment_bytes = values.int32("offsets.topic.segment.bytes");
+  // The key allows less than a topic's segment.bytes does.
+  offsets.topic_segment_bytes = std::max(values.int32("offsets.topic.segment.bytes"), 1 << 20);
   offsets.topic_codec = values.int32("offsets.topic.compression.codec");
   offsets.load_bytes = values.int32("offsets.load.buffer.size");
   offsets.metadata_bytes_max = values.int32("offset.metadata.max.bytes");
   offsets.commit_timeout = values.milliseconds("offsets.commit.timeout.ms");
   offsets.retention = std::chrono::minutes(values.int64("offsets.retention.minutes"));
   offsets.retention_check_interval = values.milliseconds("offsets.retention.check.interval.ms");
+}
+
+// The other errors of such a file all follow from this one.
+std::optional<Problem> zookeeper_file(const Properties& properties) {
+  const auto connect = properties.entries().find("zookeeper.connect");
+  if (connect == properties.entries().end() || properties.contains("process.roles")) {
+    return std::nullopt;
+  }
+  return Problem{
+      .kind = Problem::Kind::kError,
+      .key = connect->first,
+      .message =
+          "these are the settings of a broker that uses ZooKeeper, and Moldau runs in KRaft mode "
+          "only. Migrate a cluster that has data with Apache Kafka 3.9 first. For a new node, "
+          "remove zookeeper.connect, add CONTROLLER://127.0.0.1:9093 to listeners, and add the "
+          "lines process.roles=broker,controller, controller.listener.names=CONTROLLER and "
+          "controller.quorum.bootstrap.servers=127.0.0.1:9093",
+      .line = connect->second.line};
 }
 
 Layers file_layer(const Properties& properties) {
@@ -309,13 +339,12 @@ LoadedConfig load(const Properties& properties) {
 
   loaded.problems = values.take_problems();
   for (const auto& [name, property] : properties.entries()) {
-    const bool reported =
-        std::ranges::find(loaded.problems, name, &Problem::key) != loaded.problems.end();
-    if (auto problem = judge(name, property, config.network.broker_listeners);
-        problem && !reported) {
-      loaded.problems.push_back(std::move(*problem));
-    }
+    if (!values.is_good(name)) continue;
+    auto problem = judge(name, property, config.network.broker_listeners,
+                         loaded.problems.size() < kSuggestionsMax);
+    if (problem) loaded.problems.push_back(std::move(*problem));
   }
+  if (auto problem = zookeeper_file(properties)) loaded.problems = {std::move(*problem)};
   std::ranges::sort(loaded.problems, {}, [](const Problem& problem) {
     return std::tuple(problem.kind != Problem::Kind::kError, problem.line, problem.key);
   });
@@ -336,6 +365,7 @@ std::expected<std::map<std::string, std::int32_t>, std::string> parse_connection
     std::string_view text) {
   std::map<std::string, std::int32_t> overrides;
   for (const auto& entry : split_list(text)) {
+    if (entry.empty()) continue;
     const auto colon = entry.rfind(':');
     std::int32_t count = 0;
     const std::string_view number =

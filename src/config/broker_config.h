@@ -278,7 +278,8 @@ struct Problem {
 
 struct LoadedConfig {
   BrokerConfig config;
-  std::vector<Problem> problems;  // errors first, then by line
+  std::vector<Problem> problems;   // errors first, then by line
+  std::vector<std::string> notes;  // for the log; they stop no start, not even a strict one
 
   [[nodiscard]] bool ok() const;
 };

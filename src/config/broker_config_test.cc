@@ -325,5 +325,41 @@ TEST(BrokerConfig, TheSystemSizesReceiveBuffersUnlessToldOtherwise) {
   EXPECT_EQ(loaded.config.network.send_buffer_bytes, 102400);
 }
 
+std::vector<std::string> errors_with(std::string_view key, std::string_view value) {
+  Properties properties = default_properties("data");
+  properties.set(key, value);
+  std::vector<std::string> keys;
+  for (const Problem& problem : load(properties).problems) keys.push_back(problem.key);
+  return keys;
+}
+
+TEST(BrokerConfig, TakesWhatKafkaTakesAndBlamesTheRightKey) {
+  using Keys = std::vector<std::string>;
+  EXPECT_EQ(
+      errors_with("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,"),
+      Keys());
+  EXPECT_EQ(errors_with("log.dirs", "data,data"), Keys());
+  EXPECT_EQ(errors_with("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093,"), Keys{"listeners"});
+  EXPECT_EQ(errors_with("process.roles", "both"), Keys{"process.roles"});
+}
+
+TEST(BrokerConfig, AZooKeeperFileGetsOneErrorThatSaysSo) {
+  Properties properties;
+  properties.set("broker.id", "0");
+  properties.set("zookeeper.connect", "localhost:2181");
+  const LoadedConfig loaded = load(properties);
+  ASSERT_EQ(loaded.problems.size(), 1U);
+  EXPECT_TRUE(loaded.problems[0].message.contains("process.roles=broker,controller"));
+}
+
+TEST(BrokerConfig, TheOffsetsTopicGetsASegmentSizeThatTopicsMayHave) {
+  Properties properties = default_properties("data");
+  properties.set("offsets.topic.segment.bytes", "500000");
+  const BrokerConfig config = load(properties).config;
+  EXPECT_TRUE(check_topic(config.layers,
+                          {{"segment.bytes", std::to_string(config.offsets.topic_segment_bytes)}})
+                  .has_value());
+}
+
 }  // namespace
 }  // namespace moldau::config

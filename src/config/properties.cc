@@ -4,29 +4,12 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text_file.h"
+
 namespace moldau::config {
 namespace {
 
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\f'; }
-
-void append_utf8(std::string& out, std::uint32_t code) {
-  const auto byte = [&](std::uint32_t value) { out.push_back(static_cast<char>(value)); };
-  if (code < 0x80) {
-    byte(code);
-  } else if (code < 0x800) {
-    byte(0xC0 | (code >> 6));
-    byte(0x80 | (code & 0x3F));
-  } else if (code < 0x10000) {
-    byte(0xE0 | (code >> 12));
-    byte(0x80 | ((code >> 6) & 0x3F));
-    byte(0x80 | (code & 0x3F));
-  } else {
-    byte(0xF0 | (code >> 18));
-    byte(0x80 | ((code >> 12) & 0x3F));
-    byte(0x80 | ((code >> 6) & 0x3F));
-    byte(0x80 | (code & 0x3F));
-  }
-}
 
 // One logical line at a time: continuation lines joined, comments and blank lines left out.
 class LineReader {
@@ -98,12 +81,12 @@ bool unescape_unicode(std::string_view& text, std::string& out) {
     const auto second = hex4(text.substr(2));
     if (second && *second >= 0xDC00 && *second < 0xE000) {
       text.remove_prefix(6);
-      append_utf8(out, 0x10000 + ((*first - 0xD800) << 10) + (*second - 0xDC00));
+      base::append_utf8(out, 0x10000 + ((*first - 0xD800) << 10) + (*second - 0xDC00));
       return true;
     }
   }
   const bool half = *first >= 0xD800 && *first < 0xE000;
-  append_utf8(out, half ? 0xFFFD : *first);
+  base::append_utf8(out, half ? 0xFFFD : *first);
   return true;
 }
 
@@ -199,13 +182,17 @@ void append_escaped(std::string& out, std::string_view text, bool is_key) {
 
 std::expected<Properties, PropertiesError> Properties::parse(std::string_view text) {
   if (text.size() > kPropertiesBytesMax) {
-    return std::unexpected(PropertiesError{
-        .line = 0,
-        .message = "the file has " + std::to_string(text.size()) + " bytes; at most " +
-                   std::to_string(kPropertiesBytesMax) + " are read"});
+    return std::unexpected(PropertiesError{.line = 0,
+                                           .message = "the file has more than " +
+                                                      std::to_string(kPropertiesBytesMax) +
+                                                      " bytes, which no file of settings has"});
+  }
+  const auto decoded = base::decode_text_file(text);
+  if (!decoded) {
+    return std::unexpected(PropertiesError{.line = 0, .message = "the file " + decoded.error()});
   }
   Properties properties;
-  LineReader lines(text);
+  LineReader lines(*decoded);
   std::string logical;
   int line = 0;
   while (lines.next(logical, line)) {
@@ -224,6 +211,10 @@ std::expected<Properties, PropertiesError> Properties::parse(std::string_view te
 
 void Properties::set(std::string_view key, std::string_view value, int line) {
   entries_.insert_or_assign(std::string(key), Property{.value = std::string(value), .line = line});
+}
+
+void Properties::erase(std::string_view key) {
+  if (const auto at = entries_.find(key); at != entries_.end()) entries_.erase(at);
 }
 
 std::optional<std::string_view> Properties::get(std::string_view key) const {

@@ -1,7 +1,7 @@
 // Reads and writes Java's .properties syntax, which server.properties, meta.properties and
 // client files use: `key=value`, `key: value` or `key value`; # and ! comments; backslash escapes,
-// \uXXXX and continuation lines. A later duplicate of a key wins. Bytes above 0x7f are taken as
-// UTF-8 and kept (Java reads Latin-1; files written for either agree as long as they are ASCII).
+// \uXXXX and continuation lines. A later duplicate of a key wins. The file may be UTF-8, UTF-16 or
+// Latin-1, with or without a byte order mark; keys and values are UTF-8.
 // Pure; any loop. Source: java.util.Properties.
 #pragma once
 
@@ -33,6 +33,7 @@ class Properties {
   [[nodiscard]] static std::expected<Properties, PropertiesError> parse(std::string_view text);
 
   void set(std::string_view key, std::string_view value, int line = 0);
+  void erase(std::string_view key);
   [[nodiscard]] std::optional<std::string_view> get(std::string_view key) const
       [[clang::lifetimebound]];
   [[nodiscard]] bool contains(std::string_view key) const { return get(key).has_value(); }

@@ -6,7 +6,9 @@
 
 #include "base/assert.h"
 #include "config/broker_config.h"
+#include "config/environment.h"
 #include "config/properties.h"
+#include "config/providers.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using moldau::config::Properties;
@@ -18,6 +20,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& [key, property] : parsed->entries()) {
     ASSERT(again->get(key) == std::string_view(property.value));
   }
-  static_cast<void>(moldau::config::load(*parsed).ok());
+  // The input is also the environment, and every file that a provider reads.
+  moldau::config::ProviderSources sources;
+  for (const auto& [key, property] : parsed->entries()) sources.environment[key] = property.value;
+  sources.read_file = [&](const std::string&) { return parsed->to_text(); };
+  Properties settings = *parsed;
+  moldau::config::apply_environment(sources.environment, settings);
+  static_cast<void>(moldau::config::resolve_references(settings, sources));
+  static_cast<void>(moldau::config::load(settings).ok());
   return 0;
 }

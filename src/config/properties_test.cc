@@ -89,5 +89,16 @@ TEST(Properties, SurvivesEveryTruncation) {
   }
 }
 
+TEST(Properties, ReadsFilesAsEditorsSaveThem) {
+  using namespace std::string_view_literals;
+  for (const std::string_view text :
+       {"\xef\xbb\xbfk=Zü\r\n"sv, "k=Z\xfc\n"sv, "\xff\xfek\0=\0Z\0\xfc\0\r\0\n\0"sv}) {
+    const auto parsed = Properties::parse(text);
+    ASSERT_TRUE(parsed.has_value());
+    EXPECT_EQ(parsed->size(), 1U);
+    EXPECT_EQ(parsed->get("k"), "Zü");
+  }
+}
+
 }  // namespace
 }  // namespace moldau::config

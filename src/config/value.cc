@@ -178,7 +178,7 @@ std::optional<std::string> check_list(const Key& key, std::string_view text,
   }
   const auto words = split_list(check.words);
   for (const auto& value : values) {
-    if (value.empty()) return named + " values must not be empty.";
+    if (value.empty()) return named + " values must not be empty: remove the extra comma.";
     if (words.empty() || std::ranges::find(words, value) != words.end()) continue;
     return invalid(key, value, "String must be one of: " + joined(words, ", "));
   }

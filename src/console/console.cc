@@ -17,7 +17,6 @@ using namespace std::chrono_literals;
 constexpr base::Duration kAcceptRetryDelay = 100ms;
 constexpr std::string_view kPlain = "text/plain; charset=utf-8";
 constexpr std::string_view kMetrics = "text/plain; version=0.0.4; charset=utf-8";
-constexpr std::string_view kMetricsNamed = "/metrics?names=";
 
 // Closes the connection when the time is over, or when the token stops the wait: whoever waits for
 // its peer then goes on.
@@ -54,7 +53,13 @@ rt::Task<> Console::accept_loop() {
       co_await rt::sleep_for(*loop_, kAcceptRetryDelay, scope_.token());
       continue;
     }
-    if (scope_.size() > kConnectionsMax) continue;  // Closed by its destructor.
+    if (scope_.size() > kConnectionsMax) {
+      if (silent_.empty()) continue;  // Closed by its destructor.
+      // Its task ends on a later turn.
+      rt::Connection* oldest = silent_.front();
+      silent_.pop_front();
+      oldest->close();
+    }
     scope_.spawn(serve(std::move(*connection)));
   }
 }
@@ -72,31 +77,38 @@ rt::Task<> Console::exchange(rt::Connection& connection) {
   std::string head;
   HttpRequest request;
   HttpParse state = HttpParse::kNeedMore;
+  silent_.push_back(&connection);
+  bool gone = false;
   while (state == HttpParse::kNeedMore && head.size() < kRequestBytesMax) {
     std::array<std::byte, 1024> piece;
     const auto count = co_await connection.receive(piece);
-    if (!count) co_return;
+    gone = !count;
+    if (gone) break;
     head += base::as_text(base::Bytes(piece).first(*count));
     state = parse_request(head, request);
   }
+  silent_.remove(&connection);
+  if (gone) co_return;
   std::string response;
   if (state != HttpParse::kDone) {
     response = http_response(400, kPlain, "This is not a request that can be read here.\n");
-  } else if (request.method != "GET") {
-    response = http_response(405, kPlain, "Only GET is served here.\n");
+  } else if (request.method != "GET" && request.method != "HEAD") {
+    response = http_response(405, kPlain, "Only GET and HEAD are served here.\n");
   } else {
     response = co_await respond(std::move(request.target));
   }
+  if (request.method == "HEAD") response.resize(response.find("\r\n\r\n") + 4);
   // A peer that has gone does not want the answer.
   static_cast<void>(co_await connection.send(base::as_bytes(response)));
 }
 
 rt::Task<std::string> Console::respond(std::string target) {
-  if (target == "/healthz") co_return http_response(200, kPlain, "ok\n");
-  if (target == "/readyz") co_return co_await readiness();
-  if (target == "/metrics") co_return co_await metrics(options_.metric_names);
-  if (target.starts_with(kMetricsNamed)) {
-    co_return co_await metrics(target.substr(kMetricsNamed.size()));
+  const std::string_view path = target_path(target);
+  if (path == "/healthz") co_return http_response(200, kPlain, "ok\n");
+  if (path == "/readyz") co_return co_await readiness();
+  if (path == "/metrics") {
+    co_return co_await metrics(
+        std::string(query_value(target, "names").value_or(options_.metric_names)));
   }
   co_return http_response(404, kPlain, "Here are /metrics, /healthz and /readyz.\n");
 }

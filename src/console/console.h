@@ -3,13 +3,15 @@
 // answers), /readyz (clients are served; if not, what the node is at). It is there before the node
 // and ends before it, and knows it only through node/admin.h. A request is small: one over
 // kRequestBytesMax is refused, one that takes longer than kRequestTimeMax is cut off, and at most
-// kConnectionsMax connections are open. stop() waits for no peer. Loop 0.
+// kConnectionsMax connections are open: a new one ends the oldest that has sent no request.
+// stop() waits for no peer. Loop 0.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <expected>
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 
@@ -56,6 +58,7 @@ class Console {
   ConsoleOptions options_;
   RecentLoad recent_;
   std::unique_ptr<rt::Listener> listener_;
+  std::list<rt::Connection*> silent_;  // their request has not arrived yet; the oldest first
   rt::Scope scope_;
 };
 

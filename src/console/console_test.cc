@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/text_file.h"
 #include "console/fake_admin_test.h"
 #include "console/http.h"
 #include "console/metrics.h"
@@ -327,6 +328,45 @@ TEST_F(ConsoleTest, StopWaitsForNobody) {
   const base::Instant from = world_.now();
   stop();
   EXPECT_LT(world_.now() - from, 1s);
+}
+
+TEST_F(ConsoleTest, SilentConnectionsDoNotKeepAProbeOut) {
+  std::vector<rt::ConnectionPtr> open;
+  const base::Instant from = world_.now();
+  for (std::size_t i = 0; i < 3 * kConnectionsMax; ++i) open.push_back(silent());
+  EXPECT_TRUE(get("/healthz").starts_with("HTTP/1.1 200 "));
+  EXPECT_LT(world_.now() - from, kRequestTimeMax);
+}
+
+TEST_F(ConsoleTest, FollowsTheRulesOfHttp) {
+  admin_.is_ready = true;
+  const std::string whole = get("/readyz");
+  EXPECT_EQ(ask("HEAD /readyz HTTP/1.1\r\n\r\n") + "ready\n", whole);
+  EXPECT_EQ(get("/readyz?verbose"), whole);
+  EXPECT_EQ(get("http://localhost:9644/readyz"), whole);
+  EXPECT_TRUE(ask("DELETE /readyz HTTP/1.1\r\n\r\n").contains("\r\nAllow: GET, HEAD\r\n"));
+  EXPECT_TRUE(get("/metrics?format=prometheus").contains("\nmoldau_node_info"));
+  EXPECT_FALSE(get("/metrics?a=b&names=kafka&c").contains("\nmoldau_node_info"));
+}
+
+TEST_F(ConsoleTest, OddGroupIdsStayValidAndDifferent) {
+  for (const char* name : {"g\xfc", "g\xfd",
+                           "g\ufffd"
+                           "FC",
+                           "gü"}) {
+    admin_.groups.lags.push_back({.group = base::GroupId(name), .partition = {}, .age = {}});
+  }
+  const std::string text = get("/metrics");
+  EXPECT_TRUE(base::is_valid_utf8(text));
+  for (const std::string label : {"g\ufffd"
+                                  "FC",
+                                  "g\ufffd"
+                                  "FD",
+                                  "gü"}) {
+    const std::string series = "moldau_group_lag_records{group=\"" + label + "\"";
+    EXPECT_TRUE(text.contains(series)) << label;
+    EXPECT_EQ(text.find(series), text.rfind(series)) << label;
+  }
 }
 
 }  // namespace

@@ -7,6 +7,25 @@
 
 namespace moldau::console {
 
+std::string_view target_path(std::string_view target) {
+  target = target.substr(0, target.find('?'));
+  const std::size_t scheme = target.starts_with('/') ? std::string_view::npos : target.find("://");
+  if (scheme == std::string_view::npos) return target;
+  const std::size_t path = target.find('/', scheme + 3);
+  return path == std::string_view::npos ? "/" : target.substr(path);
+}
+
+std::optional<std::string_view> query_value(std::string_view target, std::string_view name) {
+  for (std::size_t at = target.find('?'); at != std::string_view::npos; at = target.find('&')) {
+    target.remove_prefix(at + 1);
+    const std::string_view pair = target.substr(0, target.find('&'));
+    if (pair.starts_with(name) && pair.substr(name.size()).starts_with('=')) {
+      return pair.substr(name.size() + 1);
+    }
+  }
+  return std::nullopt;
+}
+
 HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   namespace http = boost::beast::http;
   http::request_parser<http::empty_body> parser;
@@ -26,6 +45,7 @@ std::string http_response(int status, std::string_view content_type, std::string
   std::string response = "HTTP/1.1 " + std::to_string(status) + " " + std::string(reason) +
                          "\r\nContent-Type: " + std::string(content_type) +
                          "\r\nContent-Length: " + std::to_string(body.size()) +
+                         (status == 405 ? "\r\nAllow: GET, HEAD" : "") +
                          "\r\nConnection: close\r\n\r\n";
   response += body;
   return response;

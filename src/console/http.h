@@ -13,6 +13,12 @@ struct HttpRequest {
   std::string target;
 };
 
+// "/metrics" of "http://host/metrics?names=kafka".
+[[nodiscard]] std::string_view target_path(std::string_view target);
+// The value of a parameter of the target's query, as it is written.
+[[nodiscard]] std::optional<std::string_view> query_value(std::string_view target,
+                                                          std::string_view name);
+
 enum class HttpParse { kNeedMore, kBad, kDone };
 
 // Parses the head of a request from all bytes so far.

@@ -26,5 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ASSERT(early.method == whole.method);
     ASSERT(early.target == whole.target);
   }
+  static_cast<void>(moldau::console::target_path({reinterpret_cast<const char*>(data), size}));
+  static_cast<void>(
+      moldau::console::query_value({reinterpret_cast<const char*>(data), size}, "names"));
   return 0;
 }

@@ -4,17 +4,36 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/utf8.h"
+
 namespace moldau::console {
 namespace {
 
+constexpr std::string_view kHexDigits = "0123456789ABCDEF";
+
+// Whether the text begins as the form of a byte that is not UTF-8 does.
+bool looks_replaced(std::string_view text) {
+  const std::size_t mark = base::kUtf8Replacement.size();
+  return text.starts_with(base::kUtf8Replacement) && text.size() >= mark + 2 &&
+         kHexDigits.contains(text[mark]) && kHexDigits.contains(text[mark + 1]);
+}
+
+// Prometheus refuses the whole page for one byte that is not UTF-8, and drops a series that comes
+// twice. Such a byte becomes U+FFFD and its two digits, so that different names stay different.
 void append_escaped(std::string& out, std::string_view value) {
-  for (const char c : value) {
-    if (c == '\\' || c == '"') out += '\\';
-    if (c == '\n') {
+  while (!value.empty()) {
+    const char c = value.front();
+    const std::size_t bytes = looks_replaced(value) ? 0 : base::utf8_character_bytes(value);
+    if (bytes == 0) {
+      const unsigned byte = static_cast<unsigned char>(c);
+      out.append(base::kUtf8Replacement).append({kHexDigits[byte >> 4U], kHexDigits[byte & 15U]});
+    } else if (c == '\n') {
       out += "\\n";
     } else {
-      out += c;
+      if (c == '\\' || c == '"') out += '\\';
+      out += value.substr(0, bytes);
     }
+    value.remove_prefix(bytes == 0 ? 1 : bytes);
   }
 }
 

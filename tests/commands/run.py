@@ -25,6 +25,7 @@ import health
 import metrics
 import nodes
 import ports
+import settings
 from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
 from node import MOLDAU, Node
 
@@ -478,7 +479,7 @@ def dump(commands):
 CHECKS = (first_steps, topics, keys_headers_partitions, where_to_begin, groups, codecs, acks,
           names_behind_options, usage,
           mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS, *habits.CHECKS,
-          benchmark, storage, raw_frames,
+          *settings.CHECKS, benchmark, storage, raw_frames,
           killed_before_a_commit, killed_while_a_group_is_watched, killed_while_producing,
           killed_with_disk_workers_on_three_loops, listeners, dump)
 

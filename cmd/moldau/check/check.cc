@@ -1,14 +1,13 @@
 // moldau check: what is unsafe or odd in a server.properties and in a running cluster, and the fix.
-#include <fstream>
 #include <iostream>
 #include <memory>
-#include <sstream>
 
-#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/check/cluster_rules.h"
-#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/check/settings_rules.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/node/settings_file.h"
 
 namespace moldau::cmd {
 namespace {
@@ -64,14 +63,16 @@ int report_findings(const Findings& findings, const CheckOptions& options) {
 std::expected<Findings, std::string> check_files(const std::vector<std::string>& files) {
   Findings findings;
   for (const std::string& path : files) {
-    std::ifstream file(path);
-    std::ostringstream text;
-    text << file.rdbuf();
-    if (!file) return std::unexpected("cannot read " + path + ": is the path right?");
-    const auto properties = config::Properties::parse(text.str());
-    if (!properties) {
-      return std::unexpected(path + ":" + std::to_string(properties.error().line) + ": " +
-                             properties.error().message);
+    auto properties = read_settings_file(path);
+    if (!properties) return std::unexpected(properties.error());
+    for (const auto& problem : config::resolve_references(*properties, process_sources())) {
+      findings.push_back({.gravity = Gravity::kWarning,
+                          .rule = "unresolved",
+                          .where = path + ":" + std::to_string(problem.line),
+                          .what = problem.message,
+                          .why = "The node does not start unless that resolves where it runs.",
+                          .fix = "check the file with the node's variables and files"});
+      properties->erase(problem.key);
     }
     for (Finding& finding : check_file(*properties, path)) findings.push_back(std::move(finding));
   }

@@ -160,10 +160,13 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
 }
 
 void settings_of_brokers(const CheckFacts& facts, Findings& found) {
+  const bool authorizer_works = std::ranges::none_of(
+      facts.unused, [](const auto& unused) { return unused.first.key == "authorizer.class.name"; });
   for (const auto& [id, broker] : facts.brokers) {
     const config::LoadedConfig loaded = config::load(broker.chosen);
-    for (Finding& finding :
-         check_settings({.config = loaded.config, .nodes = facts.cluster.brokers.size()})) {
+    for (Finding& finding : check_settings({.config = loaded.config,
+                                            .nodes = facts.cluster.brokers.size(),
+                                            .authorizer_works = authorizer_works})) {
       finding.where = "broker " + id_text(id);
       found.push_back(std::move(finding));
     }

@@ -30,7 +30,9 @@ Finding finding_of(const config::Problem& problem) {
           .rule = "no-effect",
           .what = problem.message,
           .why = "Apache Kafka acts on it, Moldau does not.",
-          .fix = "remove the line if only Moldau reads this file"};
+          .fix = problem.key == "authorizer.class.name"
+                     ? "let only trusted networks reach the node"
+                     : "remove the line if only Moldau reads this file"};
 }
 
 // Two names of one thing, like log.retention.hours beside log.retention.ms.

@@ -48,6 +48,33 @@ void data_in_a_fleeting_folder(const NodeSettings& node, Findings& found) {
   }
 }
 
+void oddly_named_directories(const NodeSettings& node, Findings& found) {
+  for (const std::string& dir : node.config.log.dirs) {
+    const auto add = [&](Gravity gravity, const char* why, const char* fix) {
+      found.push_back({.gravity = gravity,
+                       .rule = "odd-directory",
+                       .what = "the data directory is called \"" + dir + "\"",
+                       .why = why,
+                       .fix = fix});
+    };
+    if (dir.size() > 1 && dir[1] == ':') {
+      add(Gravity::kWarning,
+          "That looks like a path of Windows; a properties file drops its backslashes.",
+          "name a path of this machine: log.dirs=/var/lib/kafka");
+    } else if (dir.contains(" #") || dir.contains("\t#")) {
+      add(Gravity::kWarning,
+          "In a properties file, # begins a comment only at the start of a line.",
+          "move the comment to a line of its own, and rename the directory if it has data");
+    } else if (dir.starts_with('~') || dir.starts_with('"') || dir.starts_with('\'')) {
+      add(Gravity::kWarning, "No shell reads the file: ~ and quotes are part of the name.",
+          "write the absolute path without quotes, and move the directory if it has data");
+    } else if (std::ranges::any_of(dir, [](char c) { return (c & 0x80) != 0; })) {
+      add(Gravity::kNote, "Apache Kafka reads its file as Latin-1, and may use another directory.",
+          "write the characters as \\uXXXX, which both read alike, or use an ASCII name");
+    }
+  }
+}
+
 void advertised_to_itself(const NodeSettings& node, Findings& found) {
   for (const config::Listener& listener : node.config.network.advertised_broker_listeners) {
     const config::Listener* bound =
@@ -66,18 +93,20 @@ void advertised_to_itself(const NodeSettings& node, Findings& found) {
 }
 
 void open_to_everybody(const NodeSettings& node, Findings& found) {
-  if (node.config.layers.get("authorizer.class.name").value_or("") != "") return;
+  const bool has_authorizer = node.config.layers.get("authorizer.class.name").value_or("") != "";
+  if (has_authorizer && node.authorizer_works) return;
   for (const config::Listener& listener : node.config.network.broker_listeners) {
     if (listener.protocol != config::SecurityProtocol::kPlaintext || is_loopback(listener.host)) {
       continue;
     }
-    found.push_back(
-        {.gravity = Gravity::kWarning,
-         .rule = "open-listener",
-         .what = "whoever reaches port " + std::to_string(listener.port) +
-                 " may read, write and delete everything",
-         .why = "Listener " + listener.name + " is PLAINTEXT, and no authorizer is set.",
-         .fix = "let only trusted networks reach the port, or bind it to 127.0.0.1"});
+    found.push_back({.gravity = has_authorizer ? Gravity::kDanger : Gravity::kWarning,
+                     .rule = "open-listener",
+                     .what = "whoever reaches port " + std::to_string(listener.port) +
+                             " may read, write and delete everything",
+                     .why = "Listener " + listener.name + " is PLAINTEXT, and " +
+                            (has_authorizer ? "authorizer.class.name has no effect in Moldau."
+                                            : "no authorizer is set."),
+                     .fix = "let only trusted networks reach the port, or bind it to 127.0.0.1"});
   }
 }
 
@@ -302,6 +331,7 @@ void odd_habits(const NodeSettings& node, Findings& found) {
 
 using SettingsRule = void (*)(const NodeSettings&, Findings&);
 constexpr SettingsRule kSettingsRules[] = {data_in_a_fleeting_folder,
+                                           oddly_named_directories,
                                            advertised_to_itself,
                                            open_to_everybody,
                                            unclean_elections,

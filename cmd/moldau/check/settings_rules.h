@@ -13,8 +13,9 @@ namespace moldau::cmd {
 
 struct NodeSettings {
   const config::BrokerConfig& config;
-  std::size_t nodes = 1;    // of the cluster
-  bool maybe_more = false;  // `nodes` are those that a file tells of
+  std::size_t nodes = 1;          // of the cluster
+  bool maybe_more = false;        // `nodes` are those that a file tells of
+  bool authorizer_works = false;  // the node is one of Apache Kafka
 };
 
 // The min.insync.replicas with which a failure loses no acknowledged record and, from three copies

@@ -163,5 +163,27 @@ TEST(Findings, OfManyNamesSomeAreShown) {
   EXPECT_EQ(some_of({"a", "b", "c", "d", "e", "f", "g"}), "a, b, c, d, e and 2 more");
 }
 
+bool file_has_rule(std::string_view lines, std::string_view rule) {
+  const auto file =
+      config::Properties::parse(config::default_properties("/d").to_text() + std::string(lines));
+  const Findings findings = check_file(*file, "f");
+  return std::ranges::find(findings, rule, &Finding::rule) != findings.end();
+}
+
+TEST(SettingsRules, AnAuthorizerWithoutEffectLeavesTheListenerOpen) {
+  EXPECT_TRUE(
+      file_has_rule("listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093\n"
+                    "authorizer.class.name=StandardAuthorizer\n",
+                    "open-listener"));
+}
+
+TEST(SettingsRules, DirectoriesThatWereMeantOtherwiseAreFound) {
+  for (const char* dir :
+       {"C:\\kafka\\data", "data # on the SSD", "~/data", "\"data\"", "données"}) {
+    EXPECT_TRUE(file_has_rule(std::string("log.dirs=") + dir, "odd-directory")) << dir;
+  }
+  EXPECT_FALSE(file_has_rule("log.dirs=/srv/my data#1", "odd-directory"));
+}
+
 }  // namespace
 }  // namespace moldau::cmd

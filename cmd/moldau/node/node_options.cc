@@ -1,27 +1,85 @@
 #include "cmd/moldau/node/node_options.h"
 
 #include <algorithm>
-#include <fstream>
+#include <filesystem>
 #include <iostream>
-#include <sstream>
 
+#include "base/result.h"
+#include "base/text_file.h"
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/settings_file.h"
+#include "config/environment.h"
 #include "io/runtime.h"
 
 namespace moldau::cmd {
 namespace {
 
-std::expected<config::Properties, std::string> read_properties(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return std::unexpected("cannot read " + path + ": is the path right?");
-  std::ostringstream text;
-  text << file.rdbuf();
-  auto parsed = config::Properties::parse(text.str());
-  if (!parsed) {
-    return std::unexpected(path + ":" + std::to_string(parsed.error().line) + ": " +
-                           parsed.error().message);
+// The file, over it the variables, over them the command line.
+struct Gathered {
+  config::Properties properties;
+  config::AppliedEnvironment environment;
+};
+
+std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
+                                                     const config::Values& environment) {
+  Gathered gathered;
+  config::Properties& properties = gathered.properties;
+  properties = options.config_file.empty() ? config::default_properties("data")
+                                           : TRY(read_settings_file(options.config_file));
+  gathered.environment = config::apply_environment(environment, properties);
+  const auto set = [&](const std::string& key, const std::string& value) {
+    properties.set(key, value);
+    gathered.environment.variables.erase(key);
+  };
+  if (!options.data_dir.empty()) set("log.dirs", options.data_dir);
+  for (const std::string& pair : options.overrides) {
+    const auto equals = pair.find('=');
+    if (equals == std::string::npos || equals == 0) {
+      return std::unexpected("--override " + pair + ": write it as key=value");
+    }
+    set(pair.substr(0, equals), pair.substr(equals + 1));
   }
-  return std::move(*parsed);
+  return gathered;
+}
+
+// Empty when the text has characters that Latin-1 lacks.
+std::string latin1_bytes(std::string_view text) {
+  std::string bytes;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const unsigned lead = static_cast<unsigned char>(text[i]);
+    if (lead < 0x80) {
+      bytes += text[i];
+    } else if ((lead == 0xc2 || lead == 0xc3) && ++i < text.size()) {
+      bytes += static_cast<char>((lead << 6U) | (static_cast<unsigned char>(text[i]) & 0x3fU));
+    } else {
+      return {};
+    }
+  }
+  return bytes;
+}
+
+// Kafka reads every file as Latin-1, so for a name that is not ASCII it may have used another
+// directory than the one that the file means. A node must not start empty beside its data.
+void follow_encoded_directories(config::Properties& properties, std::vector<std::string>& notes) {
+  const auto is_formatted = [](const std::string& dir) {
+    std::error_code ignored;
+    return !dir.empty() && std::filesystem::exists(dir + "/meta.properties", ignored);
+  };
+  for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
+    const std::size_t notes_before = notes.size();
+    std::string dirs;
+    for (std::string dir : config::split_list(properties.get(key).value_or(""))) {
+      for (const std::string& other : {base::latin1_to_utf8(dir), latin1_bytes(dir)}) {
+        if (is_formatted(dir) || !is_formatted(other)) continue;
+        notes.push_back(std::string(key) + " names " + dir +
+                        ", but the data is in a directory with that name in another encoding, "
+                        "which is used; rename that directory while the node is stopped");
+        dir = other;
+      }
+      dirs.append(dirs.empty() ? "" : ",").append(dir);
+    }
+    if (notes.size() > notes_before) properties.set(key, dirs);
+  }
 }
 
 }  // namespace
@@ -36,7 +94,6 @@ void NodeOptions::add_to(CLI::App& command) {
 }
 
 std::expected<config::LoadedConfig, int> NodeOptions::load() const {
-  config::Properties properties;
   bool json = false;
   const auto refuse = [&](const std::string& why) {
     if (json) {
@@ -47,33 +104,26 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
     }
     return std::unexpected(kExitUsage);
   };
-  if (config_file.empty()) {
-    properties = config::default_properties(data_dir.empty() ? "data" : data_dir);
-  } else {
-    auto read = read_properties(config_file);
-    if (!read) return refuse(read.error());
-    properties = std::move(*read);
-    if (!data_dir.empty()) properties.set("log.dirs", data_dir);
-  }
-  for (const std::string& pair : overrides) {
-    const auto equals = pair.find('=');
-    if (equals == std::string::npos || equals == 0) {
-      return refuse("--override " + pair + ": write it as key=value");
-    }
-    properties.set(pair.substr(0, equals), pair.substr(equals + 1));
-  }
+  const config::ProviderSources sources = process_sources();
+  auto gathered = gather_settings(*this, sources.environment);
+  if (!gathered) return refuse(gathered.error());
+  config::Properties& properties = gathered->properties;
+  const config::Values& variables = gathered->environment.variables;
   json = for_log && properties.get("moldau.log.format") == "json";
-  config::LoadedConfig loaded = config::load(properties);
-  // The built-in bootstrap server stands for the node itself, wherever --override moves it.
-  const bool servers_given = std::ranges::any_of(overrides, [](const std::string& pair) {
-    return pair.starts_with("controller.quorum.bootstrap.servers=");
-  });
-  if (config_file.empty() && !servers_given) loaded.config.quorum.bootstrap_servers.clear();
+  config::LoadedConfig loaded;
+  loaded.problems = config::resolve_references(properties, sources);
+  if (loaded.ok()) {
+    std::vector<std::string> notes = std::move(gathered->environment.hints);
+    follow_encoded_directories(properties, notes);
+    loaded = config::load(properties);
+    loaded.notes = std::move(notes);
+  }
   if (loaded.ok() && (!strict || loaded.problems.empty())) return loaded;
   for (const config::Problem& problem : loaded.problems) {
     if (!strict && problem.kind != config::Problem::Kind::kError) continue;
     std::string where = config_file.empty() ? "settings" : config_file;
     if (problem.line > 0) where += ":" + std::to_string(problem.line);
+    if (const auto at = variables.find(problem.key); at != variables.end()) where = at->second;
     static_cast<void>(refuse(where + ": " + problem.message));
   }
   return std::unexpected(kExitUsage);

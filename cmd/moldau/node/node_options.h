@@ -1,5 +1,6 @@
 // The options with which start and storage find a node's settings: a properties file, a data
-// directory instead of one, and single keys that override either.
+// directory instead of one, and single keys that override either. KAFKA_* variables lie between the
+// two.
 #pragma once
 
 #include <expected>

@@ -133,7 +133,10 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .metric_names = node.config().metric_names,
                                             .process = process});
     const auto listening = co_await console->start();
-    if (!listening) {
+    if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
+      // Nobody asked for that port; most often a second node runs on this machine.
+      LOG_WARN(loop.log(), "server", "going on without metrics: {error}", listening.error());
+    } else if (!listening) {
       LOG_ERROR(loop.log(), "server", "{}", listening.error());
       co_return false;
     }
@@ -149,6 +152,7 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
   for (const config::Problem& problem : loaded.problems) {
     LOG_WARN(loop.log(), "config", "{}", problem.message);
   }
+  for (const std::string& note : loaded.notes) LOG_WARN(loop.log(), "config", "{}", note);
   if (!co_await format_first_time(loop, loaded.config, cluster_id)) co_return kExitFailed;
   broker::Broker node(runtime.loops(), loaded.config);
   rt::Event end(loop);

@@ -188,11 +188,15 @@ void check_groups(ValuesReader& values, const BrokerConfig& config) {
 }  // namespace
 
 void check_settings(ValuesReader& values, const BrokerConfig& config) {
-  if (values.is_good("node.id")) check_quorum(values, config);
+  const bool has_roles = values.is_good("process.roles");
+  if (has_roles && values.is_good("node.id")) check_quorum(values, config);
   // What follows from a listener that could not be read is not worth telling.
   const auto& network = config.network;
-  if (values.list(kListeners).size() ==
-      network.controller_listeners.size() + network.broker_listeners.size()) {
+  const auto written = split_list(config.layers.get(kListeners).value_or(""));
+  const bool all_read = std::ranges::find(written, "") == written.end() &&
+                        values.list(kListeners).size() ==
+                            network.controller_listeners.size() + network.broker_listeners.size();
+  if (has_roles && all_read) {
     check_controller_listeners(values, config);
     if (config.is_broker && values.is_good(kAdvertised)) check_broker_listeners(values, config);
   }

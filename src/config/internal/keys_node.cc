@@ -110,8 +110,10 @@ constexpr Key kNodeRows[] = {
     {"controller.performance.always.log.threshold.ms", Type::kLong, "2000", at_least(0),
      Importance::kMedium, Update::kReadOnly, kNoSampling,
      "Time above which the controller reports a slow event.", true},
-    {"config.providers", Type::kList, "", words(), Importance::kLow, Update::kClusterWide, kNoJava,
-     "Classes that fetch config values from elsewhere."},
+    {"config.providers", Type::kList, "", words(), Importance::kLow, Update::kClusterWide,
+     kHonoured,
+     "Names of the providers that resolve references in the file: of environment variables, files "
+     "or directories."},
     {"controlled.shutdown.enable", Type::kBoolean, "true", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured, "Whether a stopping broker hands its leaderships over first."},
     {"moldau.log.sync", Type::kString, "ack", one_of("ack,os"), Importance::kHigh,

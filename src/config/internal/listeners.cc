@@ -58,6 +58,7 @@ Protocols read_protocols(internal::ValuesReader& values,
                          const std::vector<std::string>& listeners) {
   Protocols protocols;
   for (const auto& entry : split_list(values.text(kMapKey))) {
+    if (entry.empty()) continue;
     const auto colon = entry.rfind(':');
     const auto protocol =
         colon == std::string::npos ? std::nullopt : parse_protocol(entry.substr(colon + 1));
