@@ -32,6 +32,7 @@ READ_OTHERWISE = {
     "max.compaction.lag.ms": r"segment_time_max",
     "max.connections.per.ip.overrides": r"per_address_overrides",
     "moldau.http.listener": r"network\.http",
+    "moldau.memory.bytes": r"apply_memory_budget",
     "process.roles": r"is_controller",
     "replica.alter.log.dirs.io.max.bytes.per.second": r"resolve_move_rate",
 }

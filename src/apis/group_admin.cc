@@ -2,6 +2,7 @@
 // groups named. Order of checks as in KafkaApis.scala (4.4).
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -112,6 +113,9 @@ rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(ApiContext& shard,
     append(response.groups,
            coord::refusal(describe_of({group}), context.api_version, error).groups);
   };
+  // A group's description may take megabytes: one that is named again is described once.
+  std::set<base::GroupId> named;
+  std::erase_if(request.groups, [&](const auto& group) { return !named.insert(group).second; });
   rt::CallAll<wire::DescribeGroupsResponse> calls(shard.loop());
   for (auto& [id, part] :
        by_partition(shard, context, Operation::kDescribe, request.groups, refuse)) {

@@ -1,5 +1,6 @@
 // OffsetCommit, OffsetFetch and OffsetDelete: topics that do not exist or may not be used are
 // answered here, the coordinator hears of the others. Order of checks as in KafkaApis.scala (4.4).
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -9,6 +10,7 @@
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
 #include "apis/handlers.h"
+#include "apis/repeated_entries.h"
 #include "controller_server/admin_changes.h"
 #include "coord/offset_fetch_forms.h"
 #include "membership/metadata_publisher.h"
@@ -154,6 +156,32 @@ rt::Task<coord::OffsetFetchResponseGroup> fetch_group(ApiContext& shard, Request
   co_return response;
 }
 
+std::size_t repeated_partitions(const coord::OffsetFetchRequestGroup& group) {
+  if (!group.topics) return 0;
+  std::map<std::pair<base::TopicId, base::TopicName>, std::vector<base::PartitionIndex>> named;
+  for (const auto& topic : *group.topics) {
+    auto& indexes = named[identity_of(topic)];
+    indexes.insert(indexes.end(), topic.partition_indexes.begin(), topic.partition_indexes.end());
+  }
+  std::size_t repeats = 0;
+  for (auto& [topic, indexes] : named) {
+    std::ranges::sort(indexes);
+    repeats += std::ranges::unique(indexes).size();
+  }
+  return repeats;
+}
+
+std::size_t response_bytes(const coord::OffsetFetchResponseGroup& group) {
+  std::size_t bytes = sizeof(group);
+  for (const auto& topic : group.topics) {
+    bytes += sizeof(topic) + topic.name.view().size();
+    for (const auto& partition : topic.partitions) {
+      bytes += sizeof(partition) + (partition.metadata ? partition.metadata->size() : 0);
+    }
+  }
+  return bytes;
+}
+
 using CommittedPlaces = std::set<base::TopicPartition>;
 
 // Where the group has committed something, of what the request names.
@@ -233,11 +261,44 @@ rt::Task<wire::OffsetCommitResponse> handle_offset_commit(ApiContext& shard, Req
 rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, RequestContext context,
                                                         wire::OffsetFetchRequest request) {
   const bool require_stable = request.require_stable;
+  auto groups = coord::groups_of(std::move(request), context.api_version);
+  std::vector<coord::OffsetFetchResponseGroup> responses(groups.size());
+  // A repeated partition counts with the most that its response may take.
+  const auto offset_bytes_max =
+      sizeof(FetchedTopic) +
+      static_cast<std::size_t>(std::max(shard.broker().config().offsets.metadata_bytes_max, 0));
+  std::size_t repeated_bytes = 0;
+  std::set<base::GroupId> seen;
+  std::vector<std::size_t> first;
+  std::vector<std::size_t> later;  // served one by one, while the limit allows
   rt::CallAll<coord::OffsetFetchResponseGroup> calls(shard.loop());
-  for (auto& group : coord::groups_of(std::move(request), context.api_version)) {
-    calls.add(shard.loop(), fetch_group(shard, context, std::move(group), require_stable));
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    const std::size_t repeats = repeated_partitions(groups[i]);
+    repeated_bytes += repeats * offset_bytes_max;
+    const bool is_first = seen.insert(groups[i].group_id).second && repeats == 0;
+    (is_first ? first : later).push_back(i);
+    if (!is_first) continue;
+    calls.add(shard.loop(), fetch_group(shard, context, std::move(groups[i]), require_stable));
   }
-  co_return coord::response_of(co_await calls, context.api_version);
+  auto fetched = co_await calls;
+  for (std::size_t i = 0; i < first.size(); ++i) responses[first[i]] = std::move(fetched[i]);
+  bool refused = false;
+  for (const std::size_t i : later) {
+    refused = repeated_bytes > kRepeatedBytesMax;
+    if (refused) {
+      responses[i] = coord::refusal(groups[i], context.api_version, ErrorCode::kInvalidRequest);
+      continue;
+    }
+    responses[i] = co_await fetch_group(shard, context, std::move(groups[i]), require_stable);
+    repeated_bytes += response_bytes(responses[i]);
+  }
+  if (refused) {
+    shard.peer_log().write(base::LogLevel::kWarn,
+                           "an OffsetFetch from {} is refused: it names the same groups or "
+                           "partitions too often",
+                           {context.peer.to_string()});
+  }
+  co_return coord::response_of(std::move(responses), context.api_version);
 }
 
 rt::Task<wire::OffsetDeleteResponse> handle_offset_delete(ApiContext& shard, RequestContext context,

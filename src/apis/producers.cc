@@ -1,5 +1,6 @@
 // InitProducerId for idempotent producers, and DescribeProducers.
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "apis/handlers.h"
 #include "apis/no_transactions.h"
 #include "apis/on_partition.h"
+#include "apis/repeated_entries.h"
 #include "controller/topic_name.h"
 #include "replication/topic_lookup.h"
 
@@ -81,6 +83,8 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
     ApiContext& shard, RequestContext context, wire::DescribeProducersRequest request) {
   wire::DescribeProducersResponse response;
   const ImagePtr image = shard.image();
+  std::set<base::TopicIdPartition> seen;
+  std::size_t repeated_bytes = 0;
   for (const auto& topic : request.topics) {
     auto& answered = response.topics.emplace_back();
     answered.name = topic.name;
@@ -94,7 +98,9 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
       const auto located = locate(shard, found.topic, found.error, index);
       if (problem) {
         described.error_code = wire::ErrorCode::kInvalidTopicException;
-        described.error_message = problem;
+        // The message repeats the name, which may be long.
+        repeated_bytes += problem->size();
+        if (repeated_bytes <= kRepeatedBytesMax) described.error_message = problem;
       } else if (!allowed) {
         described.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
       } else if (!located) {
@@ -102,9 +108,14 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
         if (found.topic == nullptr) {
           described.error_message = "This server does not host this topic-partition.";
         }
+      } else if (repeated_bytes > kRepeatedBytesMax && seen.contains(located->id)) {
+        described.error_code = wire::ErrorCode::kInvalidRequest;
+        described.error_message = "The request names this partition too often.";
       } else {
         described = co_await rt::call(shard.loop(), located->shard->loop(),
                                       describe_here(*located->shard, located->id));
+        if (seen.insert(located->id).second) continue;
+        repeated_bytes += described.active_producers.size() * sizeof(described.active_producers[0]);
       }
     }
   }

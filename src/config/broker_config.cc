@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/internal/values_reader.h"
+#include "config/memory_budget.h"
 #include "config/table.h"
 
 namespace moldau::config {
@@ -136,7 +137,7 @@ void read_network(ValuesReader& values, NetworkConfig& network) {
   network.listen_backlog = values.int32("socket.listen.backlog.size");
   network.queued_requests_max = values.int32("queued.max.requests");
   network.queued_request_bytes_max = values.int64("queued.max.request.bytes");
-  network.answer_bytes_max = values.int64("moldau.answer.bytes");
+  network.answer_bytes_max = values.maybe_int64("moldau.answer.bytes").value_or(128 << 20);
   network.parked_requests_max = values.int32("moldau.parked.requests.max");
   network.connections.count_max = values.int32("max.connections");
   network.connections.per_address_max = values.int32("max.connections.per.ip");
@@ -192,7 +193,7 @@ void read_log(ValuesReader& values, LogSettings& log) {
   log.sync = values.text("moldau.log.sync") == "os" ? LogSync::kOs : LogSync::kAck;
   log.journal_bytes = values.int64("moldau.journal.bytes");
   log.disk_reserve_bytes = values.int64("moldau.disk.reserve.bytes");
-  log.tail_cache_bytes = values.int64("moldau.tail.cache.bytes");
+  log.tail_cache_bytes = values.maybe_int64("moldau.tail.cache.bytes").value_or(32 << 20);
   log.page_cache_bytes = values.int64("moldau.page.cache.bytes");
   log.recovery_threads = values.int32("num.recovery.threads.per.data.dir");
   log.retention_check_interval = values.milliseconds("log.retention.check.interval.ms");
@@ -262,6 +263,7 @@ void read_groups(ValuesReader& values, GroupSettings& groups, OffsetsSettings& o
   groups.session_timeout_max = values.milliseconds("group.max.session.timeout.ms");
   groups.initial_rebalance_delay = values.milliseconds("group.initial.rebalance.delay.ms");
   groups.members_max = values.int32("group.max.size");
+  groups.bytes_max = values.maybe_int64("moldau.groups.bytes").value_or(kGroupBytesDefault);
   groups.count_max = values.int32("moldau.groups.max");
   offsets.topic_partitions = values.int32("offsets.topic.num.partitions");
   offsets.topic_replication_factor = values.int32("offsets.topic.replication.factor");
@@ -307,6 +309,11 @@ Layers file_layer(const Properties& properties) {
 }
 
 }  // namespace
+
+std::string LogSettings::absolute_path(const std::string& dir) const {
+  if (dir.starts_with('/') || working_directory.empty()) return dir;
+  return working_directory + (working_directory.ends_with('/') ? "" : "/") + dir;
+}
 
 bool LoadedConfig::ok() const {
   return std::ranges::none_of(
@@ -406,6 +413,9 @@ CleanerSettings resolve_cleaner(const Layers& layers) {
   cleaner.threads = static_cast<std::int32_t>(
       std::min<std::int64_t>(whole("log.cleaner.threads"), kCleanerThreadsMax));
   cleaner.dedupe_bytes = whole("log.cleaner.dedupe.buffer.size");
+  if (layers.dedupe_bytes_default && !layers.is_set("log.cleaner.dedupe.buffer.size")) {
+    cleaner.dedupe_bytes = *layers.dedupe_bytes_default;
+  }
   cleaner.dedupe_load_factor = real("log.cleaner.io.buffer.load.factor");
   cleaner.io_buffer_bytes = static_cast<std::int32_t>(whole("log.cleaner.io.buffer.size"));
   cleaner.io_bytes_per_second = real("log.cleaner.io.max.bytes.per.second");

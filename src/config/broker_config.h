@@ -98,9 +98,10 @@ struct NetworkConfig {
   std::int32_t request_bytes_max = 0;
   std::int32_t listen_backlog = 0;
   std::int32_t queued_requests_max = 0;
-  std::int64_t queued_request_bytes_max = 0;  // -1: no limit of its own
-  std::int64_t answer_bytes_max = 0;          // moldau.answer.bytes, for each core
-  std::int32_t parked_requests_max = 0;       // moldau.parked.requests.max, for each core
+  std::int64_t queued_request_bytes_max = 0;              // -1: no limit of its own
+  std::int64_t queued_request_bytes_default = 256 << 20;  // in force then
+  std::int64_t answer_bytes_max = 0;                      // moldau.answer.bytes, for each core
+  std::int32_t parked_requests_max = 0;  // moldau.parked.requests.max, for each core
   ConnectionLimits connections;
   Milliseconds64 connection_idle_max{0};  // negative: never closed for being idle
   Milliseconds64 request_timeout{0};
@@ -151,13 +152,16 @@ struct MetadataLogSettings {
 
 struct LogSettings {
   std::vector<std::string> dirs;
+  std::string working_directory;  // of the process; empty when it is not known
   std::vector<std::string> cordoned_dirs;
   LogSync sync = LogSync::kAck;
   std::int64_t journal_bytes = 0;       // moldau.journal.bytes, for each data directory
   std::int64_t disk_reserve_bytes = 0;  // moldau.disk.reserve.bytes, the same
   std::int64_t tail_cache_bytes = 0;    // moldau.tail.cache.bytes, for each core
-  std::int64_t page_cache_bytes = 0;    // moldau.page.cache.bytes, all cores; -1 for no limit
-  std::int32_t recovery_threads = 0;    // for each data directory
+  std::int64_t unsynced_bytes =
+      0;  // appended and not yet durable, for each core; 0: the store's own limit
+  std::int64_t page_cache_bytes = 0;  // moldau.page.cache.bytes, all cores; -1 for no limit
+  std::int32_t recovery_threads = 0;  // for each data directory
   Milliseconds64 retention_check_interval{0};
   Milliseconds64 initial_task_delay{0};
   Milliseconds64 recovery_checkpoint_interval{0};
@@ -167,6 +171,9 @@ struct LogSettings {
   Milliseconds64 producer_id_expiration_check_interval{0};
   bool cleaner_enabled = true;
   TopicConfig topic_defaults;  // of topics without overrides
+
+  // An entry of `dirs` as Kafka's clients know it.
+  [[nodiscard]] std::string absolute_path(const std::string& dir) const;
 };
 
 struct TopicCreationSettings {
@@ -219,6 +226,7 @@ struct GroupSettings {
   Milliseconds64 initial_rebalance_delay{0};
   std::int32_t members_max = 0;
   std::int32_t count_max = 0;  // of the cluster
+  std::int64_t bytes_max = 0;  // of the node
 };
 
 // Committed offsets, and the topic that keeps them.

@@ -53,6 +53,7 @@ std::optional<std::string_view> Layers::get(std::string_view key) const {
     if (value && is_readable(key, *value)) return value;
   }
   if (const auto value = value_in(file, key)) return value;
+  if (const auto value = value_in(derived, key)) return value;
   const Key* known = find_key(Scope::kBroker, key);
   return known == nullptr ? std::nullopt : known->default_text();
 }

@@ -38,12 +38,18 @@ struct Layers {
   Values dynamic_broker;   // ConfigRecords of resource BROKER "<node id>"
   Values dynamic_default;  // ConfigRecords of resource BROKER ""
   Values file;             // the properties file
+  // What moldau.memory.bytes gives the keys of our own that are not set, and the cleaner.
+  Values derived;
+  std::optional<std::int64_t> dedupe_bytes_default;
 
   // Takes what the cluster stores for this broker and for all. As in Kafka a name that cannot
   // change while a broker runs, and a per-broker name among those for all, are passed over: another
   // version may have stored them, or a client that asked a controller.
   void set_dynamic(const Values& for_this_broker, const Values& for_all);
 
+  [[nodiscard]] bool is_set(std::string_view key) const {
+    return dynamic_broker.contains(key) || dynamic_default.contains(key) || file.contains(key);
+  }
   // Whether the strongest stored value of the key does not parse.
   [[nodiscard]] bool is_unreadable(std::string_view key) const;
   // The value in force for exactly this key: nothing when it is null or unknown. A stored value

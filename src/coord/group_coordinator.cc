@@ -211,6 +211,10 @@ GroupMetrics GroupCoordinator::metrics() const { return metrics_of(*shard_); }
 
 std::uint64_t GroupCoordinator::offset_count() const { return shard_->durable.offset_count(); }
 
+std::size_t GroupCoordinator::memory_bytes() const {
+  return shard_->durable.bytes() + *shard_->member_bytes;
+}
+
 std::size_t GroupCoordinator::group_count() const { return shard_->durable.groups().size(); }
 
 std::uint64_t GroupCoordinator::digest() const { return shard_->durable.digest(); }

@@ -77,6 +77,9 @@ inline constexpr std::size_t kBatchesInFlightMax = 10'000;
 // Members of a group that got their id and have not joined with it; more get
 // kCoordinatorNotAvailable.
 inline constexpr std::size_t kPendingMembersMax = 10'000;
+// Of the records of one OffsetCommit, each of which repeats the group's id. A larger one gets
+// kInvalidCommitOffsetSize.
+inline constexpr std::size_t kCommitBytesMax = std::size_t{16} << 20;
 // Groups whose timers one Tick handles.
 inline constexpr std::size_t kGroupsInTickMax = 100;
 // Offsets that one Tick looks at for expiration and deleted topics, and how many tombstones it
@@ -111,6 +114,8 @@ struct Caller {
   std::string_view client_id;
   std::string_view client_host;  // as Kafka writes it into records: "/127.0.0.1"
   bool groups_full = false;      // the node has as many groups as it may: no new one for this
+  // Of the node's memory for groups. A request that needs more gets kCoordinatorNotAvailable.
+  std::size_t bytes_left = std::numeric_limits<std::size_t>::max();
 };
 
 using OffsetFetchRequestGroup = wire::OffsetFetchRequest::OffsetFetchRequestGroup;
@@ -141,7 +146,7 @@ struct Output {
   std::vector<Answer> answers;
   std::optional<Append> append;
   std::vector<std::string> notes;  // for the log: rebalances, members that failed, and why
-  bool group_refused = false;      // a new one, because of Caller::groups_full
+  bool group_refused = false;      // because of Caller::groups_full or bytes_left
 };
 
 struct LoadedRecord {
@@ -269,6 +274,8 @@ class GroupCoordinator {
   [[nodiscard]] GroupMetrics metrics() const;
   // Those it keeps in memory, uncommitted ones too. Costs nothing.
   [[nodiscard]] std::size_t group_count() const;
+  // Of its groups, members and offsets, estimated. Costs nothing.
+  [[nodiscard]] std::size_t memory_bytes() const;
   // How many list_offsets() would give without a limit. Costs nothing.
   [[nodiscard]] std::uint64_t offset_count() const;
   // Of all that records have said, uncommitted ones too: equal for coordinators that have replayed

@@ -1,8 +1,9 @@
 // GroupCount knows how many groups the coordinators of a node keep, all loops together, against
-// moldau.groups.max. Any loop: loops that make groups at the same moment may go over the limit by
-// one each.
+// moldau.groups.max, and their memory against moldau.groups.bytes. Any loop: loops that make groups
+// at the same moment may go over the limit by one each.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 
@@ -10,11 +11,20 @@ namespace moldau::broker {
 
 class GroupCount {
  public:
-  explicit GroupCount(std::size_t count_max) : count_max_(count_max) {}
+  GroupCount(std::size_t count_max, std::size_t bytes_max)
+      : count_max_(count_max), bytes_max_(bytes_max) {}
 
   [[nodiscard]] std::size_t count() const { return count_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t count_max() const { return count_max_; }
   [[nodiscard]] bool full() const { return count() >= count_max_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
+  [[nodiscard]] std::size_t bytes_left() const {
+    return bytes_max_ - std::min(bytes(), bytes_max_);
+  }
+  void change_bytes(std::size_t before, std::size_t now) {
+    bytes_.fetch_add(now - before, std::memory_order_relaxed);
+  }
 
   // A coordinator that had `before` groups has `now`.
   void change(std::size_t before, std::size_t now) {
@@ -24,7 +34,9 @@ class GroupCount {
 
  private:
   const std::size_t count_max_;
+  const std::size_t bytes_max_;
   std::atomic<std::size_t> count_ = 0;
+  std::atomic<std::size_t> bytes_ = 0;
 };
 
 }  // namespace moldau::broker

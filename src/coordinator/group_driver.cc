@@ -128,7 +128,12 @@ void GroupDriver::records_lost() {
 
 bool GroupDriver::groups_full() const { return host_->count().full(); }
 
+std::size_t GroupDriver::bytes_left() const { return host_->count().bytes_left(); }
+
 void GroupDriver::count_groups() {
+  const std::size_t bytes = core_ == nullptr ? 0 : core_->memory_bytes();
+  if (bytes != counted_bytes_)
+    host_->count().change_bytes(std::exchange(counted_bytes_, bytes), bytes);
   const std::size_t now = core_ == nullptr ? 0 : core_->group_count();
   if (now != counted_) host_->count().change(std::exchange(counted_, now), now);
 }
@@ -255,6 +260,13 @@ void GroupDriver::write_batch() {
     if (batch) end = partition_->append_own(std::move(*batch));
   }
   if (!end) {
+    if (end.error() == wire::ErrorCode::kMessageTooLarge) {
+      host_->notes_log().write(
+          base::LogLevel::kWarn,
+          "a commit or an assignment of {} bytes is refused: max.message.bytes "
+          "of {} is {}",
+          {size_of(unwritten_.front()), partition_->topic(), size_max});
+    }
     // What comes after it rests on it.
     const std::uint64_t refused = unwritten_.front().batch;
     unwritten_.clear();

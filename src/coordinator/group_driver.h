@@ -94,6 +94,7 @@ class GroupDriver final : public PartitionObserver {
   [[nodiscard]] wire::ErrorCode refusal_error() const;
   [[nodiscard]] coord::Moment moment() const;
   [[nodiscard]] bool groups_full() const;
+  [[nodiscard]] std::size_t bytes_left() const;
   void take(coord::Output output);
   void count_groups();
   rt::Task<> run();
@@ -110,6 +111,7 @@ class GroupDriver final : public PartitionObserver {
   Partition* partition_;
   std::unique_ptr<coord::GroupCoordinator> core_;  // while it leads, once it is loaded
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()
+  std::size_t counted_bytes_ = 0;
   std::string load_error_;
   bool loading_ = false;
   bool running_ = false;
@@ -134,7 +136,8 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
                                  .version = caller.version,
                                  .client_id = caller.client_id,
                                  .client_host = caller.client_host,
-                                 .groups_full = groups_full()},
+                                 .groups_full = groups_full(),
+                                 .bytes_left = bytes_left()},
                    request, terms..., moment()));
   co_await waiting.done.wait();
   co_return std::get<GroupResponse<Request>>(std::move(*waiting.response));

@@ -62,7 +62,8 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
       store_options_(store),
       admissions_(*loops.front(), config_.network.connections,
                   {.count = config_.quotas.window_count, .length = config_.quotas.window_length}),
-      group_count_(static_cast<std::size_t>(config_.groups.count_max)),
+      group_count_(static_cast<std::size_t>(config_.groups.count_max),
+                   static_cast<std::size_t>(config_.groups.bytes_max)),
       listeners_(*loops.front(), processors_),
       scope_(*loops.front()) {
   if (guards_.authorizer == nullptr) guards_.authorizer = &allow_all_;
@@ -144,6 +145,9 @@ rt::Task<StartResult<void>> Broker::open_storage() {
       config_.log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck;
   options.store = store_options_;
   options.store.tail_cache_bytes_max = static_cast<std::size_t>(config_.log.tail_cache_bytes);
+  if (config_.log.unsynced_bytes > 0) {
+    options.store.pending_bytes_max = static_cast<std::size_t>(config_.log.unsynced_bytes);
+  }
   if (config_.log.page_cache_bytes >= 0) {
     options.store.page_cache_bytes_max =
         static_cast<std::size_t>(config_.log.page_cache_bytes) / loops_.size();

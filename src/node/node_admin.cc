@@ -93,7 +93,10 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
                                    .max = size(broker.config().topics.partitions_in_cluster_max)},
                                   {.name = "moldau.groups.max",
                                    .used = broker.group_count().count(),
-                                   .max = broker.group_count().count_max()}};
+                                   .max = broker.group_count().count_max()},
+                                  {.name = "moldau.groups.bytes",
+                                   .used = broker.group_count().bytes(),
+                                   .max = broker.group_count().bytes_max()}};
   if (const auto use = use_by_address(broker.admissions())) limits.push_back(*use);
   return limits;
 }

@@ -55,5 +55,18 @@ TEST_F(QuotaTableTest, AFullTableIsGoneThroughOnceInAWindow) {
   EXPECT_EQ(Watched::looks, looks + kQuotaOwnersMax);
 }
 
+TEST_F(QuotaTableTest, LongNamesHaveALimitInBytes) {
+  const auto add_long = [&](std::size_t number) {
+    return table.find_or_add(
+        {.user = std::to_string(number), .client_id = std::string(30'000, 'c')}, windows, now);
+  };
+  std::size_t count = 0;
+  for (Watched* added = add_long(0); added != nullptr; added = add_long(++count))
+    added->over = true;
+  EXPECT_EQ(count, kQuotaNameBytesMax / 30'003);
+  now = now + windows.length;
+  EXPECT_NE(add_long(count), nullptr);
+}
+
 }  // namespace
 }  // namespace moldau::security

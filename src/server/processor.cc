@@ -5,8 +5,6 @@
 namespace moldau::broker {
 namespace {
 
-// Request frames of one loop, unless queued.max.request.bytes says otherwise.
-constexpr std::size_t kFrameBytesDefault = std::size_t{256} << 20;
 // Lines in half a minute about what peers do wrong.
 constexpr std::uint32_t kPeerLinesMax = 10;
 
@@ -15,7 +13,8 @@ NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   limits.request_bytes_max = static_cast<std::size_t>(config.network.request_bytes_max);
   const std::int64_t queued = config.network.queued_request_bytes_max;
   limits.frame_bytes_max =
-      queued > 0 ? static_cast<std::size_t>(queued) / loops + 1 : kFrameBytesDefault / loops;
+      queued > 0 ? static_cast<std::size_t>(queued) / loops + 1
+                 : static_cast<std::size_t>(config.network.queued_request_bytes_default) / loops;
   limits.answer_bytes_max = static_cast<std::size_t>(config.network.answer_bytes_max);
   limits.parked_max = static_cast<std::size_t>(config.network.parked_requests_max);
   limits.idle_max = config.network.connection_idle_max;

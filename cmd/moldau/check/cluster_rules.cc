@@ -139,7 +139,10 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
   std::map<std::string, std::map<std::string, std::vector<std::string>>> keys;  // value: brokers
   for (const auto& [id, broker] : facts.brokers) {
     for (const auto& [key, value] : broker.in_force) {
-      if (!may_differ(key)) keys[key][value].push_back(id_text(id));
+      // Unless they are set, these follow each broker's machine.
+      const bool derived =
+          key.starts_with("moldau.") && key.ends_with(".bytes") && !broker.chosen.contains(key);
+      if (!derived && !may_differ(key)) keys[key][value].push_back(id_text(id));
     }
   }
   for (const auto& [key, values] : keys) {

@@ -1,5 +1,6 @@
 // moldau start: runs a node until it is told to stop.
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -8,7 +9,9 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
+#include "config/memory_budget.h"
 #include "console/console.h"
+#include "io/memory_limit.h"
 #include "io/process_stats.h"
 #include "io/runtime.h"
 #include "io/service_manager.h"
@@ -182,7 +185,7 @@ int start_cluster(const StartOptions& options) {
 
 int start(const StartOptions& options) {
   if (options.cluster_nodes > 0) return start_cluster(options);
-  const auto loaded = options.node.load();
+  auto loaded = options.node.load();
   if (!loaded) return loaded.error();
   io::RuntimeOptions runtime_options;
   runtime_options.cores =
@@ -203,6 +206,10 @@ int start(const StartOptions& options) {
         {"cannot set up event loops: {error}; try --disk workers", {runtime.error().to_string()}});
     return kExitFailed;
   }
+  config::apply_memory_budget(
+      loaded->config, {.cores = (*runtime)->loops().size(), .memory_limit = io::memory_limit()});
+  std::error_code unknown;
+  loaded->config.log.working_directory = std::filesystem::current_path(unknown).string();
   return (*runtime)->run(run_node(**runtime, *loaded, options.cluster_id));
 }
 

@@ -42,6 +42,10 @@ constexpr Key kGroupRows[] = {
      Update::kReadOnly, kHonoured, "Longest session a member may ask for."},
     {"group.initial.rebalance.delay.ms", Type::kInt, "3000", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured, "How long a new group waits for more members."},
+    {"moldau.groups.bytes", Type::kLong, kNull, at_least(1048576), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Memory for groups, their members and their offsets; beyond it new ones are refused. Follows "
+     "moldau.memory.bytes."},
     {"moldau.groups.max", Type::kInt, "500000", at_least(1), Importance::kMedium, Update::kReadOnly,
      kHonoured,
      "Most consumer groups that a node coordinates; it refuses new ones beyond it, and says so in "

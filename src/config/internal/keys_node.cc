@@ -128,13 +128,18 @@ constexpr Key kNodeRows[] = {
      "What stays free on the disk of each data directory: below it records are refused, so that "
      "the "
      "node itself can go on."},
-    {"moldau.tail.cache.bytes", Type::kLong, "33554432", between(0, 1099511627776),
-     Importance::kMedium, Update::kReadOnly, kHonoured,
-     "Memory of each core for recent records, so that readers who keep up need no disk."},
-    {"moldau.answer.bytes", Type::kLong, "134217728", between(1048576, 1099511627776),
+    {"moldau.memory.bytes", Type::kLong, kNull, between(33554432, 1099511627776), Importance::kHigh,
+     Update::kReadOnly, kHonoured,
+     "Memory for requests, responses, caches and compaction; the other memory keys follow it "
+     "unless they are set. Without it: 80 MiB a core, at most 60 % of the cgroup's limit."},
+    {"moldau.tail.cache.bytes", Type::kLong, kNull, between(0, 1099511627776), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Memory of each core for recent records, so that readers who keep up need no disk; follows "
+     "moldau.memory.bytes."},
+    {"moldau.answer.bytes", Type::kLong, kNull, between(1048576, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "Memory of each core for answers that clients have not taken yet; beyond it their connections "
-     "are not read."},
+     "are not read. Follows moldau.memory.bytes."},
     {"moldau.parked.requests.max", Type::kInt, "100000", at_least(1), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Most requests of each core that may wait for records or for members of a group; beyond it a "

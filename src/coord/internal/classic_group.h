@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +24,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coord/group_coordinator.h"
+#include "coord/internal/memory.h"
 #include "wire/group_metadata_value.h"
 
 namespace moldau::coord {
@@ -48,7 +50,8 @@ struct Protocol {
 
 struct Member {
   std::string id;
-  std::optional<std::string> instance_id;  // of a static member
+  std::shared_ptr<const MemoryCharge> charge;  // for its JoinGroup; null when it was loaded
+  std::optional<std::string> instance_id;      // of a static member
   std::string client_id;
   std::string client_host;
   base::Milliseconds32 rebalance_timeout{0};

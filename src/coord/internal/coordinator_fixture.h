@@ -133,7 +133,8 @@ class CoordinatorTest : public testing::Test {
             .version = version,
             .client_id = "client",
             .client_host = "/127.0.0.1",
-            .groups_full = groups_full_};
+            .groups_full = groups_full_,
+            .bytes_left = bytes_left_};
   }
   template <class Request>
   Token send(const Request& request, std::int16_t version = Request::kMaxVersion) {
@@ -287,6 +288,7 @@ class CoordinatorTest : public testing::Test {
   std::vector<LoadedRecord> log_;
   bool commits_ = true;  // appends commit at once
   bool groups_full_ = false;
+  std::size_t bytes_left_ = std::size_t{1} << 40;
   int groups_refused_ = 0;  // for that
   std::deque<Append> waiting_;
   std::size_t records_ = 0;  // appended so far

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "coord/internal/memory.h"
 
 namespace moldau::coord {
 namespace {
@@ -57,6 +58,23 @@ void add(base::Fnv64& digest, const StoredGroup& group) {
 
 bool is_committed(const PartitionOffsets* offsets) {
   return offsets != nullptr && offsets->committed.has_value();
+}
+
+std::size_t stored_bytes(const PartitionOffsets* offsets) {
+  return is_committed(offsets) ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0;
+}
+
+std::size_t stored_bytes(const DurableState::Groups::value_type& group) {
+  const StoredGroup* stored = group.second.group.latest();
+  if (stored == nullptr) return 0;
+  std::size_t bytes = kGroupOverheadBytes + group.first.view().size();
+  if (stored->metadata == nullptr) return bytes;
+  bytes += stored->metadata->protocol_type.size();
+  for (const auto& member : stored->metadata->members) {
+    bytes += kMemberOverheadBytes + member.member_id.size() + member.client_id.size() +
+             member.subscription.size() + member.assignment.size();
+  }
+  return bytes;
 }
 
 }  // namespace
@@ -186,11 +204,14 @@ void DurableState::finish_offset(const wire::OffsetCommitKey& key, base::Produce
 void DurableState::set_group(Groups::iterator group, std::optional<StoredGroup> value,
                              bool committed) {
   const Change change{.group = group, .offset = {}};
+  bytes_ -= stored_bytes(*group);
   if (committed) {
     group->second.group.load(std::move(value));
+    bytes_ += stored_bytes(*group);
     forget_if_vacant(change);
   } else {
     group->second.group.change(std::move(value));
+    bytes_ += stored_bytes(*group);
     changes_.push_back(change);
   }
 }
@@ -212,6 +233,7 @@ void DurableState::set_offsets(Groups::iterator group, const OffsetPlace& place,
 }
 
 void DurableState::count(const PartitionOffsets* before, const PartitionOffsets* after) {
+  bytes_ = bytes_ - stored_bytes(before) + stored_bytes(after);
   if (is_committed(before)) --offset_count_;
   if (is_committed(after)) ++offset_count_;
 }
@@ -242,7 +264,9 @@ void DurableState::undo(std::uint64_t begin) {
       timeline.undo();
       count(&undone, timeline.latest());
     } else {
+      bytes_ -= stored_bytes(*change.group);
       change.group->second.group.undo();
+      bytes_ += stored_bytes(*change.group);
     }
     forget_if_vacant(change);
   }

@@ -78,6 +78,8 @@ class DurableState {
       [[clang::lifetimebound]];
   // Partitions that have a committed offset.
   [[nodiscard]] std::uint64_t offset_count() const { return offset_count_; }
+  // Of the latest state, estimated.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
   // Of the latest state; the same for the same records on each build.
   [[nodiscard]] std::uint64_t digest() const;
@@ -117,6 +119,7 @@ class DurableState {
 
   Groups groups_;
   std::uint64_t offset_count_ = 0;
+  std::size_t bytes_ = 0;
   std::uint64_t order_ = 0;  // of the next record
   std::deque<Change> changes_;
   std::uint64_t first_change_ = 0;

@@ -23,7 +23,20 @@ constexpr std::size_t kUuidBytes = 36;
 struct Join {
   const Caller& caller;
   const wire::JoinGroupRequest& request;
+  std::shared_ptr<std::size_t> member_bytes;  // of all members
 
+  [[nodiscard]] std::size_t bytes() const {
+    // The member's id begins with its client's id or its instance id.
+    std::size_t sum = kMemberOverheadBytes + 2 * caller.client_id.size();
+    if (request.group_instance_id) sum += 2 * request.group_instance_id->size();
+    for (const auto& protocol : request.protocols) {
+      sum += sizeof(Protocol) + protocol.name.size() + protocol.metadata.size();
+    }
+    return sum;
+  }
+  [[nodiscard]] std::shared_ptr<const MemoryCharge> charge() const {
+    return std::make_shared<const MemoryCharge>(member_bytes, bytes());
+  }
   [[nodiscard]] Waiting waiting() const {
     return {.token = caller.token, .version = caller.version};
   }
@@ -98,6 +111,7 @@ void add_member(Shard& shard, Step& step, ClassicGroup& group, const Join& join,
   fresh.rebalance_timeout = join.rebalance_timeout();
   fresh.session_timeout = join.request.session_timeout_ms;
   fresh.protocols = protocols_of(join.request);
+  fresh.charge = join.charge();
   fresh.is_new = true;
   if (group.is(GroupState::kPreparingRebalance) && group.initial_rebalance()) {
     group.member_added_meanwhile = true;
@@ -111,6 +125,7 @@ void add_member(Shard& shard, Step& step, ClassicGroup& group, const Join& join,
 
 void update_member(Step& step, ClassicGroup& group, Member& member, const Join& join) {
   group.set_protocols(member, protocols_of(join.request));
+  member.charge = join.charge();
   member.rebalance_timeout = join.rebalance_timeout();
   member.session_timeout = join.request.session_timeout_ms;
   wait_for_join(step, group, member, join);
@@ -242,11 +257,20 @@ ClassicGroup& open_group(Shard& shard, const Step& step, const base::GroupId& id
   return shard.live.add(ClassicGroup(id, step.moment.wall));
 }
 
+bool has_room(Shard& shard, const Join& join) {
+  const wire::JoinGroupRequest& request = join.request;
+  if (join.bytes() + request.group_id.view().size() <= join.caller.bytes_left) return true;
+  ClassicGroup* group = shard.live.find(request.group_id);
+  if (group == nullptr || join.bytes() > kMemberBytesAlways) return false;
+  return group->find(request.member_id) != nullptr ||
+         (request.group_instance_id && group->static_member(*request.group_instance_id) != nullptr);
+}
+
 }  // namespace
 
 void join_group(Shard& shard, Step& step, const Caller& caller,
                 const wire::JoinGroupRequest& request) {
-  const Join join{.caller = caller, .request = request};
+  const Join join{.caller = caller, .request = request, .member_bytes = shard.member_bytes};
   if (const ErrorCode error = check_join(shard, join); error != ErrorCode::kNone) {
     return refuse_join(step, join.waiting(), request.member_id, error);
   }
@@ -260,6 +284,11 @@ void join_group(Shard& shard, Step& step, const Caller& caller,
   if (stored == nullptr && caller.groups_full) {
     step.group_refused = true;
     return refuse_join(step, join.waiting(), "", ErrorCode::kCoordinatorNotAvailable);
+  }
+  if (!has_room(shard, join)) {
+    step.group_refused = true;
+    return refuse_join(step, join.waiting(), request.member_id,
+                       ErrorCode::kCoordinatorNotAvailable);
   }
   ClassicGroup& group = open_group(shard, step, request.group_id, stored);
   if (!accepts(group, request.member_id, shard.settings.group_size_max)) {

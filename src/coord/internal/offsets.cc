@@ -1,10 +1,12 @@
 #include "coord/internal/offsets.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "base/planted.h"
 #include "coord/internal/groups.h"
+#include "coord/internal/memory.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/utf16.h"
@@ -68,6 +70,29 @@ void refuse_commit(Step& step, const Caller& caller, const wire::OffsetCommitReq
       {.token = caller.token, .response = refusal(request, caller.version, error)});
 }
 
+ErrorCode check_commit_size(const Shard& shard, const Caller& caller,
+                            const wire::OffsetCommitRequest& request) {
+  constexpr std::size_t kRecordBytes = 64;
+  const base::GroupId& group = request.group_id;
+  std::size_t written = 0;
+  std::size_t growth = shard.durable.group(group) == nullptr ? group.view().size() : 0;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const std::size_t metadata =
+          partition.committed_metadata ? partition.committed_metadata->size() : 0;
+      written += kRecordBytes + group.view().size() + topic.name.view().size() + metadata;
+      if (written > kCommitBytesMax) return ErrorCode::kInvalidCommitOffsetSize;
+      const auto* now = shard.durable.offsets(group, topic.name, partition.partition_index);
+      if (now == nullptr || !now->committed) {
+        growth += kOffsetOverheadBytes + metadata;
+      } else if (metadata > std::max(now->committed->metadata.size(), kOffsetMetadataBytesAlways)) {
+        growth += metadata - now->committed->metadata.size();
+      }
+    }
+  }
+  return growth > caller.bytes_left ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNone;
+}
+
 // --- fetch ---
 
 using ResponseTopic = wire::OffsetFetchResponse::OffsetFetchResponseTopics;
@@ -120,6 +145,10 @@ void commit_offsets(Shard& shard, Step& step, const Caller& caller,
   if (stored == nullptr && caller.groups_full) {
     step.group_refused = true;
     return refuse_commit(step, caller, request, ErrorCode::kCoordinatorNotAvailable);
+  }
+  if (const ErrorCode size = check_commit_size(shard, caller, request); size != ErrorCode::kNone) {
+    step.group_refused = size == ErrorCode::kCoordinatorNotAvailable;
+    return refuse_commit(step, caller, request, size);
   }
   // A commit is as good as a heartbeat.
   Member* member = group == nullptr ? nullptr : group->find(request.member_id);

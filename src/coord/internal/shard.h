@@ -2,6 +2,8 @@
 // beside it, and the appends under way. One owner; one loop.
 #pragma once
 
+#include <memory>
+
 #include "base/rng.h"
 #include "coord/group_coordinator.h"
 #include "coord/internal/appends.h"
@@ -26,6 +28,8 @@ struct Shard {
   Appends appends;
   Upkeep upkeep;
   Totals totals;
+  std::shared_ptr<std::size_t> member_bytes =
+      std::make_shared<std::size_t>(0);  // of Member::charge
   bool active = false;
 
   // To be called when a step has changed a group's soft state: queues its timers, or drops the

@@ -60,6 +60,13 @@ void sync_group(Shard& shard, Step& step, const Caller& caller,
   const ErrorCode error = check_sync(*group, request);
   if (error != ErrorCode::kNone) return refuse_sync(step, waiting, error);
 
+  std::size_t assigned = 0;
+  for (const auto& one : request.assignments) assigned += one.assignment.size();
+  if (assigned > caller.bytes_left && assigned > group->members().size() * kMemberBytesAlways) {
+    step.group_refused = true;
+    return refuse_sync(step, waiting, ErrorCode::kCoordinatorNotAvailable);
+  }
+
   Member& member = *group->find(request.member_id);
   group->pending_syncs.erase(member.id);
   if (group->is(GroupState::kStable)) {

@@ -118,7 +118,7 @@ std::vector<CpuTimes> cpu_times_of(std::span<const std::size_t> cpus,
   return times;
 }
 
-CgroupFolders cgroup_folders(std::string_view proc_self_cgroup) {
+CgroupFolders cgroup_folders(std::string_view proc_self_cgroup, const std::string& controller) {
   CgroupFolders folders;
   while (!proc_self_cgroup.empty()) {
     const std::string_view line = proc_self_cgroup.substr(0, proc_self_cgroup.find('\n'));
@@ -132,8 +132,9 @@ CgroupFolders cgroup_folders(std::string_view proc_self_cgroup) {
       add_with_parents(folders.v2, "/sys/fs/cgroup", path);
       continue;
     }
-    if (("," + std::string(controllers) + ",").find(",cpu,") == std::string::npos) continue;
-    add_with_parents(folders.v1, "/sys/fs/cgroup/cpu", path);
+    if (("," + std::string(controllers) + ",").find("," + controller + ",") == std::string::npos)
+      continue;
+    add_with_parents(folders.v1, "/sys/fs/cgroup/" + controller, path);
     add_with_parents(folders.v1, "/sys/fs/cgroup/" + std::string(controllers), path);
   }
   return folders;

@@ -30,7 +30,8 @@ struct CgroupFolders {
   std::vector<std::string> v2;
   std::vector<std::string> v1;
 };
-[[nodiscard]] CgroupFolders cgroup_folders(std::string_view proc_self_cgroup);
+[[nodiscard]] CgroupFolders cgroup_folders(std::string_view proc_self_cgroup,
+                                           const std::string& controller = "cpu");
 
 // The numbers of the CPUs in the calling thread's affinity mask; none when Linux does not tell.
 using AffinityCall = int (*)(pid_t, std::size_t, cpu_set_t*);

@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "io/internal/testing.h"
+#include "io/memory_limit.h"
 #include "io/runtime.h"
 
 namespace moldau::io::internal {
@@ -71,6 +72,18 @@ TEST(Cores, AQuotaAtTheMountPointCounts) {
   const TemporaryFolder root;
   write(root, "sys/fs/cgroup/cpu.max", "150000 100000\n");
   EXPECT_EQ(cores_of(root.path(), "0::/\n", 8), 2U);
+}
+
+TEST(MemoryLimit, IsTheSmallestOfTheCgroupsAbove) {
+  const TemporaryFolder root;
+  constexpr std::string_view kProc = "5:memory:/box\n0::/pod/box\n";
+  write(root, "sys/fs/cgroup/pod/box/memory.max", "max\n");
+  write(root, "sys/fs/cgroup/memory/box/memory.limit_in_bytes", "9223372036854771712\n");
+  EXPECT_EQ(memory_limit(root.path(), kProc), std::nullopt);
+  write(root, "sys/fs/cgroup/pod/memory.max", "268435456\n");
+  EXPECT_EQ(memory_limit(root.path(), kProc), 268'435'456);
+  write(root, "sys/fs/cgroup/memory/memory.limit_in_bytes", "100000000\n");
+  EXPECT_EQ(memory_limit(root.path(), kProc), 100'000'000);
 }
 
 TEST(Cores, TheQuotaOfV1Counts) {

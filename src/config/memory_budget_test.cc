@@ -1,0 +1,43 @@
+#include "config/memory_budget.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau::config {
+namespace {
+
+constexpr std::int64_t mebibytes(std::int64_t count) { return count << 20; }
+
+BrokerConfig budgeted(const Values& settings, const Machine& machine) {
+  Properties properties = default_properties("data");
+  for (const auto& [key, value] : settings) properties.set(key, value);
+  BrokerConfig config = load(properties).config;
+  apply_memory_budget(config, machine);
+  return config;
+}
+
+TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
+  const BrokerConfig free = budgeted({}, {.cores = 2, .memory_limit = {}});
+  EXPECT_EQ(free.layers.get("moldau.memory.bytes"), std::to_string(mebibytes(160)));
+  EXPECT_EQ(free.network.answer_bytes_max, mebibytes(20));
+  EXPECT_EQ(free.groups.bytes_max, kGroupBytesDefault);
+  const BrokerConfig small = budgeted({}, {.cores = 8, .memory_limit = mebibytes(320)});
+  EXPECT_EQ(small.layers.get("moldau.memory.bytes"), std::to_string(mebibytes(192)));
+  EXPECT_EQ(small.network.queued_request_bytes_default, mebibytes(48));
+  EXPECT_EQ(small.network.answer_bytes_max, mebibytes(6));
+  EXPECT_EQ(small.log.tail_cache_bytes, mebibytes(3));
+  EXPECT_EQ(resolve_cleaner(small.layers).dedupe_bytes, mebibytes(24));
+  EXPECT_EQ(small.groups.bytes_max, mebibytes(80));
+}
+
+TEST(MemoryBudget, AKeyThatIsSetWins) {
+  BrokerConfig config = budgeted(
+      {{"moldau.memory.bytes", std::to_string(mebibytes(1024))}, {"moldau.tail.cache.bytes", "0"}},
+      {.cores = 2, .memory_limit = mebibytes(256)});
+  EXPECT_EQ(config.network.answer_bytes_max, mebibytes(128));
+  EXPECT_EQ(config.log.tail_cache_bytes, 0);
+  config.layers.set_dynamic({}, {{"log.cleaner.dedupe.buffer.size", "5000000"}});
+  EXPECT_EQ(resolve_cleaner(config.layers).dedupe_bytes, 5'000'000);
+}
+
+}  // namespace
+}  // namespace moldau::config

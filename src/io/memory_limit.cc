@@ -1,0 +1,34 @@
+#include "io/memory_limit.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "io/internal/cores.h"
+
+namespace moldau::io {
+
+std::optional<std::int64_t> memory_limit(const std::string& root,
+                                         std::string_view proc_self_cgroup) {
+  // cgroup v1 writes "no limit" as a number near 2^63.
+  constexpr std::int64_t kNoLimitFrom = std::int64_t{1} << 60;
+  std::int64_t smallest = kNoLimitFrom;
+  const auto read = [&](const std::string& folder, const char* file) {
+    const std::string text = internal::file_text(root + folder + file);
+    std::int64_t bytes = 0;
+    std::from_chars(text.data(), text.data() + text.size(), bytes);
+    if (bytes > 0) smallest = std::min(smallest, bytes);
+  };
+  const auto folders = internal::cgroup_folders(proc_self_cgroup, "memory");
+  for (const std::string& folder : folders.v2) {
+    read(folder, "/memory.max");
+    read(folder, "/memory.high");
+  }
+  for (const std::string& folder : folders.v1) read(folder, "/memory.limit_in_bytes");
+  return smallest < kNoLimitFrom ? std::optional(smallest) : std::nullopt;
+}
+
+std::optional<std::int64_t> memory_limit() {
+  return memory_limit("", internal::file_text("/proc/self/cgroup"));
+}
+
+}  // namespace moldau::io
