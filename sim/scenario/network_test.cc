@@ -172,7 +172,7 @@ TEST(Network, AnswersKeepTheOrderOfTheRequests) {
 TEST(Network, WhatIsNotServedClosesTheConnectionWithOneLine) {
   OneBroker node(2);
   EXPECT_EQ(answers(node, {odd_frame(3, 99)}), Ids{});
-  EXPECT_NE(node.log().find("unsupported version of the api key; version 99"), std::string::npos);
+  EXPECT_NE(node.log().find(" in the unsupported version 99; versions "), std::string::npos);
   EXPECT_EQ(answers(node, {odd_frame(3, 8)}), Ids{});
   EXPECT_NE(node.log().find("malformed request, api key 3 version 8"), std::string::npos);
   EXPECT_EQ(answers(node, {claim(-1)}), Ids{});

@@ -109,8 +109,15 @@ wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestCo
   return refused;
 }
 
-void add_refused(const ApiContext&, const RequestContext&, wire::DeleteTopicsResponse& response,
-                 wire::DeleteTopicsResponse refused) {
+void add_refused(const ApiContext&, const RequestContext& context,
+                 wire::DeleteTopicsResponse& response, wire::DeleteTopicsResponse refused) {
+  constexpr std::int16_t kDeletionDisabledVersion = 3;  // older clients do not know that error
+  for (auto& topic : response.responses) {
+    if (context.api_version < kDeletionDisabledVersion &&
+        topic.error_code == ErrorCode::kTopicDeletionDisabled) {
+      topic.error_code = ErrorCode::kInvalidRequest;
+    }
+  }
   append(response.responses, std::move(refused.responses));
 }
 

@@ -77,19 +77,24 @@ rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
   std::map<base::TopicPartition, ErrorCode> refused;
   for (const auto& [name, path] : wanted) {
     const metadata::Topic* topic = image->topic(name.topic.view());
-    storage::DataDirectory* to = broker.storage().working_directory(path);
+    // Clients know a directory by its absolute path; the setting's own text names it too.
+    const auto entry = std::ranges::find_if(paths, [&](const std::string& dir) {
+      return dir == path || broker.config().log.absolute_path(dir) == path;
+    });
+    storage::DataDirectory* to =
+        entry == paths.end() ? nullptr : broker.storage().working_directory(*entry);
     if (!allowed) {
       refused[name] = ErrorCode::kClusterAuthorizationFailed;
     } else if (!fits_a_directory_name(name)) {
       refused[name] = ErrorCode::kInvalidTopicException;
-    } else if (std::ranges::find(paths, path) == paths.end()) {
+    } else if (entry == paths.end()) {
       refused[name] = ErrorCode::kLogDirNotFound;
     } else if (to == nullptr) {
       refused[name] = ErrorCode::kKafkaStorageError;
     } else if (to->cordoned()) {
       refused[name] = ErrorCode::kInvalidReplicaAssignment;
     } else if (topic == nullptr) {
-      refused[name] = ErrorCode::kReplicaNotAvailable;
+      refused[name] = ErrorCode::kUnknownTopicOrPartition;
     } else {
       const base::TopicIdPartition id{.topic_id = topic->id, .partition = name.partition};
       ApiContext& holder = broker.shard(loop_of(id, broker.shard_count()));

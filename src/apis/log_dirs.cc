@@ -45,7 +45,7 @@ rt::Task<std::vector<DirectoryState>> directories(BrokerServices& broker) {
   std::vector<DirectoryState> states;
   for (const std::string& path : broker.config().log.dirs) {
     auto& state = states.emplace_back();
-    state.path = path;
+    state.path = broker.config().log.absolute_path(path);
     const storage::DataDirectory* directory = broker.storage().working_directory(path);
     state.offline = directory == nullptr;
     if (state.offline) continue;

@@ -215,8 +215,8 @@ wire::MetadataResponse refuse_topics(const wire::MetadataRequest& request) {
   return response;
 }
 
-// Which of the missing topics come into being by being asked for. Internal topics do not: with one
-// partition and no compaction a later version, or Apache Kafka, would find them useless.
+// Which of the missing topics come into being by being asked for. Internal topics need their own
+// settings: the caller creates __consumer_offsets, and nobody here uses the others.
 std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContext& context,
                                     const std::set<base::TopicName>& missing,
                                     std::map<base::TopicName, wire::ErrorCode>& failed) {
@@ -256,6 +256,11 @@ rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestConte
   if (!create) co_return response;
   std::map<base::TopicName, wire::ErrorCode> failed;
   auto names = creatable(shard, context, missing, failed);
+  const auto offsets = failed.find(base::TopicName(std::string(kOffsetsTopic)));
+  if (offsets != failed.end() && offsets->second == wire::ErrorCode::kUnknownTopicOrPartition) {
+    co_await rt::call(shard.loop(), shard.broker().loop0(),
+                      shard.broker().offsets_topic().create());
+  }
   if (!names.empty()) failed.merge(co_await auto_create_topics(shard, context, std::move(names)));
   // One that was created stays unknown in this answer, as Kafka has it: who deletes a topic and
   // looks whether it is gone must not find its successor. The client asks again and finds it.

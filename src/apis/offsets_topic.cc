@@ -53,6 +53,12 @@ rt::Task<> OffsetsTopic::create() {
   const std::string why = topic == nullptr ? "the controller does not answer"
                                            : topic->error_message.value_or("") + " (" +
                                                  std::string(name(topic->error_code)) + ")";
+  if (topic == nullptr || topic->error_code != wire::ErrorCode::kInvalidReplicationFactor) {
+    LOG_WARN(loop.log(), "groups",
+             "consumer groups have to wait: {topic} cannot be created: {error}", kOffsetsTopic,
+             why);
+    co_return;
+  }
   LOG_WARN(loop.log(), "groups",
            "consumer groups have to wait: {topic} cannot be created: {error}; with fewer than "
            "{brokers} brokers, set "

@@ -158,6 +158,11 @@ rt::Task<StartResult<void>> Broker::open_storage() {
   options.log_start_interval = config_.log.start_offset_checkpoint_interval;
   options.high_watermark_interval = config_.log.high_watermark_checkpoint_interval;
   options.retention_interval = config_.log.retention_check_interval;
+  // One pass removes idle producers and old segments.
+  if (config_.layers.is_set("producer.id.expiration.check.interval.ms")) {
+    options.retention_interval = std::min(config_.log.retention_check_interval,
+                                          config_.log.producer_id_expiration_check_interval);
+  }
   options.cleaner.reset();
   if (config_.log.cleaner_enabled) options.cleaner = cleaner_options(config_.layers);
   auto opened = co_await storage::Storage::open(loops_, std::move(options));

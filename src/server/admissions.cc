@@ -20,16 +20,10 @@ std::optional<std::string> plain_address(const std::string& text) {
   return size ? rt::address_text(base::Bytes(raw).first(*size)) : std::nullopt;
 }
 
-config::ConnectionLimits with_plain_addresses(rt::Loop& loop, config::ConnectionLimits limits) {
+config::ConnectionLimits with_plain_addresses(config::ConnectionLimits limits) {
   std::map<std::string, std::int32_t> overrides;
   for (const auto& [text, max] : limits.per_address_overrides) {
-    const auto address = plain_address(text);
-    overrides[address.value_or(text)] = max;
-    if (address) continue;
-    LOG_WARN(loop.log(), "network",
-             "{address} in max.connections.per.ip.overrides has no effect: it is not a numeric "
-             "address",
-             text);
+    overrides[plain_address(text).value_or(text)] = max;
   }
   limits.per_address_overrides = std::move(overrides);
   return limits;
@@ -40,7 +34,7 @@ config::ConnectionLimits with_plain_addresses(rt::Loop& loop, config::Connection
 Admissions::Admissions(rt::Loop& loop, config::ConnectionLimits limits,
                        security::QuotaWindows windows)
     : loop_(&loop),
-      limits_(with_plain_addresses(loop, std::move(limits))),
+      limits_(with_plain_addresses(std::move(limits))),
       windows_(windows),
       changed_(loop),
       log_full_(loop, "network", 1),
@@ -49,7 +43,8 @@ Admissions::Admissions(rt::Loop& loop, config::ConnectionLimits limits,
       log_address_fast_(loop, "network", 1) {}
 
 void Admissions::set_limits(config::ConnectionLimits limits) {
-  limits_ = with_plain_addresses(*loop_, std::move(limits));
+  limits_ = with_plain_addresses(std::move(limits));
+  ++limits_version_;
   follow_count();
   changed_.notify_all();
 }
@@ -69,7 +64,32 @@ void Admissions::set_quotas(const metadata::Image& image) {
   }
 }
 
+// As in Kafka, a name is resolved once for each change of the limits. An entry with the address
+// itself wins.
+rt::Task<> Admissions::resolve_overrides() {
+  const std::uint64_t version = limits_version_;
+  const auto written = limits_.per_address_overrides;
+  auto resolved = written;
+  for (const auto& [name, max] : written) {
+    if (plain_address(name)) continue;
+    const auto addresses = co_await loop_->net().resolve({.host = name, .port = 0});
+    if (!addresses) {
+      LOG_WARN(loop_->log(), "network",
+               "{address} in max.connections.per.ip.overrides has no effect: {error}", name,
+               addresses.error().to_string());
+      continue;
+    }
+    for (const rt::Endpoint& address : *addresses) {
+      resolved.try_emplace(plain_address(address.host).value_or(address.host), max);
+    }
+  }
+  if (version != limits_version_) co_return;
+  limits_.per_address_overrides = std::move(resolved);
+  resolved_version_ = version;
+}
+
 rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
+  while (resolved_version_ != limits_version_) co_await resolve_overrides();
   const std::string& address = arrival.address;
   const bool in_time = co_await room(arrival.listener, token);
   ++count_;

@@ -65,6 +65,7 @@ class Admissions {
     base::Instant next_turn;  // under its own max.connection.creation.rate
   };
 
+  rt::Task<> resolve_overrides();
   rt::Task<bool> room(std::string listener, rt::StopToken token);
   [[nodiscard]] bool is_full(const std::string& listener);
   [[nodiscard]] base::Duration turn(const std::string& listener);
@@ -75,6 +76,8 @@ class Admissions {
 
   rt::Loop* loop_;
   config::ConnectionLimits limits_;
+  std::uint64_t limits_version_ = 1;
+  std::uint64_t resolved_version_ = 0;  // whose host names are resolved
   security::QuotaWindows windows_;
   std::int32_t count_ = 0;
   std::map<std::string, std::int32_t> by_address_;

@@ -11,6 +11,7 @@
 #include "server/processor.h"
 #include "server/request_trace.h"
 #include "wire/frame.h"
+#include "wire/registry.h"
 #include "wire/request_header.h"
 
 namespace moldau::broker {
@@ -164,7 +165,14 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   }
   const bool served = version >= api->min_version && version <= api->max_version;
   if (!served && api->key != wire::ApiKey::kApiVersions) {
-    refuse("unsupported version of the api key; version", version);
+    constexpr std::size_t kClientIdShown = 100;
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: client \"{}\" sent {} in the unsupported "
+        "version {}; versions {} to {} are served",
+        {connection_->peer().to_string(), listener_->name,
+         header.client_id.value_or("").substr(0, kClientIdShown), wire::find_api(key)->name,
+         version, api->min_version, api->max_version});
     co_return false;
   }
   request.body_from = in.position();

@@ -129,8 +129,8 @@ constexpr Key kLogRows[] = {
     {"producer.id.expiration.ms", Type::kInt, "86400000", at_least(1), Importance::kLow,
      Update::kClusterWide, kHonoured, "How long an idle producer is remembered."},
     {"producer.id.expiration.check.interval.ms", Type::kInt, "600000", at_least(1),
-     Importance::kLow, Update::kReadOnly, kWithRetention,
-     "How often idle producers are looked for.", true},
+     Importance::kLow, Update::kReadOnly, kHonoured, "How often idle producers are looked for.",
+     true},
 };
 
 }  // namespace

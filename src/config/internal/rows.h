@@ -51,8 +51,6 @@ inline constexpr std::string_view kNoQueue =
     "requests do not queue; a connection's next one is read when those before it are served";
 inline constexpr std::string_view kSteadySetup = "the time does not grow with failures";
 inline constexpr std::string_view kNoTaskDelay = "background tasks begin with the node";
-inline constexpr std::string_view kWithRetention =
-    "idle producers are looked for together with old segments";
 
 [[nodiscard]] std::span<const Key> node_rows();
 [[nodiscard]] std::span<const Key> network_rows();

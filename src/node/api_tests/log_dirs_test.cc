@@ -160,7 +160,7 @@ TEST(CordonedLogDirs, OfTheFileCountFromTheStart) {
 
 TEST_F(LogDirsTest, WhatCannotMoveIsRefused) {
   EXPECT_EQ(move("/elsewhere"), ErrorCode::kLogDirNotFound);
-  EXPECT_EQ(move(to_, "unknown"), ErrorCode::kReplicaNotAvailable);
+  EXPECT_EQ(move(to_, "unknown"), ErrorCode::kUnknownTopicOrPartition);
   EXPECT_EQ(move(to_, std::string(220, 'x')), ErrorCode::kInvalidTopicException);
   EXPECT_EQ(move(from_), ErrorCode::kNone);
   EXPECT_EQ(described(), std::vector{from_});
