@@ -16,8 +16,9 @@ target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
 add_executable(moldau_start EXCLUDE_FROM_ALL
-  testing/start_only.cc node/start.cc node/node_options.cc node/local_cluster.cc
-  node/local_nodes.cc node/child_process.cc common/output.cc common/text_escape.cc)
+  testing/start_only.cc node/start.cc node/node_options.cc node/settings_file.cc
+  node/local_cluster.cc node/local_nodes.cc node/child_process.cc
+  common/output.cc common/text_escape.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
@@ -43,4 +44,5 @@ add_test_binary(moldau_rules_test TIER unit
     check/settings_rules_test.cc check/settings_rules.cc check/file_rules.cc check/finding.cc
     check/cluster_rules_test.cc check/cluster_rules.cc check/topic_rules.cc
     cluster/cluster_facts.cc common/output.cc common/text_escape.cc
+    ${PROJECT_SOURCE_DIR}/src/apis/health.cc
   DEPS client config metadata)

@@ -139,7 +139,7 @@ class Admin {
   [[nodiscard]] virtual rt::Task<NodeSnapshot> snapshot() = 0;
   // Nothing until the node serves. Looks at logs that nobody has used yet on the disk, once.
   [[nodiscard]] virtual rt::Task<TopicsSnapshot> topics() = 0;
-  // Of the groups that this node coordinates, in partitions that it leads.
+  // Of the groups that this node coordinates.
   [[nodiscard]] virtual rt::Task<GroupLags> group_lags() = 0;
   // What is not served, or is at risk.
   [[nodiscard]] virtual rt::Task<Health> health() = 0;

@@ -5,10 +5,11 @@
 #include <iterator>
 #include <optional>
 
-#include "apis/on_partition.h"
 #include "coordinator/group_host.h"
 #include "node/broker.h"
+#include "node/remote_lags.h"
 #include "node/shard.h"
+#include "replication/route.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 
@@ -21,16 +22,6 @@ constexpr std::size_t kLagsInTurnMax = 500;
 struct ListedOffsets {
   std::vector<coord::ListedOffset> offsets;
   std::size_t left_out = 0;
-};
-
-// How a group stands in a partition; its record's time may be known from the last time.
-struct Standing {
-  std::size_t number = 0;  // of the listed offset
-  base::TopicIdPartition id;
-  base::Offset committed;
-  std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
-  std::optional<base::Timestamp> time;
-  base::Offset end = base::kNoOffset;  // -1: the partition does not serve
 };
 
 rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
@@ -109,25 +100,31 @@ rt::Task<GroupLags> GroupLagReader::read() {
   const ListedOffsets listed = co_await list_all(*broker_);
   // By the loop of the partition.
   std::vector<std::vector<Standing>> asked(broker_->shard_count());
+  std::map<base::BrokerId, std::vector<Standing>> remote;
   const ImagePtr image = broker_->image();
   for (std::size_t i = 0; i < listed.offsets.size(); ++i) {
     const coord::ListedOffset& one = listed.offsets[i];
     const metadata::Topic* topic = image->topic(one.partition.topic.view());
-    const auto place = locate(broker_->shard(0), topic, wire::ErrorCode::kUnknownTopicOrPartition,
-                              one.partition.partition);
     // The topic is gone, or another one has its name.
-    if (!place || (!one.topic_id.is_zero() && one.topic_id != topic->id)) continue;
-    Standing standing{.number = i, .id = place->id, .committed = one.offset};
+    if (topic == nullptr || (!one.topic_id.is_zero() && one.topic_id != topic->id)) continue;
+    const base::TopicIdPartition id{.topic_id = topic->id, .partition = one.partition.partition};
+    const metadata::Partition* registered = image->partition(id);
+    if (registered == nullptr || !registered->has_leader()) continue;
+    Standing standing{.number = i, .id = id, .committed = one.offset};
     const auto known = known_.find({one.group, one.partition});
     if (known != known_.end() && known->second.topic_id == topic->id) {
       standing.oldest = known->second.offset;
       standing.time = known->second.time;
     }
-    asked[place->shard->loop().index()].push_back(standing);
+    const bool led_here = registered->leader == broker_->node_id();
+    (led_here ? asked[loop_of(id, asked.size())] : remote[registered->leader]).push_back(standing);
   }
   rt::CallAll<std::vector<Standing>> looks(broker_->loop0());
   for (std::size_t i = 0; i < asked.size(); ++i) {
     looks.add(broker_->shard(i).loop(), look_here(broker_->shard(i), std::move(asked[i])));
+  }
+  for (auto& [leader, standings] : remote) {
+    looks.add(broker_->loop0(), look_at_leader(broker_, leader, std::move(standings)));
   }
   GroupLags result{.lags = {}, .left_out = listed.left_out};
   std::map<Key, Oldest> known;

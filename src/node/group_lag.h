@@ -2,8 +2,8 @@
 // on the loops of the coordinators, and asks the loops of the partitions for their ends and for the
 // time of the first record that was not read. A group that is at the end, or has not moved since
 // the last time, costs no look into a log; one that keeps up is answered from the tail cache; one
-// that is far behind costs one read of batch headers. At most kGroupLagsMax offsets. Lives on loop
-// 0.
+// that is far behind costs one read of batch headers. The leaders of other partitions are asked
+// (remote_lags.h). At most kGroupLagsMax offsets. Lives on loop 0.
 #pragma once
 
 #include <map>

@@ -526,5 +526,26 @@ TEST_F(Groups, OffsetsInTheWrongPartitionMoveAtTheNextStart) {
   EXPECT_EQ(log_.find("were moved"), std::string::npos) << log_;
 }
 
+TEST_F(Groups, TheResponsesToRepeatedEntriesHaveALimit) {
+  ASSERT_EQ(find().error_code, ErrorCode::kNone);
+  ASSERT_EQ(committed(0), -1);
+  ASSERT_EQ(commit(0, 5), ErrorCode::kNone);
+  wire::OffsetFetchRequest request;
+  request.groups.resize(2);
+  for (auto& group : request.groups) {
+    group.group_id = kGroup;
+    group.topics.emplace().emplace_back().name = kConsumedTopic;
+    group.topics->front().partition_indexes.assign(2, base::PartitionIndex(0));
+  }
+  const auto few = ask<wire::OffsetFetchResponse>(request, 8);
+  EXPECT_EQ(few.groups.at(1).topics.at(0).partitions.at(1).committed_offset, base::Offset(5));
+  request.groups[0].topics->front().partition_indexes.assign(5'000, base::PartitionIndex(0));
+  EXPECT_EQ(ask<wire::OffsetFetchResponse>(request, 8).groups.at(0).error_code,
+            ErrorCode::kInvalidRequest);
+  wire::DescribeGroupsRequest describe;
+  describe.groups.assign(1'000, kGroup);
+  EXPECT_EQ(ask<wire::DescribeGroupsResponse>(describe).groups.size(), 1U);
+}
+
 }  // namespace
 }  // namespace moldau::broker

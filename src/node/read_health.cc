@@ -15,6 +15,8 @@ namespace {
 
 // After so many partitions, other tasks of the loop get a turn.
 constexpr std::size_t kHealthChecksInTurn = 2'000;
+// Since a voter last had all records. One that a new leader has not heard of counts at once.
+constexpr std::int64_t kVoterBehindMs = 10'000;
 
 std::string partition_text(const base::TopicName& topic, base::PartitionIndex index) {
   return topic.value() + "-" + std::to_string(index.value());
@@ -71,7 +73,8 @@ void check_topic_health(Broker& broker, const metadata::Topic& topic, Health& he
 }
 
 void check_node_health(Broker& broker, Health& health) {
-  if (!broker.raft().leader_and_epoch().leader) health.add(HealthKind::kNoQuorumLeader, {});
+  if (!broker.raft().leader_and_epoch().leader || !broker.raft().in_touch())
+    health.add(HealthKind::kNoQuorumLeader, {}, broker.quorum_trouble());
   for (const storage::DirectorySpace& space : broker.storage().space()) {
     if (!space.offline.empty()) {
       health.add(HealthKind::kDirectoryOffline, space.path, space.offline);
@@ -90,12 +93,37 @@ void check_node_health(Broker& broker, Health& health) {
   }
 }
 
+// Only the quorum's leader knows how far the voters are.
+rt::Task<Health> health_of_voters(Broker* broker) {
+  Health health;
+  if (broker->raft().leader_and_epoch().leader != broker->node_id()) co_return health;
+  wire::DescribeQuorumRequest request;
+  request.topics.emplace_back().topic_name = base::TopicName("__cluster_metadata");
+  request.topics[0].partitions.emplace_back().partition_index = base::PartitionIndex(0);
+  const auto response = co_await broker->raft().describe_quorum(
+      std::move(request), {.listener = broker->config().network.controller_listener_names.front(),
+                           .api_version = wire::DescribeQuorumRequest::kStableVersion});
+  const base::Timestamp now = broker->loop0().wall_now();
+  for (const auto& topic : response.topics) {
+    for (const auto& quorum : topic.partitions) {
+      for (const auto& voter : quorum.current_voters) {
+        const bool behind = voter.replica_id != broker->node_id() &&
+                            now - voter.last_caught_up_timestamp > kVoterBehindMs;
+        if (!behind) continue;
+        health.add(HealthKind::kVoterBehind, "node " + std::to_string(voter.replica_id.value()));
+      }
+    }
+  }
+  co_return health;
+}
+
 }  // namespace
 
 rt::Task<Health> Broker::health() {
   Health health;
   if (!serving()) co_return health;
   check_node_health(*this, health);
+  health.merge(co_await health_of_voters(this));
   const ImagePtr seen = image();
   std::size_t checked = 0;
   for (const auto& [id, topic] : seen->topics()) {

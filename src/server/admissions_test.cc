@@ -145,5 +145,18 @@ TEST_F(AdmissionsTest, AnOverrideHoldsInAnySpelling) {
   EXPECT_TRUE(admit().refused);
 }
 
+TEST_F(AdmissionsTest, AnOverrideMayNameAHost) {
+  config::ConnectionLimits own = limits(kNoLimit, kNoLimit);
+  own.per_address_max = 0;
+  own.per_address_overrides = {{"guest", 1}, {"nowhere", 1}};
+  const Arrival guest{.listener = "CLIENTS",
+                      .address = world_.add_node({.name = "guest"}).address()};
+  Admissions admissions(loop_, own, {});
+  for (const Arrival& arrival : {guest, guest, kNewcomer}) {
+    sim::run_task(world_, loop_, come(admissions, {}, arrival));
+  }
+  EXPECT_EQ(served_, 1);
+}
+
 }  // namespace
 }  // namespace moldau::broker

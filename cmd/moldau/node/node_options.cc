@@ -118,6 +118,12 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
     loaded = config::load(properties);
     loaded.notes = std::move(notes);
   }
+  // The built-in bootstrap server stands for the node itself, wherever its listener is moved.
+  const bool servers_given = variables.contains("controller.quorum.bootstrap.servers") ||
+                             std::ranges::any_of(overrides, [](const std::string& pair) {
+                               return pair.starts_with("controller.quorum.bootstrap.servers=");
+                             });
+  if (config_file.empty() && !servers_given) loaded.config.quorum.bootstrap_servers.clear();
   if (loaded.ok() && (!strict || loaded.problems.empty())) return loaded;
   for (const config::Problem& problem : loaded.problems) {
     if (!strict && problem.kind != config::Problem::Kind::kError) continue;

@@ -1,0 +1,129 @@
+#include "node/remote_lags.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "client/channel.h"
+#include "node/broker.h"
+#include "record/batch.h"
+#include "wire/fetch_request.h"
+#include "wire/fetch_response.h"
+#include "wire/list_offsets_request.h"
+#include "wire/list_offsets_response.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr std::int16_t kLagFetchVersion = 12;  // the last that names topics
+constexpr base::Timestamp kLagLatest{-1};
+constexpr base::Timestamp kLagEarliest{-2};
+
+using LeaderOffsets = std::map<base::TopicPartition, base::Offset>;
+
+rt::Task<LeaderOffsets> list_leader_offsets(client::Channel* channel,
+                                            std::set<base::TopicPartition> partitions,
+                                            base::Timestamp which, base::Instant deadline) {
+  wire::ListOffsetsRequest request;
+  request.replica_id = base::kNoBroker;
+  for (const base::TopicPartition& named : partitions) {
+    if (request.topics.empty() || request.topics.back().name != named.topic) {
+      request.topics.emplace_back().name = named.topic;
+    }
+    auto& partition = request.topics.back().partitions.emplace_back();
+    partition.partition_index = named.partition;
+    partition.timestamp = which;
+  }
+  const auto response = co_await channel->call<wire::ListOffsetsResponse>(
+      std::move(request), wire::ListOffsetsRequest::kStableVersion, deadline);
+  LeaderOffsets offsets;
+  if (!response) co_return offsets;
+  for (const auto& topic : response->topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != wire::ErrorCode::kNone) continue;
+      offsets[{.topic = topic.name, .partition = partition.partition_index}] = partition.offset;
+    }
+  }
+  co_return offsets;
+}
+
+// The time of the batch that holds the offset, as Log::time_at() has it.
+rt::Task<std::optional<base::Timestamp>> fetch_batch_time(client::Channel* channel,
+                                                          base::TopicPartition named,
+                                                          base::Offset offset,
+                                                          base::Instant deadline) {
+  wire::FetchRequest request;
+  request.max_wait_ms = {};
+  request.max_bytes = 1;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = named.topic;
+  auto& asked = topic.partitions.emplace_back();
+  asked.partition = named.partition;
+  asked.fetch_offset = offset;
+  asked.partition_max_bytes = 1;
+  const auto response =
+      co_await channel->call<wire::FetchResponse>(std::move(request), kLagFetchVersion, deadline);
+  if (!response || response->responses.empty() || response->responses[0].partitions.empty()) {
+    co_return std::nullopt;
+  }
+  const auto& records = response->responses[0].partitions[0].records;
+  if (!records) co_return std::nullopt;
+  record::BatchIterator batches(records->flatten());
+  const auto next = batches.next();
+  if (!next) co_return std::nullopt;
+  const auto& batch = *next;
+  if (!batch) co_return std::nullopt;
+  const record::BatchHeader& header = batch->header();
+  const bool only_largest =
+      header.delete_horizon().has_value() ||
+      header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime;
+  const base::Timestamp time = only_largest ? header.max_timestamp : header.base_timestamp;
+  co_return time < base::Timestamp(0) ? std::nullopt : std::optional(time);
+}
+
+}  // namespace
+
+rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId leader,
+                                               std::vector<Standing> standings) {
+  const ImagePtr image = broker->image();
+  const metadata::BrokerRegistration* registered = image->broker(leader);
+  const metadata::Endpoint* endpoint =
+      registered == nullptr ? nullptr
+                            : registered->endpoint(broker->config().network.inter_broker_listener);
+  if (endpoint == nullptr) co_return standings;
+  std::erase_if(standings,
+                [&](const Standing& one) { return image->partition(one.id) == nullptr; });
+  const auto name_of = [&image](const Standing& one) {
+    return base::TopicPartition{.topic = image->topic(one.id.topic_id)->name,
+                                .partition = one.id.partition};
+  };
+  const base::Instant deadline = broker->loop0().now() + kRemoteLagTimeout;
+  const auto connected = co_await client::Channel::connect(
+      broker->loop0(), {.host = endpoint->host, .port = endpoint->port},
+      {.client_id = "moldau-metrics",
+       .connect_timeout = kRemoteLagTimeout,
+       .request_timeout = kRemoteLagTimeout});
+  if (!connected) co_return standings;
+  client::Channel* channel = connected->get();
+  std::set<base::TopicPartition> partitions;
+  for (const Standing& one : standings) partitions.insert(name_of(one));
+  const auto starts = co_await list_leader_offsets(channel, partitions, kLagEarliest, deadline);
+  const auto ends = co_await list_leader_offsets(channel, partitions, kLagLatest, deadline);
+  std::size_t fetches = 0;
+  for (Standing& one : standings) {
+    const base::TopicPartition named = name_of(one);
+    if (!starts.contains(named) || !ends.contains(named)) continue;
+    one.end = ends.at(named);
+    const base::Offset oldest = std::max(one.committed, starts.at(named));
+    if (one.oldest != oldest) one.time.reset();
+    one.oldest = oldest < one.end ? std::optional(oldest) : std::nullopt;
+    if (!one.oldest || one.time || ++fetches > kRemoteLagFetchesMax) continue;
+    one.time = co_await fetch_batch_time(channel, named, oldest, deadline);
+  }
+  co_await channel->close_and_join();
+  co_return standings;
+}
+
+}  // namespace moldau::broker

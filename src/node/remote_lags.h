@@ -1,0 +1,37 @@
+// Asks another broker how far groups are behind in partitions that it leads. The connection lasts
+// for one scrape of the metrics. Loop 0.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+class Broker;
+
+// A broker that does not respond delays a scrape by so much.
+inline constexpr base::Duration kRemoteLagTimeout = std::chrono::seconds(2);
+// The time of a record costs the fetch of its batch. Further times follow in later scrapes.
+inline constexpr std::size_t kRemoteLagFetchesMax = 64;
+
+// How a group stands in a partition; its record's time may be known from the last scrape.
+struct Standing {
+  std::size_t number = 0;  // of the listed offset
+  base::TopicIdPartition id;
+  base::Offset committed;
+  std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
+  std::optional<base::Timestamp> time;
+  base::Offset end = base::kNoOffset;  // -1: the partition does not serve
+};
+
+// Fills in what the leader reports in time.
+rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId leader,
+                                               std::vector<Standing> standings);
+
+}  // namespace moldau::broker
