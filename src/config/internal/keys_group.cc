@@ -27,7 +27,7 @@ constexpr Key kGroupRows[] = {
     {"offsets.topic.num.partitions", Type::kInt, "50", at_least(1), Importance::kHigh,
      Update::kReadOnly, kHonoured, "Partitions of __consumer_offsets; never change it."},
     {"offsets.topic.segment.bytes", Type::kInt, "104857600", at_least(1), Importance::kHigh,
-     Update::kReadOnly, kHonoured, "Segment size of __consumer_offsets."},
+     Update::kReadOnly, kHonoured, "Segment size of __consumer_offsets; at least 1 MiB is used."},
     {"offsets.topic.compression.codec", Type::kInt, "0", any(), Importance::kHigh,
      Update::kReadOnly, kHonoured, "Codec number of __consumer_offsets."},
     {"offset.metadata.max.bytes", Type::kInt, "4096", any(), Importance::kHigh, Update::kReadOnly,

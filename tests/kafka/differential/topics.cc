@@ -100,6 +100,8 @@ rt::Task<> create_partitions(World& world) {
     topic.name = world.rng.chance(1, 8) || world.topics.empty()
                      ? base::TopicName("nowhere")
                      : world.topics[world.rng.below(world.topics.size())].name;
+    // Kafka lets it grow, and then loses the offsets; we refuse.
+    if (topic.name.view() == "__consumer_offsets") topic.name = base::TopicName("nowhere");
     topic.count = world.pick({2, 3, 4, 6, 0, -1, 1});
     topic.assignments.reset();
     if (world.rng.chance(1, 4)) {
