@@ -186,20 +186,29 @@ void kafka_quorum(MetricsText& text, const NodeSnapshot& node) {
   text.value(kState, {{"current_state", leads ? "leader" : "unattached"}}, 1);
 }
 
-// Counters of what only happens between nodes, or to replicas that have others beside them: a
-// cluster of one node has neither.
-void kafka_replication(MetricsText& text) {
-  for (const std::string_view metric :
-       {"kafka_server_replicamanager_isrshrinks", "kafka_server_replicamanager_isrexpands",
-        "kafka_controller_controllerstats_uncleanleaderelections"}) {
-    for (const std::string& name : counter_names(metric)) {
-      text.single(name, "counter", "0: a cluster of one node has one replica of each partition.",
-                  0);
+constexpr TrafficMetric kReplicationMetrics[] = {
+    {"kafka_server_replicamanager_isrshrinks", [](const Traffic& t) { return t.isr_shrinks; }},
+    {"kafka_server_replicamanager_isrexpands", [](const Traffic& t) { return t.isr_expands; }},
+    {"kafka_controller_controllerstats_uncleanleaderelections",
+     [](const Traffic& t) { return t.unclean_elections; }},
+    {"kafka_server_brokertopicmetrics_replicationbytesin",
+     [](const Traffic& t) { return t.replicated_in_bytes; }},
+    {"kafka_server_brokertopicmetrics_replicationbytesout",
+     [](const Traffic& t) { return t.replicated_out_bytes; }},
+};
+
+void kafka_replication(MetricsText& text, const NodeMetrics& metrics) {
+  Traffic all;
+  for (const ShardSnapshot& shard : metrics.node.shards) all += shard.requests.traffic;
+  for (const TrafficMetric& metric : kReplicationMetrics) {
+    for (const std::string& name : counter_names(metric.name)) {
+      text.single(name, "counter", "Of this broker's replicas.",
+                  static_cast<double>(metric.of(all)));
     }
   }
   for (const std::string_view metric : {"incoming_byte", "outgoing_byte", "request", "response"}) {
     text.single("kafka_server_raftchannelmetrics_" + std::string(metric) + "_total", "counter",
-                "0: the quorum has one voter.", 0);
+                "0: the quorum's traffic is not counted by itself.", 0);
   }
 }
 
@@ -343,7 +352,7 @@ void add_kafka_metrics(MetricsText& text, const broker::Admin& admin, const Node
   kafka_partitions(text, metrics);
   kafka_server(text, metrics);
   kafka_quorum(text, metrics.node);
-  kafka_replication(text);
+  kafka_replication(text, metrics);
   kafka_controller(text, metrics);
   kafka_groups(text, metrics);
   kafka_requests(text, admin, metrics);

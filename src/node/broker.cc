@@ -67,6 +67,11 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
       listeners_(*loops.front(), processors_),
       scope_(*loops.front()) {
   if (guards_.authorizer == nullptr) guards_.authorizer = &allow_all_;
+  admissions_.set_exempt_listener([this] {
+    const bool exempt = config_.network.broker_listeners.size() > 1 && publisher_ != nullptr &&
+                        image()->brokers().size() > 1;
+    return exempt ? std::string_view(config_.network.inter_broker_listener) : std::string_view();
+  });
   const SharedNetwork network{
       .config = &config_, .loops = loops_, .admissions = &admissions_, .stopping = token()};
   std::vector<LoopListeners> shards;

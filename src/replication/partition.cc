@@ -156,12 +156,17 @@ void Partition::set_registration(const metadata::Partition& registration) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
     return;
   }
+  const bool led = is_leader();
   apply(replica_->step(replica::Registration{.leader = registration.leader,
                                              .leader_epoch = registration.leader_epoch,
                                              .partition_epoch = registration.partition_epoch,
                                              .replicas = ids_of(registration.replicas),
                                              .isr = ids_of(registration.isr)},
                        now()));
+  if (!led && is_leader() &&
+      registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
+    ++replicas_->traffic().unclean_elections;
+  }
   if (replicated_) brokers_changed(*replicas_->image());
   // A consumer that waits here has to go back to the leader.
   if (!is_leader() && !follows_in_sync_) wake_watches();
@@ -197,6 +202,13 @@ void Partition::apply(const replica::Output& output) {
   }
   if (output.role_changed || output.isr_changed || output.high_watermark_moved) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
+  }
+  if (!is_leader()) isr_size_ = 0;
+  if (output.isr_changed && is_leader()) {
+    const auto before =
+        std::exchange(isr_size_, static_cast<std::uint16_t>(replica_->isr().size()));
+    if (isr_size_ < before) ++replicas_->traffic().isr_shrinks;
+    if (isr_size_ > before && before > 0) ++replicas_->traffic().isr_expands;
   }
   if (output.role_changed) change_fetcher();
   if (output.alter_partition) replicas_->alter_partition(id_, *output.alter_partition);

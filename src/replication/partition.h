@@ -349,6 +349,7 @@ class Partition final : public storage::LogListener {
   base::TopicName topic_;
   std::shared_ptr<const config::TopicConfig> config_;
   storage::Log* log_ = nullptr;
+  std::uint16_t isr_size_ = 0;  // for the metrics; 0 on a follower
   bool opening_ = true;
   bool failed_ = false;  // it does not serve; a log that refuses appends only says so itself
   std::unique_ptr<std::string> failure_;

@@ -61,9 +61,9 @@ TEST_F(QuotaTableTest, LongNamesHaveALimitInBytes) {
         {.user = std::to_string(number), .client_id = std::string(30'000, 'c')}, windows, now);
   };
   std::size_t count = 0;
-  for (Watched* added = add_long(0); added != nullptr; added = add_long(++count))
-    added->over = true;
+  while (add_long(count) != nullptr) ++count;
   EXPECT_EQ(count, kQuotaNameBytesMax / 30'003);
+  add_long(0)->over = true;
   now = now + windows.length;
   EXPECT_NE(add_long(count), nullptr);
 }

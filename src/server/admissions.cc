@@ -120,7 +120,7 @@ rt::Task<bool> Admissions::room(std::string listener, rt::StopToken token) {
 
 // Says so in the log, too.
 bool Admissions::is_full(const std::string& listener) {
-  if (count_ >= limits_.count_max) {
+  if (count_ >= limits_.count_max && !is_exempt(listener)) {
     log_full_.write(base::LogLevel::kWarn,
                     "no new connections are taken until others end: {} are open, as many as "
                     "max.connections allows",
@@ -138,7 +138,8 @@ bool Admissions::is_full(const std::string& listener) {
 
 // The longer of the two waits, as in Kafka.
 base::Duration Admissions::turn(const std::string& listener) {
-  const base::Duration of_node = take_turn(next_turn_, limits_.a_second_max);
+  const base::Duration of_node =
+      is_exempt(listener) ? base::Duration(0) : take_turn(next_turn_, limits_.a_second_max);
   return std::max(of_node,
                   take_turn(by_listener_[listener].next_turn, limits_of(listener).a_second_max));
 }
@@ -190,7 +191,11 @@ void Admissions::leave(const Arrival& arrival) {
 }
 
 void Admissions::follow_count() {
-  excess_.store(std::max(count_ - limits_.count_max, 0), std::memory_order_relaxed);
+  std::int32_t excess = count_ - limits_.count_max;
+  for (const auto& [listener, at] : by_listener_) {
+    if (excess > 0 && is_exempt(listener)) excess -= at.count;
+  }
+  excess_.store(std::max(excess, 0), std::memory_order_relaxed);
 }
 
 }  // namespace moldau::broker

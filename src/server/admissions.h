@@ -10,9 +10,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "base/time.h"
 #include "config/broker_config.h"
@@ -42,6 +45,9 @@ class Admissions {
   Admissions(rt::Loop& loop, config::ConnectionLimits limits, security::QuotaWindows windows);
 
   void set_limits(config::ConnectionLimits limits);
+  // Names the listener that the node-wide limits spare, so that clients cannot keep followers out;
+  // an empty name for none.
+  void set_exempt_listener(std::function<std::string_view()> name) { exempt_ = std::move(name); }
   // Quotas of addresses.
   void set_quotas(const metadata::Image& image);
 
@@ -72,12 +78,16 @@ class Admissions {
   [[nodiscard]] base::Duration take_turn(base::Instant& next, std::int32_t a_second_max) const;
   [[nodiscard]] config::ListenerLimits limits_of(const std::string& listener) const;
   [[nodiscard]] Admission turn_of(const std::string& address);
+  [[nodiscard]] bool is_exempt(const std::string& listener) const {
+    return exempt_ != nullptr && exempt_() == listener;
+  }
   void follow_count();
 
   rt::Loop* loop_;
   config::ConnectionLimits limits_;
   std::uint64_t limits_version_ = 1;
   std::uint64_t resolved_version_ = 0;  // whose host names are resolved
+  std::function<std::string_view()> exempt_;
   security::QuotaWindows windows_;
   std::int32_t count_ = 0;
   std::map<std::string, std::int32_t> by_address_;

@@ -158,5 +158,19 @@ TEST_F(AdmissionsTest, AnOverrideMayNameAHost) {
   EXPECT_EQ(served_, 1);
 }
 
+TEST_F(AdmissionsTest, AFullNodeStillAdmitsOtherBrokers) {
+  Admissions admissions(loop_, limits(1, 1), {});
+  admissions.set_exempt_listener([] { return std::string_view("BROKERS"); });
+  const base::Instant from = world_.now();
+  const Arrival follower{.listener = "BROKERS", .address = kClient};
+  for (const Arrival& arrival : {kNewcomer, follower, follower, follower}) {
+    sim::run_task(world_, loop_, come(admissions, {}, arrival));
+  }
+  EXPECT_EQ(served_, 4);
+  EXPECT_LT(world_.now() - from, 1s);
+  admissions.leave(follower);
+  EXPECT_EQ(admissions.excess(), 0);
+}
+
 }  // namespace
 }  // namespace moldau::broker

@@ -27,6 +27,9 @@ struct Traffic {
   // Between replicas; counted by loop only.
   std::uint64_t replicated_in_bytes = 0;
   std::uint64_t replicated_out_bytes = 0;
+  std::uint64_t isr_shrinks = 0;  // this and the next two: counted by the partition's leader
+  std::uint64_t isr_expands = 0;
+  std::uint64_t unclean_elections = 0;
 
   void count_append(std::size_t bytes, std::uint64_t records) {
     ++appends;
@@ -48,6 +51,9 @@ struct Traffic {
     reads_refused += other.reads_refused;
     replicated_in_bytes += other.replicated_in_bytes;
     replicated_out_bytes += other.replicated_out_bytes;
+    isr_shrinks += other.isr_shrinks;
+    isr_expands += other.isr_expands;
+    unclean_elections += other.unclean_elections;
     return *this;
   }
 };

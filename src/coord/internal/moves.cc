@@ -84,13 +84,15 @@ std::vector<MovedOffsets> GroupCoordinator::misplaced(base::PartitionIndex own,
     for (const auto& [topic, timelines] : entry.topics) {
       for (const auto& [partition, timeline] : timelines) {
         const PartitionOffsets* offsets = timeline.latest();
-        if (offsets == nullptr || !offsets->committed) continue;
+        if (offsets == nullptr) continue;
+        const std::optional<CommittedOffset>& committed = offsets->committed;
+        if (!committed) continue;
+        wire::OffsetCommitValue value = value_to_move(*committed);
         if (found.back().offsets.size() == kOffsetsInMoveMax) {
           found.push_back({.group = group, .offsets = {}});
         }
         found.back().offsets.emplace_back(
-            base::TopicPartition{.topic = topic, .partition = partition},
-            value_to_move(*offsets->committed));
+            base::TopicPartition{.topic = topic, .partition = partition}, std::move(value));
       }
     }
     // The records of other kinds of groups stay where they are.
