@@ -110,7 +110,7 @@ def kubernetes_cluster(folder):
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    checks = [compose_schema, kubernetes_schema]
+    checks = [compose_schema, kubernetes_schema, compose_cluster, kubernetes_cluster]
     failed = 0
     for check in checks:
         try:
