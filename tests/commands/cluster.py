@@ -263,10 +263,22 @@ def a_killed_node_comes_back(cluster):
 
 
 def all_stop_and_start_again(cluster):
+    """Node 2 comes back with an empty disk."""
+    def voters():
+        return {(one["node"], one["directory_id"])
+                for one in cluster.document("quorum")["nodes"] if one["role"] != "observer"}
+
+    before = voters()
     first_id = cluster.document("cluster")["cluster_id"]
     lines = cluster.fill("stays", 3, 3, numbered(30))
     cluster.press_ctrl_c()
+    shutil.rmtree(cluster.data / "node2" / "data")
+    other = cluster.run(*cluster.arguments, "--cluster-id", "A" * 22, status=2)
+    expect(first_id.encode() in other.stderr, f"{other}")
     expect(cluster.launch() == first_id, "another cluster")
+    wait_for("a new voter 2", lambda: [node for node, _ in voters() - before] == [2])
+    wait_for("all in sync", lambda: all(len(one["isr"]) == 3
+                                        for one in cluster.partitions("stays")))
     expect(cluster.read("stays") == lines, "records were lost")
     cluster.press_ctrl_c()
 

@@ -96,8 +96,8 @@ rt::Task<OrExitCode<LocalPorts>> pick_ports(rt::Loop* loop, const LocalClusterOp
 
 std::string local_properties(const LocalClusterOptions& options, const LocalPorts& ports, int id) {
   std::string quorum;
-  for (std::size_t i = 0; i < ports.controllers.size(); ++i) {
-    quorum += fmt::format("{}{}@{}:{}", i == 0 ? "" : ",", i + 1, kLoopback, ports.controllers[i]);
+  for (const std::uint16_t port : ports.controllers) {
+    quorum += fmt::format("{}{}:{}", quorum.empty() ? "" : ",", kLoopback, port);
   }
   const auto index = static_cast<std::size_t>(id - 1);
   const std::string replicas = std::to_string(std::min(options.nodes, kLocalReplicas));
@@ -107,7 +107,9 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   properties.set("listeners", fmt::format("PLAINTEXT://{0}:{1},CONTROLLER://{0}:{2}", kLoopback,
                                           ports.clients[index], ports.controllers[index]));
   properties.set("controller.listener.names", "CONTROLLER");
-  properties.set("controller.quorum.voters", quorum);
+  properties.set("controller.quorum.bootstrap.servers", quorum);
+  // A node whose directory was emptied becomes a voter again by itself.
+  properties.set("controller.quorum.auto.join.enable", "true");
   properties.set("moldau.http.listener", fmt::format("{}:{}", kLoopback, ports.http[index]));
   std::error_code ignored;
   properties.set("log.dirs",
@@ -224,8 +226,22 @@ rt::Task<OrExitCode<void>> format_local_node(rt::Loop* loop, const LocalNode* no
   }
 }
 
-// A node whose directory was emptied gets the cluster id of the others.
-rt::Task<OrExitCode<void>> format_local_nodes(rt::Loop* loop, const std::vector<LocalNode>* nodes) {
+std::string initial_controllers(const std::vector<LocalNode>& nodes, base::Rng& rng) {
+  std::string voters;
+  for (const LocalNode& node : nodes) {
+    const config::Listener& listener = node.config.network.controller_listeners.front();
+    const rt::Endpoint endpoint{.host = listener.host.empty() ? kLoopback : listener.host,
+                                .port = listener.port};
+    voters += fmt::format("{}{}@{}:{}", voters.empty() ? "" : ",", node.config.node_id.value(),
+                          endpoint.to_string(), base::Uuid::random(rng).to_string());
+  }
+  return "--initial-controllers=" + voters;
+}
+
+// Only a cluster without any formatted node founds a quorum. A node whose directory was emptied has
+// forgotten its votes, so it joins the others as a new controller.
+rt::Task<OrExitCode<void>> format_local_nodes(rt::Loop* loop, const std::vector<LocalNode>* nodes,
+                                              std::string wanted_id) {
   std::string cluster_id;
   std::vector<const LocalNode*> empty;
   for (const LocalNode& node : *nodes) {
@@ -236,8 +252,18 @@ rt::Task<OrExitCode<void>> format_local_nodes(rt::Loop* loop, const std::vector<
     if (!meta) empty.push_back(&node);
     if (meta && cluster_id.empty()) cluster_id = meta->cluster_id.value_or("");
   }
+  if (cluster_id.empty()) cluster_id = wanted_id;
   if (cluster_id.empty()) cluster_id = base::Uuid::random(loop->rng()).to_string();
-  const std::vector<std::string> options{"--cluster-id=" + cluster_id};
+  if (!wanted_id.empty() && wanted_id != cluster_id) {
+    co_return give_up(kExitUsage, "this cluster has the id " + cluster_id + ", not " + wanted_id +
+                                      "; leave out --cluster-id and CLUSTER_ID, or name another "
+                                      "folder with --data-dir");
+  }
+  std::vector<std::string> options{"--cluster-id=" + cluster_id};
+  if (nodes->front().config.quorum.voters.empty()) {
+    options.push_back(empty.size() == nodes->size() ? initial_controllers(*nodes, loop->rng())
+                                                    : "--no-initial-controllers");
+  }
   for (const LocalNode* node : empty) CO_TRY(co_await format_local_node(loop, node, options));
   co_return {};
 }
@@ -274,7 +300,7 @@ rt::Task<std::expected<std::vector<LocalNode>, int>> prepare_local_nodes(
   }
   const std::vector<LocalNode> nodes = CO_TRY(std::move(loaded));
   for (const LocalNode& node : nodes) CO_TRY(co_await check_ports(loop, &node));
-  CO_TRY(co_await format_local_nodes(loop, &nodes));
+  CO_TRY(co_await format_local_nodes(loop, &nodes, options.cluster_id));
   co_return nodes;
 }
 

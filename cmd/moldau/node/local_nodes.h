@@ -23,6 +23,7 @@ inline constexpr const char* kLocalClusterFolder = "cluster-data";
 struct LocalClusterOptions {
   int nodes = 0;
   std::string folder;
+  std::string cluster_id;                   // empty: the one that it has, or a random one
   std::optional<std::uint16_t> first_port;  // for a new cluster
   std::vector<std::string> overrides;       // "key=value", for every node
   std::vector<std::string> start_options;   // further arguments of every `moldau start`

@@ -178,6 +178,7 @@ int start_cluster(const StartOptions& options) {
   }
   return run_local_cluster({.nodes = options.cluster_nodes,
                             .folder = options.node.data_dir,
+                            .cluster_id = options.cluster_id.value_or(""),
                             .first_port = options.first_port,
                             .overrides = options.node.overrides,
                             .start_options = std::move(passed_on)});
