@@ -163,6 +163,8 @@ class Launcher {
 
   // False when a node did not stop cleanly. A second signal ends the wait.
   rt::Task<bool> stop_all() {
+    if (running() > 0)
+      std::cout << "\nStopping all nodes; a second Ctrl-C kills them.\n" << std::flush;
     for (const ChildProcess& process : processes_) {
       process.send(SIGTERM);
       process.send(SIGCONT);  // The user may have suspended it.
