@@ -41,6 +41,8 @@ struct DiskFaults {
   std::uint32_t info_errors = 0;
   std::uint32_t list_errors = 0;
   std::uint32_t rename_errors = 0;  // the names stay as they are
+  // An open fails with kTooManyFiles while so many are open.
+  std::optional<std::size_t> open_files_max;
   // So many syncs fail, the next ones; those after them succeed.
   std::uint32_t failing_syncs = 0;
   // The errors above are of paths with this in them alone. Empty: of all.

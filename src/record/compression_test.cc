@@ -196,6 +196,13 @@ TEST(Decompressor, RefusesLz4FramesThatJavaCannotRead) {
   const auto back = decompress(Codec::kLz4, lz4_frame(text, checked), contexts);
   ASSERT_TRUE(back);
   EXPECT_EQ(back->text(), text);
+
+  LZ4F_preferences_t plain{};
+  plain.frameInfo.blockMode = LZ4F_blockIndependent;
+  std::vector<std::byte> frame = lz4_frame(text, plain);
+  ASSERT_TRUE(decompress(Codec::kLz4, frame, contexts));
+  frame.insert(frame.begin() + 7, {std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0x80}});
+  EXPECT_FALSE(decompress(Codec::kLz4, frame, contexts));
 }
 
 TEST(Decompressor, IgnoresAnLz4HeaderChecksumWhenAsked) {

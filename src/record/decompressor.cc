@@ -168,6 +168,21 @@ std::uint32_t xxh32_short(base::Bytes bytes) {
   return hash ^ (hash >> 16);
 }
 
+// liblz4 passes over a stored block without bytes; Java's reader takes it for the frame's end.
+bool has_empty_lz4_block(base::Bytes input, unsigned flags) {
+  constexpr unsigned kBlockChecksumBit = 0x10;
+  constexpr std::uint32_t kStoredBit = 0x8000'0000;
+  std::uint32_t word = 0;
+  std::size_t at =
+      (flags & kLz4ContentSizeBit) != 0 ? internal::kLz4HeaderBytesMax : kLz4HeaderBytesMin;
+  while (at + sizeof word <= input.size()) {
+    std::memcpy(&word, input.data() + at, sizeof word);
+    if ((word & ~kStoredBit) == 0) return word != 0;
+    at += sizeof word + (word & ~kStoredBit) + ((flags & kBlockChecksumBit) != 0 ? sizeof word : 0);
+  }
+  return false;
+}
+
 // Java's reader knows only independent blocks and no dictionary: a frame with either would be
 // acknowledged here and unreadable there.
 Result<void> start_lz4(CodecState& state, base::Bytes input, bool ignore_header_checksum) {
@@ -181,6 +196,7 @@ Result<void> start_lz4(CodecState& state, base::Bytes input, bool ignore_header_
     return bad_stream(Codec::kLz4, "its frame has flags that Kafka does not know");
   }
   if ((flags & 0x20) == 0) return bad_stream(Codec::kLz4, "its blocks depend on each other");
+  if (has_empty_lz4_block(input, flags)) return bad_stream(Codec::kLz4, "it has an empty block");
   if (state.lz4_decompressor() == nullptr) return bad_stream(Codec::kLz4, "no memory");
 
   state.lz4_header_size = 0;

@@ -260,6 +260,50 @@ TEST(CompactionRun, WaitsForTheHighWatermarkAndTheMinimumLag) {
   EXPECT_LT(records.size(), 200U);
 }
 
+TEST(CompactionRun, TheMinimumLagProtectsRecordsWithoutATimestamp) {
+  World world(1, quick_cleaner());
+  world.start();
+  LogOptions options = compacted();
+  options.min_compaction_lag = base::Milliseconds64(10'000);
+  Log* log = world.open("t", 0, options);
+  record::CodecContexts contexts;
+  for (int i = 0; i < 100; ++i) {
+    record::BatchBuilder builder({});
+    ASSERT_TRUE(builder.add({.timestamp = base::kNoTimestamp,
+                             .key = base::as_bytes("k"),
+                             .value = base::as_bytes("v")}));
+    ASSERT_TRUE(log->append_as_leader(*builder.finish(contexts), LeaderEpoch(0),
+                                      logstate::AppendOrigin::kClient));
+  }
+  ASSERT_TRUE(world.durable(*log).has_value());
+  log->set_high_watermark(log->durable_end());
+  world.simulation.run_for(2s);
+  EXPECT_EQ(records_of(world, *log).size(), 100U);
+  world.simulation.run_for(10s);
+  EXPECT_LT(records_of(world, *log).size(), 50U);
+}
+
+// Regression: it was looked at again after an hour.
+TEST(CompactionRun, ALogThatNobodyUsesKeepsItsDeadline) {
+  World world(1, quick_cleaner());
+  world.start();
+  LogOptions options = compacted();
+  options.min_compaction_lag = base::Milliseconds64(10'000);
+  options.max_compaction_lag = base::Milliseconds64(11'000);
+  put_rounds(world, *world.open("t", 0, options), 20);
+  ASSERT_TRUE(world.stop().has_value());
+  world.start();
+  LogStore& store = world.storage->store(0);
+  const LogSpec spec{.partition = {base::TopicName("t"), base::PartitionIndex(0)},
+                     .topic_id = base::TopicId(uuid(100)),
+                     .options = options};
+  ASSERT_TRUE(world.run(0, store.open(*world.storage->directories()[0], spec, nullptr)));
+  world.simulation.run_for(5s);
+  EXPECT_EQ(store.stats().cleaner_runs, 0U);
+  world.simulation.run_for(8s);
+  EXPECT_GT(store.stats().cleaner_runs, 0U);
+}
+
 TEST(CompactionRun, TakesDamageOutAndGoesOn) {
   World world(1, quick_cleaner());
   world.start();

@@ -144,6 +144,8 @@ class DataDirectory {
   // They may name logs that were removed since: nothing may have such a name before they are
   // written.
   [[nodiscard]] std::atomic<bool>& checkpoints_outdated() const { return checkpoints_outdated_; }
+  // Whether moldau.reserve was made since it was given back last. Any loop.
+  [[nodiscard]] std::atomic<bool>& holds_reserve() const { return holds_reserve_; }
   // New logs go elsewhere while they can. Any loop.
   [[nodiscard]] bool cordoned() const { return cordoned_; }
   [[nodiscard]] const std::vector<std::string>& to_delete() const { return to_delete_; }
@@ -179,6 +181,7 @@ class DataDirectory {
   std::optional<base::Offset> metadata_high_watermark_;
   mutable std::atomic<std::int64_t> log_count_ = 0;
   mutable std::atomic<bool> checkpoints_outdated_ = false;
+  mutable std::atomic<bool> holds_reserve_ = false;
   std::atomic<bool> cordoned_ = false;
   std::vector<std::string> to_delete_;
   std::multimap<base::TopicPartition, std::string> futures_;

@@ -67,8 +67,12 @@ rt::Task<Result<void>> format_directory(rt::Disk& disk, FormatOptions options) {
 rt::Task<Result<void>> sync_name(rt::Disk& disk, std::string directory) {
   const std::string parent = rt::parent_of(directory);
   const auto synced = co_await disk.sync_directory(parent);
-  // Where it was mounted, or made by somebody else, we may not read what it lies in.
-  if (!synced && synced.error().code != rt::IoErrorCode::kPermission) {
+  // Where it was mounted, or made by somebody else, we may not read what it lies in. And a file
+  // system that cannot be written, as squashfs, may know no sync.
+  if (synced) co_return Result<void>();
+  const rt::IoErrorCode code = synced.error().code;
+  if (code != rt::IoErrorCode::kPermission && code != rt::IoErrorCode::kInvalid &&
+      code != rt::IoErrorCode::kReadOnly) {
     co_return io_error("sync", parent, synced.error());
   }
   co_return Result<void>();

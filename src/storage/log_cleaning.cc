@@ -15,7 +15,8 @@ namespace moldau::storage {
 
 namespace {
 
-// A log that nobody has used since the start is read for a look this often at most.
+// A log that nobody has used since the start is read for a look this often, and when one of its
+// lags ends.
 constexpr std::int64_t kIdleLookMs = 3'600'000;
 // So long a log is left alone for which the disk had no room: the next run would take some of what
 // is left, too, before the old segments are deleted.
@@ -58,7 +59,7 @@ rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   auto range = co_await internal::find_dirty(log);
   if (!loads) co_return range;
   if (range) range->segments.clear();
-  log.cleaning_due = now + kIdleLookMs;
+  log.cleaning_due = std::min(now + kIdleLookMs, range ? range->changes_at : none.changes_at);
   log.last_look = std::make_shared<const internal::DirtyRange>(range.value_or(none));
   let_go();
   co_return range;
@@ -139,9 +140,8 @@ rt::Task<bool> LogStore::clean_loaded(Log& log, internal::CleanerShare share) {
   }
   bool full = state.committer->space().full();
   if (!cleaned) {
-    // Without space a later run may do better; anything else stays as it is.
-    const auto& io = cleaned.error().io;
-    state.uncleanable = !io.has_value() || io->code != rt::IoErrorCode::kNoSpace;
+    // Without space or descriptors a later run may do better; anything else stays as it is.
+    state.uncleanable = !passes(cleaned.error());
     full = full || !state.uncleanable;
     LOG_ERROR(state_->loop->log(), "storage", "{path} is not compacted {until}: {error}",
               state.path,

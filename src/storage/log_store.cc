@@ -77,16 +77,20 @@ rt::Task<> give_back_pages(StoreState& store) {
 }
 
 rt::Task<> sync_for_closing(StoreState* store, rt::FileRef file, Outage* outage) {
-  if (outage->cause() != nullptr) co_return;
-  const PendingSyncs::Sync sync(store->syncs);
-  const auto synced = co_await store->loop->disk().sync(file);
-  if (!synced) std::ignore = outage->sync_error(file->path(), synced.error());
+  if (outage->cause() == nullptr) {
+    const PendingSyncs::Sync sync(store->syncs);
+    const auto synced = co_await store->loop->disk().sync(file);
+    if (!synced) std::ignore = outage->sync_error(file->path(), synced.error());
+  }
+  --store->files_closing;
+  store->file_closed.notify_all();
 }
 
 }  // namespace
 
 void StoreState::sync_and_close(rt::FileRef file, Outage& outage) {
   loop->mark("synced before closing");
+  ++files_closing;
   scope.spawn(sync_for_closing(this, std::move(file), &outage));
 }
 
@@ -371,6 +375,18 @@ rt::Task<> try_to_clear(StoreState& store, const DataDirectory& directory, Stray
 
 }  // namespace
 
+LogStoreOptions within_file_limit(std::uint64_t descriptors_max, std::size_t loops) {
+  // The kernel keeps some memory for each.
+  constexpr std::uint64_t kOpenFilesMax = 65'536;
+  constexpr std::size_t kFilesALog = 8;
+  LogStoreOptions options;
+  options.open_files_max = std::clamp<std::uint64_t>(descriptors_max / 4 / loops, 4, kOpenFilesMax);
+  options.logs_at_once_max =
+      std::clamp<std::size_t>(options.open_files_max / kFilesALog, 1, options.logs_at_once_max);
+  options.opening_max = std::min(options.opening_max, options.logs_at_once_max);
+  return options;
+}
+
 LogStore::LogStore(rt::Loop& loop, LogStoreOptions options)
     : state_(std::make_unique<StoreState>(loop, options)) {}
 
@@ -578,6 +594,8 @@ rt::Task<> LogStore::start() {
 }
 
 rt::Task<> LogStore::stop() {
+  state_->scope.stop();
+  state_->hurry_deletions();
   co_await state_->scope.stop_and_join();
   for (const auto& committer : state_->committers) co_await committer->stop();
 }
@@ -649,6 +667,11 @@ rt::Task<> LogStore::end_checkpoint_period() {
     const auto at = state_->logs.find(key);
     if (at != state_->logs.end()) internal::start_maintenance(*at->second->state_);
   }
+  co_return;
+}
+
+rt::Task<> LogStore::hurry_deletions() {
+  state_->hurry_deletions();
   co_return;
 }
 

@@ -56,7 +56,13 @@ struct LogStoreOptions {
   std::uint64_t recovery_point_bytes = std::uint64_t{64} << 20;
   // Opening and recovery of logs that run at one time.
   std::size_t opening_max = 32;
+  // Logs whose files are made, synced or closed at one time: enough for the disk to take them
+  // together. Each has a few files open beside open_files_max.
+  std::size_t logs_at_once_max = 256;
 };
+
+// For a process that may have so many descriptors: a quarter of them for the segments of all loops.
+[[nodiscard]] LogStoreOptions within_file_limit(std::uint64_t descriptors_max, std::size_t loops);
 
 struct LogSpec {
   base::TopicPartition partition;
@@ -200,6 +206,7 @@ class LogStore {
   // Begins the checkpoints that were put off because their logs had one since the last call.
   [[nodiscard]] rt::Task<> end_checkpoint_period();
   [[nodiscard]] rt::Task<> close_idle_files();
+  [[nodiscard]] rt::Task<> hurry_deletions();
   // Stops the logs whose directories somebody has removed: their open files still take writes.
   [[nodiscard]] rt::Task<> stop_removed_logs();
   [[nodiscard]] rt::Task<> stop_removed_logs_in(const DataDirectory* directory);

@@ -102,5 +102,39 @@ TEST(OpenFiles, OfAReplayStayOpenOrAreSynced) {
   EXPECT_NE(recovered.error().message.find("cannot sync /data/t-9/"), std::string::npos);
 }
 
+TEST(OpenFiles, FollowTheLimitOfTheProcess) {
+  constexpr int kLogs = 200;
+  constexpr std::size_t kLimit = 64;
+  World world(1, {.store = within_file_limit(kLimit, 1)}, 1);
+  world.node->disk_faults().open_files_max = kLimit / 2;
+  world.start();
+  world.simulation.run_for(2s);  // The journal gets ready.
+  for (int round = 1; round <= 2; ++round) {
+    std::vector<Log*> logs;
+    for (int i = 0; i < kLogs; ++i) logs.push_back(world.open("t", i));
+    for (Log* log : logs) ASSERT_TRUE(world.append(*log, {}).has_value());
+    for (Log* log : logs) ASSERT_TRUE(world.durable(*log).has_value());
+    ASSERT_EQ(logs.back()->end_offset(), Offset(round));
+    if (round == 2) break;
+    world.crash(sim::CrashKind::kPower);
+    world.start();
+    world.simulation.run_for(5s);  // The journal lets go of what it has replayed.
+  }
+  EXPECT_TRUE(world.stop().has_value());
+}
+
+// Regression: the partition took no records until a restart.
+TEST(OpenFiles, RunningOutOfThemPasses) {
+  TenLogs ten({});
+  World& world = ten.world;
+  world.node->disk_faults().open_files_max = world.node->open_files();
+  Log* log = world.open("t", 10);
+  ASSERT_TRUE(world.append(*log, {}).has_value());
+  ASSERT_FALSE(world.durable(*log).has_value());
+  world.simulation.run_for(2s);
+  fill(world, *log, 2);
+  expect_dense(world, *log, Offset(0), Offset(2));
+}
+
 }  // namespace
 }  // namespace moldau::storage

@@ -1,4 +1,6 @@
 // The reserve of a disk: who may take it, and that records are refused before the disk is full.
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 #include "storage/internal/space_budget.h"
@@ -204,6 +206,36 @@ TEST(Space, DirectoriesOnOneDiskShareIt) {
   const auto spaces = world.storage->space();
   ASSERT_EQ(spaces.size(), 2U);
   EXPECT_EQ(spaces[0].free_bytes, spaces[1].free_bytes);
+}
+
+TEST(Space, FilesThatWaitForTheirDeletionGoWhenTheDiskIsFull) {
+  World world(1, {.reserve_bytes = kReserveBytes});
+  world.start();
+  Log* log = world.open("t", 0, {.file_delete_delay = base::Milliseconds64(600'000)});
+  fill(world, *log, 3);
+  ASSERT_TRUE(world.run(0, world.storage->store(0).remove(*log)).has_value());
+  const auto waiting = [&] {
+    return std::ranges::count_if(world.list(""),
+                                 [](const std::string& name) { return name.ends_with("-delete"); });
+  };
+  world.simulation.run_for(6s);
+  ASSERT_EQ(waiting(), 1);
+  leave_now(world, kReserveBytes / 2);
+  world.simulation.run_for(6s);
+  EXPECT_EQ(waiting(), 0);
+}
+
+// Regression: the node ended unless a look at the disk came between.
+TEST(Space, TheMetadataLogTakesTheReserveWhenOthersHaveFilledTheDisk) {
+  World world(1, {.reserve_bytes = kReserveBytes});
+  world.start();
+  Log* metadata = *world.run(0, world.storage->open_metadata_log({}, nullptr));
+  fill(world, *metadata, 1);
+  world.simulation.run_for(6s);  // It holds a part of the reserve.
+  leave_now(world, 0);
+  ASSERT_TRUE(world.append(*metadata, {.value_bytes = 10'000}).has_value());
+  EXPECT_TRUE(world.durable(*metadata).has_value());
+  EXPECT_EQ(world.marks("reserve given back"), 1U);
 }
 
 }  // namespace

@@ -290,6 +290,9 @@ rt::Task<rt::IoResult<rt::FileRef>> SimDisk::open(std::string path, rt::OpenMode
   Node& node = loop_->node();
   co_await pause(node.disk_options().metadata);
   if (fails(node.disk_faults().open_errors, path)) co_return failure(IoErrorCode::kFailed);
+  if (const auto limit = node.disk_faults().open_files_max; limit && node.open_files() >= *limit) {
+    co_return failure(IoErrorCode::kTooManyFiles);
+  }
   const Place at = CO_TRY(files().place(path));
   InodeRef inode = CO_TRY(files().open(at, mode, loop_->wall_now()));
   co_return std::make_shared<SimFile>(std::move(path), std::move(inode),

@@ -173,6 +173,13 @@ rt::IoResult<void> remove_file(const std::string& path) { return outcome(::remov
 
 rt::IoResult<void> remove_file_tree(const std::string& path) {
   std::error_code code;
+  // A partition's directory may be a link to another disk. What the link points to may be a mount
+  // point, and stays, with any directories in it.
+  if (std::filesystem::is_symlink(path, code) && std::filesystem::is_directory(path, code)) {
+    for (const rt::DirectoryEntry& entry : TRY(list_directory(path))) {
+      if (!entry.is_directory) TRY(remove_file(path + "/" + entry.name));
+    }
+  }
   const auto removed = std::filesystem::remove_all(path, code);
   if (!code && removed == 0) return std::unexpected(rt::io_error_from_errno(ENOENT));
   return outcome(code);
@@ -247,6 +254,12 @@ rt::IoResult<rt::DiskSpace> disk_space(const std::string& path) {
   if (::statvfs(path.c_str(), &info) != 0) return last_error();
   struct stat place{};
   if (::stat(path.c_str(), &place) != 0) return last_error();
+  // One without a limit, as ramfs or some of FUSE, says that nothing of nothing is free.
+  constexpr std::uint64_t kUnlimitedBytes = std::uint64_t{1} << 50;
+  if (info.f_blocks == 0) {
+    return rt::DiskSpace{
+        .total_bytes = kUnlimitedBytes, .free_bytes = kUnlimitedBytes, .device = place.st_dev};
+  }
   return rt::DiskSpace{.total_bytes = static_cast<std::uint64_t>(info.f_blocks) * info.f_frsize,
                        .free_bytes = static_cast<std::uint64_t>(info.f_bavail) * info.f_frsize,
                        .device = place.st_dev};

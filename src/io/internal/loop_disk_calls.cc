@@ -1,8 +1,10 @@
 // The rare calls of LoopDisk: each is one blocking function on a pool thread.
 #include <cerrno>
+#include <chrono>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -14,6 +16,7 @@
 #include "io/internal/off_loop.h"
 #include "io/internal/open_file.h"
 #include "io/internal/shared.h"
+#include "rt/sleep.h"
 
 namespace moldau::io::internal {
 
@@ -38,6 +41,21 @@ class MappedMemory final : public rt::DirectMemory {
   DirectBuffer buffer_;
 };
 
+// Files are closed on other threads, and connections come and go: a want of descriptors mostly ends
+// within moments, and some callers, as the metadata log, cannot take an error. The call can be
+// repeated.
+template <class Call>
+rt::Task<std::invoke_result_t<Call&>> with_descriptor(EventLoop* loop, PoolChain* calls,
+                                                      Call call) {
+  constexpr base::Duration kPauseMax = std::chrono::milliseconds(512);
+  for (base::Duration pause = std::chrono::milliseconds(1);; pause *= 2) {
+    auto result = co_await off_loop(*loop, *calls, call);
+    const bool lacks_one = !result && result.error().code == rt::IoErrorCode::kTooManyFiles;
+    if (!lacks_one || pause > kPauseMax) co_return std::move(result);
+    co_await rt::sleep_for(*loop, pause);
+  }
+}
+
 }  // namespace
 
 std::unique_ptr<rt::DirectMemory> LoopDisk::direct_memory() {
@@ -47,7 +65,8 @@ std::unique_ptr<rt::DirectMemory> LoopDisk::direct_memory() {
 }
 
 rt::Task<rt::IoResult<rt::FileRef>> LoopDisk::open(std::string path, rt::OpenMode mode) {
-  OpenedFile opened = CO_TRY(co_await blocking([path, mode] { return open_file(path, mode); }));
+  OpenedFile opened = CO_TRY(
+      co_await with_descriptor(loop_, &calls_, [path, mode] { return open_file(path, mode); }));
   co_return file_of(loop_->shared(), std::move(path), std::move(opened));
 }
 
@@ -116,22 +135,26 @@ rt::Task<rt::IoResult<void>> LoopDisk::make_directories(std::string path) {
 }
 
 rt::Task<rt::IoResult<void>> LoopDisk::sync_directory(std::string path) {
-  OpenedFile opened = CO_TRY(co_await blocking([path] { return open_directory(path); }));
+  OpenedFile opened =
+      CO_TRY(co_await with_descriptor(loop_, &calls_, [path] { return open_directory(path); }));
   const auto synced = co_await sync(file_of(loop_->shared(), std::move(path), std::move(opened)));
   if (!synced) co_return std::unexpected(synced.error());
   co_return rt::IoResult<void>();
 }
 
 rt::Task<rt::IoResult<std::vector<rt::DirectoryEntry>>> LoopDisk::list(std::string path) {
-  co_return co_await blocking([path = std::move(path)] { return list_directory(path); });
+  co_return co_await with_descriptor(loop_, &calls_,
+                                     [path = std::move(path)] { return list_directory(path); });
 }
 
 rt::Task<rt::IoResult<std::vector<rt::FileEntry>>> LoopDisk::list_files(std::string path) {
-  co_return co_await blocking([path = std::move(path)] { return files_of_directory(path); });
+  co_return co_await with_descriptor(loop_, &calls_,
+                                     [path = std::move(path)] { return files_of_directory(path); });
 }
 
 rt::Task<rt::IoResult<void>> LoopDisk::write_files(std::vector<rt::FileWrite> writes) {
-  co_return co_await blocking([writes = std::move(writes)] { return write_small_files(writes); });
+  co_return co_await with_descriptor(
+      loop_, &calls_, [writes = std::move(writes)] { return write_small_files(writes); });
 }
 
 rt::Task<rt::IoResult<rt::DiskSpace>> LoopDisk::space(std::string path) {

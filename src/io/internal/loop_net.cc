@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <coroutine>
+#include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
@@ -223,10 +224,27 @@ rt::Task<rt::IoResult<std::vector<rt::Endpoint>>> LoopNet::resolve(rt::Endpoint 
   co_return endpoints;
 }
 
-std::string LoopNet::host_name() {
+namespace {
+
+// As Kafka tells it: clients in another domain cannot resolve the short name.
+std::string canonical_host_name() {
   std::array<char, 256> name{};
   if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
-  return name.data();
+  const addrinfo hints{.ai_flags = AI_CANONNAME, .ai_socktype = SOCK_STREAM};
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(name.data(), nullptr, &hints, &found) != 0) return name.data();
+  const std::string canonical = found->ai_canonname == nullptr ? "" : found->ai_canonname;
+  ::freeaddrinfo(found);
+  // /etc/hosts may have the machine's name as an alias of localhost.
+  return canonical.empty() || canonical.starts_with("localhost") ? name.data() : canonical;
+}
+
+}  // namespace
+
+// The lookup blocks, once, while a node binds its listeners.
+std::string LoopNet::host_name() {
+  static const std::string kName = canonical_host_name();
+  return kName;
 }
 
 }  // namespace moldau::io::internal

@@ -57,7 +57,8 @@ void Poller::wait(base::Duration timeout) {
     const auto whole = std::chrono::duration_cast<seconds>(timeout);
     const timespec limit{.tv_sec = whole.count(), .tv_nsec = (timeout - whole).count()};
     found = ::epoll_pwait2(epoll_.get(), events_.data(), kEventsMax, &limit, nullptr);
-    if (found < 0 && errno == ENOSYS) {  // Linux before 5.11, and some sandboxes
+    // Linux before 5.11, and sandboxes that do not know the call.
+    if (found < 0 && (errno == ENOSYS || errno == EPERM)) {
       const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(timeout);
       found =
           ::epoll_wait(epoll_.get(), events_.data(), kEventsMax, static_cast<int>(rounded.count()));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -27,6 +28,10 @@ constexpr std::size_t kRatherInPlaceBytes = std::size_t{32} << 10;
 constexpr std::size_t kLogRoundBytesMax = std::size_t{16} << 20;
 // Logs in place at one time, up to which each one's write and sync are one trip.
 constexpr std::size_t kSyncedWritesMax = 8;
+
+// A write of the metadata log that finds no space is repeated, after longer and longer pauses.
+constexpr int kMetadataRetriesMax = 5;
+constexpr base::Duration kMetadataRetryPause = std::chrono::milliseconds(100);
 
 // However much is synced, recovery points are written no more often.
 constexpr base::Duration kRecoveryPointsPause = std::chrono::seconds(1);
@@ -222,7 +227,10 @@ bool Committer::admit(LogState& log) {
 }
 
 rt::Task<> Committer::open_files(LogState& log) {
+  // The metadata log does not wait behind thousands of partitions.
+  if (!log.is_metadata) co_await store_->opening_files.acquire(1);
   auto opened = co_await open_for_append(log);
+  if (!log.is_metadata) store_->opening_files.release(1);
   if (opened && !log.failed() && has_gap_to_note(log)) opened = co_await note_gaps(&log);
   log.phase = CommitPhase::kIdle;
   if (!opened) {
@@ -298,15 +306,19 @@ void Committer::add_small(Round& round, LogState& log) {
 
 rt::Task<> Committer::write_segments(Round& round, WriteKind kind) {
   const PendingSyncs::Sync sync(store_->syncs);
-  round.writing.clear();
-  for (const SegmentWrite& write : round.writes) {
-    store_->open_files.touch(*write.segment);
-    const std::size_t count = write.slice_count + (write.fill_bytes > 0 ? 1 : 0);
-    const auto slices =
-        std::span<const base::Bytes>(round.slices).subspan(write.first_slice, count);
-    round.writing.add_write(kind, write.file, write.position, slices);
+  for (int attempt = 0;; ++attempt) {
+    round.writing.clear();
+    for (const SegmentWrite& write : round.writes) {
+      store_->open_files.touch(*write.segment);
+      const std::size_t count = write.slice_count + (write.fill_bytes > 0 ? 1 : 0);
+      const auto slices =
+          std::span<const base::Bytes>(round.slices).subspan(write.first_slice, count);
+      round.writing.add_write(kind, write.file, write.position, slices);
+    }
+    co_await round.writing.run();
+    if (attempt == kMetadataRetriesMax || !metadata_lacked_space(round)) break;
+    co_await make_space_for_metadata(attempt);
   }
-  co_await round.writing.run();
   for (std::size_t i = 0; i < round.writes.size(); ++i) note_written(round, i, kind);
   for (const LogCommit& commit : round.logs) {
     LogState& log = *commit.log;
@@ -316,6 +328,32 @@ rt::Task<> Committer::write_segments(Round& round, WriteKind kind) {
       log.listener->durable_end_moved(*log.log, commit.end_offset);
     }
   }
+}
+
+// The round can be written again: the same bytes go to the same places. Not after an error of
+// another kind, which a second attempt might not show.
+bool Committer::metadata_lacked_space(const Round& round) const {
+  bool lacked = false;
+  for (std::size_t i = 0; i < round.writes.size(); ++i) {
+    const auto& result = round.writing.result(i);
+    if (result) continue;
+    if (round.writing.sync_failed(i) || result.error().code != rt::IoErrorCode::kNoSpace)
+      return false;
+    lacked = lacked || round.logs[round.writes[i].log].log->is_metadata;
+  }
+  return lacked && !scope_.stop_requested();
+}
+
+// The node ends without its metadata log, and cannot wait for the next look at the disk: on a file
+// system that copies on write each append needs new space.
+rt::Task<> Committer::make_space_for_metadata(int attempt) {
+  co_await give_reserve_back(store_->loop, directory_->path());
+  directory_->holds_reserve() = false;
+  store_->hurry_deletions();
+  // btrfs frees blocks with its next transaction.
+  const auto synced = co_await names_.run();
+  if (!synced) std::ignore = directory_->outage().sync_error(directory_->path(), synced.error());
+  co_await rt::sleep_for(loop(), attempt * kMetadataRetryPause, scope_.token());
 }
 
 void Committer::note_written(Round& round, std::size_t index, WriteKind kind) {

@@ -127,6 +127,8 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] rt::Task<> commit_written(std::unique_ptr<Round> round);
   [[nodiscard]] rt::Task<> finish_in_place(std::unique_ptr<Round> round);
   [[nodiscard]] rt::Task<> write_segments(Round& round, WriteKind kind = WriteKind::kWrite);
+  [[nodiscard]] bool metadata_lacked_space(const Round& round) const;
+  [[nodiscard]] rt::Task<> make_space_for_metadata(int attempt);
   void note_written(Round& round, std::size_t index, WriteKind kind);
   void note_direct(const Round& round, std::size_t index);
   void write_back(const Round& round);

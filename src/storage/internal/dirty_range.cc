@@ -32,6 +32,15 @@ rt::Task<Result<base::Timestamp>> first_timestamp_of(LogState& log, SegmentRef s
   co_return *segment->first_timestamp;
 }
 
+// Records without a timestamp are as young as their segment's file.
+base::Timestamp time_or_files(base::Timestamp time, const Segment& segment) {
+  return time < base::Timestamp(0) && segment.size > 0 ? segment.modified : time;
+}
+
+base::Timestamp later_by(base::Timestamp time, std::int64_t ms) {
+  return time.value() > INT64_MAX - ms ? base::Timestamp(INT64_MAX) : time + ms;
+}
+
 // From where on the log is dirty: what the last run left, if that is still within the log.
 base::Offset first_dirty(const LogState& log) {
   const bool known = log.cleaned_upto >= log.log_start && log.cleaned_upto <= log.end;
@@ -62,8 +71,13 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     if (end > stable || !is_cleanable(log, segment)) break;
     if (end > range.from) {
       CO_TRY(co_await learn_largest(log, segment));
-      if (lag > 0 && segment->largest_timestamp > now - lag) break;
-      const base::Timestamp first = CO_TRY(co_await first_timestamp_of(log, segment));
+      const base::Timestamp newest = time_or_files(segment->largest_timestamp, *segment);
+      if (lag > 0 && newest > now - lag) {
+        range.changes_at = later_by(newest, lag);
+        break;
+      }
+      const base::Timestamp first =
+          time_or_files(CO_TRY(co_await first_timestamp_of(log, segment)), *segment);
       if (first > base::Timestamp(0) && (range.oldest < base::Timestamp(0) || first < range.oldest))
         range.oldest = first;
       range.dirty_bytes += segment->size;
@@ -74,6 +88,10 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     range.segments.push_back(segment);
   }
   range.due = is_due(log, range);
+  if (!range.due && range.oldest > base::Timestamp(0)) {
+    range.changes_at =
+        std::min(range.changes_at, later_by(range.oldest, log.options->max_compaction_lag.count()));
+  }
   co_return range;
 }
 

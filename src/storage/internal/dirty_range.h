@@ -26,6 +26,8 @@ struct DirtyRange {
   std::uint64_t dirty_bytes = 0;
   base::Timestamp oldest{-1};  // of the dirty part; -1: nothing is dirty
   bool due = false;
+  // When time alone may change what is due.
+  base::Timestamp changes_at{INT64_MAX};
 
   [[nodiscard]] double ratio() const {
     if (dirty_bytes == 0) return 0;

@@ -27,7 +27,6 @@ constexpr std::size_t kSlotsAtStart = 4;
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
 // A round after a pause waits for the other loops half as long as a write takes, and at most this.
 constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
-constexpr std::size_t kTouchedAtOnceMax = 256;
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
 // Adopted regions are left alone so long, unless their room is needed: the node is opening its
 // logs, and clients wait for them.
@@ -569,7 +568,7 @@ rt::Task<> Journal::flush_participant(JournalParticipant& participant, std::uint
 // All at once: the disk makes many files durable as fast as one.
 rt::Task<bool> Journal::flush_touched() {
   bool ok = true;
-  rt::Semaphore turns(*loop_, kTouchedAtOnceMax);
+  rt::Semaphore turns(*loop_, options_.logs_at_once_max);
   rt::Scope syncs(*loop_);
   for (const std::string& file : touched_.files) syncs.spawn(flush_file(file, turns, ok));
   co_await syncs.join();

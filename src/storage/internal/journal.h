@@ -77,8 +77,9 @@ struct JournalOptions {
   std::string directory;
   base::DirectoryId directory_id;
   std::size_t bytes_max = std::size_t{256} << 20;
-  SpaceBudget* space = nullptr;  // for growing
-  Outage* outage = nullptr;      // of the directory
+  SpaceBudget* space = nullptr;        // for growing
+  Outage* outage = nullptr;            // of the directory
+  std::size_t logs_at_once_max = 256;  // see LogStoreOptions
 };
 
 // A file that a replay wrote or found to hold entries; it must be synced before they are free.

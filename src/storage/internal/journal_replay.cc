@@ -101,7 +101,7 @@ rt::Task<Result<void>> JournalReplay::each_log(const ReadRegion& read, LogStep s
         {.header = entry.header, .body = read.bytes.slice(entry.body_at, entry.header.body_bytes)});
   }
   Result<void> outcome;
-  rt::Semaphore turns(*loop_, kLogsAtOnceMax);
+  rt::Semaphore turns(*loop_, std::min(kLogsAtOnceMax, logs_at_once_max_));
   rt::Scope running(*loop_);
   for (const auto& [name, entries] : logs) {
     running.spawn(in_turn((this->*step)(entries), turns, outcome));
@@ -400,7 +400,7 @@ rt::Task<Result<std::optional<base::TopicId>>> JournalReplay::id_in_directory(
 
 rt::Task<Result<void>> JournalReplay::prepare_logs() {
   Result<void> outcome;
-  rt::Semaphore turns(*loop_, kLogsAtOnceMax);
+  rt::Semaphore turns(*loop_, std::min(kLogsAtOnceMax, logs_at_once_max_));
   rt::Scope running(*loop_);
   for (auto& [key, plan] : plans_) {
     if (!plan.entries.empty()) running.spawn(in_turn(prepare_log(key, plan), turns, outcome));

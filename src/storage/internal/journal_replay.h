@@ -24,6 +24,7 @@
 #include "storage/error.h"
 #include "storage/internal/journal.h"
 #include "storage/internal/journal_regions.h"
+#include "storage/log_store.h"
 
 namespace moldau::storage::internal {
 
@@ -51,10 +52,15 @@ struct ReplayOutcome {
 
 class JournalReplay {
  public:
-  // So many files stay open until the journal syncs them; the replay syncs the others itself.
+  // open_files_max files stay open until the journal syncs them; the replay syncs the others
+  // itself.
   JournalReplay(rt::Loop& loop, Journal& journal, const DataDirectory& directory,
-                std::size_t open_files_max)
-      : loop_(&loop), journal_(&journal), directory_(&directory), open_files_max_(open_files_max) {}
+                const LogStoreOptions& limits)
+      : loop_(&loop),
+        journal_(&journal),
+        directory_(&directory),
+        open_files_max_(limits.open_files_max),
+        logs_at_once_max_(limits.logs_at_once_max) {}
 
   [[nodiscard]] rt::Task<Result<ReplayOutcome>> run();
 
@@ -138,6 +144,7 @@ class JournalReplay {
   Journal* journal_;
   const DataDirectory* directory_;
   std::size_t open_files_max_;
+  std::size_t logs_at_once_max_;
   std::vector<JournalRegion> regions_;  // ascending
   std::map<base::TopicIdPartition, Plan> plans_;
   std::map<std::string, rt::FileRef> open_files_;

@@ -14,7 +14,6 @@ namespace {
 // many logs on enough for the disk to take them together.
 constexpr std::size_t kSyncsMax = 16;
 constexpr std::size_t kManyLogs = 64;
-constexpr std::size_t kManySyncsMax = 256;
 
 }  // namespace
 
@@ -103,7 +102,8 @@ rt::Task<bool> JournaledLogs::flush(std::uint64_t region) {
 rt::Task<bool> JournaledLogs::sync_all() {
   Syncing syncing;
   rt::Scope syncs(*store_->loop);
-  const std::size_t running_max = count() < kManyLogs ? kSyncsMax : kManySyncsMax;
+  const std::size_t at_once = store_->options.logs_at_once_max;
+  const std::size_t running_max = count() < kManyLogs ? std::min(kSyncsMax, at_once) : at_once;
   // The lists may grow meanwhile.
   for (std::size_t region = 0; region < regions_.size(); ++region) {
     for (std::size_t i = 0; i < regions_[region].logs.size(); ++i) {

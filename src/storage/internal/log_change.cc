@@ -266,9 +266,15 @@ rt::Task<> finish_maintenance(LogState& log) {
   }
 }
 
+// A stop or a full disk ends the wait, not the removal.
+rt::Task<> wait_to_delete(StoreState* store, base::Duration delay) {
+  if (store->scope.stop_requested()) co_return;
+  const std::shared_ptr<rt::StopSource> due = store->deletions_due;
+  co_await rt::sleep_for(*store->loop, delay, rt::StopToken(*due));
+}
+
 rt::Task<> delete_later(StoreState& store, std::vector<std::string> paths, base::Duration delay) {
-  // A stop ends the wait, not the removal.
-  co_await rt::sleep_for(*store.loop, delay, store.scope.token());
+  co_await wait_to_delete(&store, delay);
   for (const std::string& path : paths) {
     const auto removed = co_await store.loop->disk().remove(path);
     tell_if_left(*store.loop, path, removed);
@@ -276,7 +282,7 @@ rt::Task<> delete_later(StoreState& store, std::vector<std::string> paths, base:
 }
 
 rt::Task<> delete_tree(StoreState& store, std::string path, base::Duration delay) {
-  co_await rt::sleep_for(*store.loop, delay, store.scope.token());
+  co_await wait_to_delete(&store, delay);
   const auto removed = co_await store.loop->disk().remove_tree(path);
   tell_if_left(*store.loop, path, removed);
 }

@@ -241,6 +241,11 @@ rt::Task<Result<void>> open_for_append(LogState& log) {
 }
 
 rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
+  StoreState& store = *log.store;
+  // Each file that is opened may push another one out.
+  while (segment->file == nullptr && store.files_closing >= store.options.logs_at_once_max) {
+    co_await store.file_closed.wait();
+  }
   // Of two that make the file the second might empty it after the first has written to it.
   while (segment->creating && segment->file == nullptr) co_await log.changed.wait();
   if (segment->file != nullptr) {

@@ -16,6 +16,10 @@ namespace {
 // Readers who were behind the tail cache so lately find what is written now in the page cache.
 constexpr base::Duration kReadersBehindFor = std::chrono::seconds(60);
 
+bool lacks_files(const Error& error) {
+  return error.io.has_value() && error.io->code == rt::IoErrorCode::kTooManyFiles;
+}
+
 SpaceUse use_of(const LogSpec& spec) {
   if (spec.is_metadata) return SpaceUse::kMetadata;
   return spec.is_internal ? SpaceUse::kInternal : SpaceUse::kRecords;
@@ -150,8 +154,9 @@ void LogState::fail(Error cause) { refuse_appends(std::move(cause), false); }
 // The metadata log's owner relies on what it has appended. An error that is not the disk's is a
 // journal without room.
 void LogState::fail_write(Error cause) {
-  const bool full = cause.code == ErrorCode::kKafkaStorageError &&
-                    (!cause.io.has_value() || cause.io->code == rt::IoErrorCode::kNoSpace);
+  const bool full =
+      cause.code == ErrorCode::kKafkaStorageError && (!cause.io.has_value() || passes(cause));
+  if (lacks_files(cause)) store->open_files.close_half();
   refuse_appends(std::move(cause), full && !is_metadata);
 }
 
@@ -178,7 +183,12 @@ void LogState::refuse_appends(Error cause, bool passes) {
 
 void LogState::tell_failure() const {
   if (failure->offline) return;  // One line for the whole directory.
-  if (failure_passes) {
+  if (failure_passes && lacks_files(*failure)) {
+    LOG_WARN(store->loop->log(), "storage",
+             "{error}; {path} accepts records again when files can be opened. Raise the limit of "
+             "open files (ulimit -n, LimitNOFILE)",
+             failure->message, path);
+  } else if (failure_passes) {
     LOG_WARN(store->loop->log(), "storage",
              "{error}; {path} accepts records again when there is space", failure->message, path);
     store->loop->mark("log without space");

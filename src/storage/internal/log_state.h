@@ -110,8 +110,8 @@ struct LogState : TailOwner {
   // Stops acknowledging, for good; the listener hears of it once, and again when the log's whole
   // directory goes offline.
   void fail(Error cause);
-  // The same after a write or sync of what was appended. When a write found no space it is not for
-  // good: take_back_later().
+  // The same after a write or sync of what was appended. When it found no space or no descriptor it
+  // is not for good: take_back_later().
   void fail_write(Error cause);
   // What a failed log appended and cannot write any more; not while a round uses it.
   void drop_failed_tail();

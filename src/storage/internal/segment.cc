@@ -42,6 +42,11 @@ void OpenFiles::close_idle() {
   ++period_;
 }
 
+void OpenFiles::close_half() {
+  const std::size_t kept = count_ / 2;
+  while (count_ > kept) close_oldest();
+}
+
 void OpenFiles::close_oldest() {
   Segment& segment = *oldest_;
   if (segment.synced < segment.written) sync_and_close_(segment.file, *segment.outage);

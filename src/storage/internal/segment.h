@@ -104,6 +104,8 @@ class OpenFiles {
   void close(Segment& segment);
   // Closes what was not used since the call before the last one.
   void close_idle();
+  // The process has run out of descriptors.
+  void close_half();
   [[nodiscard]] std::size_t count() const { return count_; }
 
  private:

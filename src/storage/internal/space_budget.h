@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <string>
 
+#include "rt/loop.h"
+#include "rt/task.h"
 #include "storage/error.h"
 
 namespace moldau::storage::internal {
@@ -62,5 +64,8 @@ class SpaceBudget {
   std::atomic<std::uint64_t> taken_max_{0};
   std::atomic<bool> full_{false};
 };
+
+// Removes the directory's moldau.reserve, if it is there.
+[[nodiscard]] rt::Task<> give_reserve_back(rt::Loop* loop, std::string directory);
 
 }  // namespace moldau::storage::internal

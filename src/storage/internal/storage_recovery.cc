@@ -41,7 +41,8 @@ rt::Task<Result<void>> StorageState::open_directory(std::string path, bool for_p
                                        .directory_id = directory->id(),
                                        .bytes_max = options.journal_bytes_max,
                                        .space = space.get(),
-                                       .outage = &directory->outage()};
+                                       .outage = &directory->outage(),
+                                       .logs_at_once_max = options.store.logs_at_once_max};
   auto state = std::make_unique<DirectoryState>(loop(), journal_loop, journal_options, space);
   state->for_partitions = for_partitions;
   CO_TRY(co_await rt::call(loop(), journal_loop, state->journal.open()));
@@ -225,7 +226,7 @@ rt::Task<Result<JournalOutcome>> StorageState::discard_one(std::size_t index,
 rt::Task<Result<JournalOutcome>> StorageState::replay_one(std::size_t index,
                                                           JournalEvidence evidence) {
   Journal& journal = states[index]->journal;
-  JournalReplay replay(journal.loop(), journal, *directories[index], options.store.open_files_max);
+  JournalReplay replay(journal.loop(), journal, *directories[index], options.store);
   ReplayOutcome outcome = CO_TRY(co_await replay.run());
   take_over(index, outcome);
   if (outcome.entries > 0) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/result.h"
+#include "rt/call.h"
 #include "rt/sleep.h"
 #include "storage/internal/storage_state.h"
 
@@ -32,22 +33,22 @@ rt::Task<rt::IoResult<void>> hold_reserve(rt::Disk& disk, std::string directory,
   co_return co_await disk.sync_directory(directory);
 }
 
-rt::Task<> give_reserve_back(rt::Loop& loop, std::string directory) {
-  const std::string path = directory + "/" + std::string(kReserveName);
-  const auto removed = co_await loop.disk().remove(path);
-  if (!removed) co_return;  // Mostly because it was given back before.
-  LOG_WARN(loop.log(), "storage", "{directory} has hardly any space left: {path} is given back",
-           directory, path);
-  loop.mark("reserve given back");
-}
-
 }  // namespace
+
+rt::Task<> give_reserve_back(rt::Loop* loop, std::string directory) {
+  const std::string path = directory + "/" + std::string(kReserveName);
+  const auto removed = co_await loop->disk().remove(path);
+  if (!removed) co_return;  // Mostly because it was given back before.
+  LOG_WARN(loop->log(), "storage", "{directory} has hardly any space left: {path} is given back",
+           directory, path);
+  loop->mark("reserve given back");
+}
 
 // Directories on one file system share its budget.
 rt::Task<Result<std::shared_ptr<SpaceBudget>>> StorageState::open_space(std::string path) {
   auto seen = co_await loop().disk().space(path);
   if (seen && seen->free_bytes < held_bytes(options.reserve_bytes)) {
-    co_await give_reserve_back(loop(), path);
+    co_await give_reserve_back(&loop(), path);
     seen = co_await loop().disk().space(path);
   }
   if (!seen) co_return io_error("ask for the free space of", path, seen.error());
@@ -64,7 +65,7 @@ rt::Task<> StorageState::watch_space(std::size_t index) {
   SpaceBudget& space = *states[index]->space;
   Outage& outage = directories[index]->outage();
   const std::uint64_t held = held_bytes(options.reserve_bytes);
-  bool holds = false;
+  std::atomic<bool>& holds = directories[index]->holds_reserve();
   bool told_full = false;
   base::Duration pause = kSpaceIntervalNear;
   do {
@@ -78,7 +79,7 @@ rt::Task<> StorageState::watch_space(std::size_t index) {
     pause = seen->free_bytes < space.reserve_bytes() + kSpaceNearBytes ? kSpaceIntervalNear
                                                                        : kSpaceIntervalFar;
     if (seen->free_bytes < held) {
-      co_await give_reserve_back(loop(), path);
+      co_await give_reserve_back(&loop(), path);
       holds = false;
     } else if (!holds && seen->free_bytes >= space.enough_bytes()) {
       holds = true;  // Where the file system cannot, it is tried once.
@@ -96,6 +97,8 @@ rt::Task<> StorageState::watch_space(std::size_t index) {
                 "{directory} has only {bytes_left} bytes left: records are refused until "
                 "{bytes_enough} are free",
                 path, space.free_bytes(), space.enough_bytes());
+      for (const auto& store : stores)
+        co_await rt::call(loop(), store->loop(), store->hurry_deletions());
     } else {
       LOG_INFO(loop().log(), "storage", "{directory} has space again", path);
     }

@@ -76,18 +76,16 @@ struct StoreState {
             [this](rt::FileRef file, Outage& outage) { sync_and_close(std::move(file), outage); }),
         page_window(with.page_cache_bytes_max),
         opening(on, with.opening_max),
-        settling(on, kSettlingMax),
-        closing(on, kClosingMax),
+        settling(on, with.logs_at_once_max),
+        closing(on, with.logs_at_once_max),
+        opening_files(on, with.logs_at_once_max),
         maintenance(on, kMaintenanceMax),
         moves(on, kMovesMax),
         room(on),
+        file_closed(on),
         syncs(on),
         scope(on) {}
 
-  // Logs whose small files are synced at one time, and logs that are closed: enough for the disk to
-  // take them together, while their files stay within a process's limit.
-  static constexpr std::size_t kSettlingMax = 256;
-  static constexpr std::size_t kClosingMax = 256;
   // Logs whose rolled segments are finished at one time.
   static constexpr std::size_t kMaintenanceMax = 8;
   // Logs that are copied to another directory at one time.
@@ -107,6 +105,10 @@ struct StoreState {
   void forget_pages();
   // Keeps the file open until a sync in the background has told whether its writes have failed.
   void sync_and_close(rt::FileRef file, Outage& outage);
+  // Deleted files go now, and not after file.delete.delay.ms.
+  void hurry_deletions() {
+    std::exchange(deletions_due, std::make_shared<rt::StopSource>())->request_stop();
+  }
   // Of the logs that close_all() has closed.
   [[nodiscard]] std::vector<LogOffsets> closed_offsets(const DataDirectory* directory) const;
   // Writes the directory's checkpoints now.
@@ -131,9 +133,14 @@ struct StoreState {
   rt::Semaphore opening;
   rt::Semaphore settling;
   rt::Semaphore closing;
+  rt::Semaphore opening_files;  // for appends
   rt::Semaphore maintenance;
   rt::Semaphore moves;
   rt::Signal room;
+  std::size_t files_closing = 0;  // by sync_and_close()
+  rt::Signal file_closed;
+  // Ends the wait of all deleted files. Anew after each use.
+  std::shared_ptr<rt::StopSource> deletions_due = std::make_shared<rt::StopSource>();
   PendingSyncs syncs;
   std::vector<std::shared_ptr<const LogOptions>> shared_options;  // the newest few
   // In order of directory and name, so that whatever walks them does so in the same order each
