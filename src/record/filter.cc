@@ -1,11 +1,16 @@
 #include "record/filter.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
+#include "base/varint.h"
+#include "record/internal/header_codec.h"
 #include "record/internal/record_codec.h"
+#include "record/internal/stream_cursor.h"
+#include "record/outline_reader.h"
 
 namespace moldau::record {
 
@@ -37,9 +42,23 @@ BatchHeader header_for(const BatchHeader& old, const std::vector<RecordView>& ke
   return header;
 }
 
+Result<StoredBatch> pack(BatchHeader header, base::ByteBuffer records, CodecContexts& contexts) {
+  base::SharedBytes body;
+  if (header.attributes.compressed()) {
+    base::ByteBuffer packed;
+    TRY(compress({.codec = header.attributes.codec()}, records.span(), contexts, packed));
+    body = packed.freeze();
+  } else {
+    body = records.freeze();
+  }
+  header.set_body_size(body.size());
+  header.crc = checksum(header, body.span());
+  return StoredBatch{.header = header, .body = std::move(body)};
+}
+
 Result<StoredBatch> build(const BatchHeader& old, const std::vector<RecordView>& kept,
                           std::optional<base::Timestamp> horizon, CodecContexts& contexts) {
-  BatchHeader header = header_for(old, kept, horizon);
+  const BatchHeader header = header_for(old, kept, horizon);
   std::size_t size = 0;
   for (const RecordView& record : kept) size += record.size;
   base::ByteBuffer records(size);
@@ -54,17 +73,94 @@ Result<StoredBatch> build(const BatchHeader& old, const std::vector<RecordView>&
          .encoded_headers = record.header_bytes},
         records);
   }
-  base::SharedBytes body;
-  if (header.attributes.compressed()) {
-    base::ByteBuffer packed;
-    TRY(compress({.codec = header.attributes.codec()}, records.span(), contexts, packed));
-    body = packed.freeze();
-  } else {
-    body = records.freeze();
+  return pack(header, std::move(records), contexts);
+}
+
+// What stays of a batch that is too large to be unpacked at once.
+struct LargeChoice {
+  std::vector<bool> keeps;  // by record
+  std::int32_t count = 0;
+  std::size_t bytes = 0;  // at most, whatever their new timestamp deltas take
+  bool has_tombstone = false;
+  std::vector<RecordView> ends;  // the first, and the one with the largest timestamp
+};
+
+// A record's length, attributes, timestamp delta and offset delta.
+constexpr std::size_t kRecordHeadBytesMax =
+    (2 * base::kVarint32BytesMax) + 1 + base::kVarint64BytesMax;
+
+Result<LargeChoice> choose_of_large(const BatchView& batch, RecordChoice& choice,
+                                    CodecContexts& contexts) {
+  auto reader = TRY(OutlineReader::open(batch, contexts, OutlineReader::Keys::kWanted));
+  LargeChoice chosen;
+  for (RecordView record; TRY(reader.next(record));) {
+    chosen.keeps.push_back(choice.keep(record));
+    if (!chosen.keeps.back()) continue;
+    ++chosen.count;
+    chosen.bytes += kRecordHeadBytesMax + record.size;
+    chosen.has_tombstone = chosen.has_tombstone || !record.value.has_value();
+    if (chosen.ends.empty()) chosen.ends.assign(2, {.timestamp = record.timestamp});
+    chosen.ends.back().timestamp = std::max(chosen.ends.back().timestamp, record.timestamp);
   }
-  header.set_body_size(body.size());
-  header.crc = checksum(header, body.span());
-  return StoredBatch{.header = header, .body = std::move(body)};
+  return chosen;
+}
+
+void append_record_head(std::int64_t timestamp_delta, std::int32_t offset_delta, std::size_t rest,
+                        base::ByteBuffer& out) {
+  const std::size_t size =
+      1 + base::varlong_size(timestamp_delta) + base::varint_size(offset_delta) + rest;
+  std::array<std::byte, kRecordHeadBytesMax> head{};
+  std::byte* at = head.data();
+  at += base::write_varint(at, static_cast<std::int32_t>(size)) + 1;  // No attributes.
+  at += base::write_varlong(at, timestamp_delta);
+  at += base::write_varint(at, offset_delta);
+  out.append(base::Bytes(head.data(), at));
+}
+
+Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& chosen,
+                                   std::optional<base::Timestamp> horizon,
+                                   CodecContexts& contexts) {
+  const BatchHeader& old = batch.header();
+  BatchHeader header = header_for(old, chosen.ends, horizon);
+  header.record_count = chosen.count;
+  const bool own_time = old.attributes.timestamp_type() == TimestampType::kCreateTime;
+  const base::SharedBytes body = batch.body();
+  Decompressor source(old.attributes.codec(), body.span(), contexts);
+  internal::StreamCursor in(source, contexts);
+  base::ByteBuffer records(chosen.bytes);
+  for (const bool keeps : chosen.keeps) {
+    internal::RecordFields fields;
+    bool whole = in.next_head(fields) == nullptr;
+    if (whole && keeps) {
+      const base::Timestamp time = own_time
+                                       ? base::Timestamp(internal::wrapping_sum(
+                                             old.base_timestamp.value(), fields.timestamp_delta))
+                                       : old.max_timestamp;
+      append_record_head(distance(time, header.base_timestamp), fields.offset_delta, in.remaining(),
+                         records);
+    }
+    whole = whole && (keeps ? in.take(in.remaining(), records) : in.skip(in.remaining()));
+    if (!whole) return fault(Error::kInvalidRecord, "a record is cut off");
+  }
+  return pack(header, std::move(records), contexts);
+}
+
+Result<FilteredBatch> filter_large(const BatchView& batch, RecordChoice& choice,
+                                   const FilterOptions& options, CodecContexts& contexts) {
+  const LargeChoice chosen = TRY(choose_of_large(batch, choice, contexts));
+  FilteredBatch result{.records_read = static_cast<std::int32_t>(chosen.keeps.size()),
+                       .records_kept = chosen.count};
+  std::optional<base::Timestamp> horizon = batch.header().delete_horizon();
+  const bool new_horizon = !horizon.has_value() && (chosen.has_tombstone || options.needs_horizon);
+  if (new_horizon) horizon = options.delete_horizon;
+  if (chosen.count == 0) {
+    if (options.keep_empty) result.batch = empty_batch(batch.header());
+  } else if (!new_horizon && result.records_kept == result.records_read) {
+    result.batch = batch.stored();
+  } else {
+    result.batch = TRY(build_of_large(batch, chosen, horizon, contexts));
+  }
+  return result;
 }
 
 }  // namespace
@@ -84,7 +180,12 @@ StoredBatch empty_batch(const BatchHeader& header) {
 Result<FilteredBatch> filter_batch(const BatchView& batch, RecordChoice& choice,
                                    const FilterOptions& options, CodecContexts& contexts) {
   const BatchHeader& header = batch.header();
-  auto reader = TRY(RecordReader::open(batch, contexts));
+  const bool streams = header.magic == kMagic2 && header.attributes.known_codec();
+  auto whole = RecordReader::open(batch, contexts,
+                                  streams ? options.whole_bytes_max : kDecompressedBytesMax);
+  // Any other fault than its size shows there again.
+  if (!whole && streams) return filter_large(batch, choice, options, contexts);
+  auto reader = TRY(std::move(whole));
   FilteredBatch result;
   std::vector<RecordView> kept;
   bool has_tombstone = false;

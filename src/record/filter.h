@@ -6,6 +6,7 @@
 // clients/.../common/record/internal/MemoryRecords.java (filterTo). Any loop; belongs on rt::Work.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -20,7 +21,7 @@ namespace moldau::record {
 class RecordChoice {
  public:
   virtual ~RecordChoice() = default;
-  // Asked once for each record, in order.
+  // Asked once for each record, in order. Of a large batch it gets what OutlineReader gives.
   [[nodiscard]] virtual bool keep(const RecordView& record) = 0;
 };
 
@@ -31,6 +32,8 @@ struct FilterOptions {
   base::Timestamp delete_horizon{-1};
   // Whether it needs one although it has no tombstone: a marker of a transaction without data.
   bool needs_horizon = false;
+  // A batch that unpacks to more is read piece by piece, and only what stays of it is held.
+  std::size_t whole_bytes_max = std::size_t{8} << 20;
 };
 
 struct FilteredBatch {

@@ -7,6 +7,7 @@
 #include "record/internal/header_codec.h"
 #include "record/internal/legacy.h"
 #include "record/internal/record_codec.h"
+#include "record/outline_reader.h"
 
 namespace moldau::record {
 namespace {
@@ -139,7 +140,7 @@ Result<std::optional<OffsetAndTimestamp>> find_by_timestamp(const BatchView& bat
                                                             base::Offset from_offset,
                                                             CodecContexts& contexts) {
   if (batch.header().max_timestamp < from) return std::nullopt;
-  auto reader = TRY(RecordReader::open(batch, contexts));
+  auto reader = TRY(OutlineReader::open(batch, contexts, OutlineReader::Keys::kSkipped));
   RecordView record;
   while (TRY(reader.next(record))) {
     if (record.timestamp >= from && record.offset >= from_offset) {
@@ -152,7 +153,7 @@ Result<std::optional<OffsetAndTimestamp>> find_by_timestamp(const BatchView& bat
 Result<std::optional<OffsetAndTimestamp>> find_max_timestamp(const BatchView& batch,
                                                              CodecContexts& contexts) {
   if (batch.magic() == 0) return std::nullopt;
-  auto reader = TRY(RecordReader::open(batch, contexts));
+  auto reader = TRY(OutlineReader::open(batch, contexts, OutlineReader::Keys::kSkipped));
   RecordView record;
   while (TRY(reader.next(record))) {
     if (record.timestamp == batch.header().max_timestamp) {

@@ -32,13 +32,24 @@ bool StreamCursor::refill() {
   return !ended_;
 }
 
-const char* StreamCursor::next_record(RecordFields& fields) {
+const char* StreamCursor::next_length() {
   // The length first, outside of the record's own bytes.
   record_left_ = base::kVarint32BytesMax;
   std::int32_t size = 0;
   if (!varint(size)) return "a record's length is cut off";
   if (size < 0) return "a record has a negative length";
   record_left_ = static_cast<std::size_t>(size);
+  return nullptr;
+}
+
+const char* StreamCursor::next_head(RecordFields& fields) {
+  if (const char* wrong = next_length(); wrong != nullptr) return wrong;
+  const bool whole = skip(1) && varlong(fields.timestamp_delta) && varint(fields.offset_delta);
+  return whole ? nullptr : "a record is cut off";
+}
+
+const char* StreamCursor::next_record(RecordFields& fields) {
+  if (const char* wrong = next_length(); wrong != nullptr) return wrong;
   while (remaining_in_window() < record_left_ && refill()) {
   }
   if (remaining_in_window() < record_left_) return parse_record_body(*this, fields);
@@ -49,12 +60,13 @@ const char* StreamCursor::next_record(RecordFields& fields) {
   return parse_record_body(in, fields);
 }
 
-bool StreamCursor::skip(std::size_t size) {
+bool StreamCursor::pass(std::size_t size, base::ByteBuffer* out) {
   if (size > record_left_) return false;
   record_left_ -= size;
   while (size > 0) {
     if (remaining_in_window() == 0 && !refill()) return false;
     const std::size_t step = std::min(size, remaining_in_window());
+    if (out != nullptr) out->append(window_.subspan(window_at_, step));
     window_at_ += step;
     size -= step;
   }

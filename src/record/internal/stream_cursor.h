@@ -24,6 +24,10 @@ class StreamCursor {
   // Parses the next record; key, value and header positions are not given. Nullptr, or what is
   // wrong with it; fault() then tells when it was the stream.
   [[nodiscard]] const char* next_record(RecordFields& fields);
+  // Only what lies before the record's key; remaining() bytes of it follow.
+  [[nodiscard]] const char* next_head(RecordFields& fields);
+  // As skip(), and appends the bytes.
+  [[nodiscard]] bool take(std::size_t size, base::ByteBuffer& out) { return pass(size, &out); }
   // Whether the stream ends here.
   [[nodiscard]] bool at_end() { return remaining_in_window() == 0 && !refill(); }
   [[nodiscard]] const std::optional<Fault>& fault() const { return fault_; }
@@ -31,12 +35,14 @@ class StreamCursor {
   // The cursor of parse_record_body() for a record that does not fit.
   [[nodiscard]] const std::byte* at() const { return nullptr; }
   [[nodiscard]] std::size_t remaining() const { return record_left_; }
-  [[nodiscard]] bool skip(std::size_t size);
+  [[nodiscard]] bool skip(std::size_t size) { return pass(size, nullptr); }
   [[nodiscard]] bool varint(std::int32_t& value);
   [[nodiscard]] bool varlong(std::int64_t& value);
 
  private:
   [[nodiscard]] std::size_t remaining_in_window() const { return window_end_ - window_at_; }
+  [[nodiscard]] const char* next_length();
+  [[nodiscard]] bool pass(std::size_t size, base::ByteBuffer* out);
   // Reads more behind what is left, which moves to the front. False at the end or on a fault.
   [[nodiscard]] bool refill();
   [[nodiscard]] std::optional<std::uint64_t> unsigned_varint(std::size_t bytes_max);

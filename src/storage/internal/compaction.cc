@@ -6,7 +6,7 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "record/filter.h"
-#include "record/reader.h"
+#include "record/outline_reader.h"
 
 namespace moldau::storage::internal {
 
@@ -54,7 +54,8 @@ Result<bool> Compaction::add_batch(const record::BatchView& batch) {
   // Keys of transactions whose end lies behind the full map are in it: see how they end.
   if (full_) return txns_.awaits_marker();
   if (!control && !over && header.last_offset() >= rules_.first_dirty) {
-    auto reader = record::RecordReader::open(batch, contexts_);
+    auto reader =
+        record::OutlineReader::open(batch, contexts_, record::OutlineReader::Keys::kWanted);
     if (!reader) return error(reader.error());
     record::RecordView record;
     for (;;) {
