@@ -1,4 +1,5 @@
 // moldau start: runs a node until it is told to stop.
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -11,6 +12,7 @@
 #include "cmd/moldau/node/node_options.h"
 #include "config/memory_budget.h"
 #include "console/console.h"
+#include "io/deadline.h"
 #include "io/memory_limit.h"
 #include "io/process_stats.h"
 #include "io/runtime.h"
@@ -149,6 +151,18 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
   co_return well;
 }
 
+// Below TimeoutStopSec of the packaged unit, so that the log has the reason.
+void set_stop_deadline(bool json_log) {
+  constexpr std::chrono::seconds kStopTimeMax(110);
+  io::exit_after(kStopTimeMax,
+                 io::log_line(json_log ? io::LogFormat::kJson : io::LogFormat::kText,
+                              base::LogLevel::kError, "server",
+                              {"the stop that began at this time has not ended within {seconds} s: "
+                               "the node exits, and the next start recovers its data directories",
+                               {std::to_string(kStopTimeMax.count())}}),
+                 kExitFailed);
+}
+
 rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
                        std::optional<std::string> cluster_id) {
   rt::Loop& loop = runtime.loop(0);
@@ -157,12 +171,15 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
   }
   for (const std::string& note : loaded.notes) LOG_WARN(loop.log(), "config", "{}", note);
   if (!co_await format_first_time(loop, loaded.config, cluster_id)) co_return kExitFailed;
-  broker::Broker node(runtime.loops(), loaded.config);
+  broker::Broker node(
+      runtime.loops(), loaded.config, {},
+      storage::within_file_limit(io::process_stats().open_files_max, runtime.loops().size()));
   rt::Event end(loop);
   rt::Scope scope(loop);
   scope.spawn(wait_for_signal(runtime, node, scope.token(), end));
   const bool well = co_await serve_with_console(node, runtime, end, scope);
   co_await scope.stop_and_join();
+  set_stop_deadline(loaded.config.json_log);
   co_await node.stop();
   LOG_INFO(loop.log(), "server", "stopped");
   co_return well && !node.left_unclean() ? kExitDone : kExitFailed;

@@ -150,7 +150,7 @@ constexpr Key kNodeRows[] = {
      "the rest is given back to the kernel, and read from the disk. -1 leaves it to the kernel."},
     {"moldau.cores", Type::kInt, "0", between(0, 1024), Importance::kMedium, Update::kReadOnly,
      kHonoured, "How many cores to use; 0 for all that the machine grants."},
-    {"moldau.idle.poll", Type::kString, "auto", one_of("auto,always,never"), Importance::kMedium,
+    {"moldau.idle.poll", Type::kString, "never", one_of("auto,always,never"), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Whether idle cores poll while consumers keep up with a dense stream, for lower latency and "
      "more CPU time; auto: only while the host of a virtual machine is slow to wake them."},
