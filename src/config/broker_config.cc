@@ -192,6 +192,7 @@ void read_log(ValuesReader& values, LogSettings& log) {
   }
   log.sync = values.text("moldau.log.sync") == "os" ? LogSync::kOs : LogSync::kAck;
   log.journal_bytes = values.int64("moldau.journal.bytes");
+  log.producer_bytes = values.int64("moldau.producer.state.bytes");
   log.disk_reserve_bytes = values.int64("moldau.disk.reserve.bytes");
   log.tail_cache_bytes = values.maybe_int64("moldau.tail.cache.bytes").value_or(32 << 20);
   log.page_cache_bytes = values.int64("moldau.page.cache.bytes");

@@ -160,6 +160,7 @@ struct LogSettings {
   std::int64_t tail_cache_bytes = 0;    // moldau.tail.cache.bytes, for each core
   std::int64_t unsynced_bytes =
       0;  // appended and not yet durable, for each core; 0: the store's own limit
+  std::int64_t producer_bytes = 0;    // moldau.producer.state.bytes, all cores
   std::int64_t page_cache_bytes = 0;  // moldau.page.cache.bytes, all cores; -1 for no limit
   std::int32_t recovery_threads = 0;  // for each data directory
   Milliseconds64 retention_check_interval{0};

@@ -143,8 +143,9 @@ class ProducerState {
   }
   [[nodiscard]] const ProducerEntry* find(base::ProducerId id) const [[clang::lifetimebound]];
   // Estimated by their number.
-  [[nodiscard]] std::size_t memory_bytes() const {
-    return producers_.size() * base::map_entry_bytes<std::map<base::ProducerId, ProducerEntry>>();
+  [[nodiscard]] std::size_t memory_bytes() const { return producers_.size() * entry_bytes(); }
+  [[nodiscard]] static std::size_t entry_bytes() {
+    return base::map_entry_bytes<std::map<base::ProducerId, ProducerEntry>>();
   }
 
   // Takes over the entries of a snapshot that was taken at `end_offset`, in the place of what was

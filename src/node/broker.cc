@@ -153,6 +153,8 @@ rt::Task<StartResult<void>> Broker::open_storage() {
   if (config_.log.unsynced_bytes > 0) {
     options.store.pending_bytes_max = static_cast<std::size_t>(config_.log.unsynced_bytes);
   }
+  options.store.producer_bytes_max =
+      static_cast<std::size_t>(config_.log.producer_bytes) / loops_.size();
   if (config_.log.page_cache_bytes >= 0) {
     options.store.page_cache_bytes_max =
         static_cast<std::size_t>(config_.log.page_cache_bytes) / loops_.size();

@@ -131,6 +131,8 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
                       .log_start_offset = log.log_start,
                       .duplicate = true};
   }
+  if (origin == logstate::AppendOrigin::kClient)
+    TRY(internal::check_room_for_producer(log, batch.header));
   if (std::cmp_greater(batch.size(), log.options->segment_bytes)) {
     return error(ErrorCode::kRecordListTooLarge, "the batch has " + std::to_string(batch.size()) +
                                                      " bytes, segment.bytes is " +

@@ -639,6 +639,7 @@ rt::Task<> LogStore::apply_retention() {
     at = state_->logs.upper_bound(key);
   }
   state_->stats.producer_bytes = producer_bytes;
+  state_->told_producers_full = false;
 }
 
 rt::Task<> LogStore::flush_due() {

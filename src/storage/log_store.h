@@ -32,6 +32,8 @@ struct LogStoreOptions {
   // others are given back to the kernel. Nothing: the kernel decides by itself.
   std::optional<std::size_t> page_cache_bytes_max;
   std::size_t open_files_max = 4096;
+  // What the logs know of idempotent producers. Beyond it a log refuses those that are new to it.
+  std::size_t producer_bytes_max = std::size_t{512} << 20;
   // Bytes of one partition in one round from which on its own file is synced instead of the
   // journal.
   std::size_t in_place_bytes = std::size_t{96} << 10;
@@ -100,8 +102,9 @@ struct LogStoreStats {
   std::size_t open_files = 0;
   std::size_t pending_bytes = 0;
   std::size_t tail_cache_bytes = 0;
-  std::size_t index_bytes = 0;        // of indexes that readers needed
-  std::size_t producer_bytes = 0;     // estimated, as of the last look for expired records
+  std::size_t index_bytes = 0;  // of indexes that readers needed
+  std::size_t producer_bytes =
+      0;  // estimated; what was freed since the last look for expired records counts
   std::size_t cleaner_map_bytes = 0;  // of the runs under way
   std::uint64_t rounds = 0;
   CommitTimes journaled;  // by log and round

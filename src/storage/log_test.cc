@@ -166,5 +166,28 @@ TEST(Log, AFollowerTakesNoBatchOfAnOldFormat) {
   EXPECT_EQ(log->end_offset(), Offset(0));
 }
 
+TEST(Log, RefusesNewProducersAtTheLimitOfItsLoopUntilOthersExpire) {
+  World world(1, {.store = {.producer_bytes_max = 3 * logstate::ProducerState::entry_bytes()}}, 1);
+  world.options().retention_interval = base::Milliseconds64(1'000);
+  world.start();
+  const LogOptions options{.producer_id_expiration = base::Milliseconds64(5'000)};
+  Log* first = world.open("t", 0, options);
+  Log* second = world.open("t", 1, options);
+  const auto send = [&](Log* log, int producer, int sequence) {
+    return world.append(*log, {.timestamp = now_of(world),
+                               .producer = base::ProducerId(producer),
+                               .sequence = base::Sequence(sequence)});
+  };
+  for (const int producer : {1, 2, 3}) ASSERT_TRUE(send(first, producer, 0).has_value());
+  world.simulation.run_for(2s);
+  const auto refused = send(second, 4, 0);
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_EQ(refused.error().code, ErrorCode::kThrottlingQuotaExceeded);
+  EXPECT_TRUE(send(first, 1, 1).has_value());
+  EXPECT_TRUE(world.append(*second, {}).has_value()) << "it has no producer id";
+  world.simulation.run_for(6s);
+  EXPECT_TRUE(send(second, 4, 0).has_value());
+}
+
 }  // namespace
 }  // namespace moldau::storage

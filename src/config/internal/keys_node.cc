@@ -136,6 +136,10 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "Memory of each core for recent records, so that readers who keep up need no disk; follows "
      "moldau.memory.bytes."},
+    {"moldau.producer.state.bytes", Type::kLong, "1073741824", between(1048576, 1099511627776),
+     Importance::kLow, Update::kReadOnly, kHonoured,
+     "Memory of the node for what partitions know of idempotent producers; beyond it a producer "
+     "that is new to a partition is refused until others expire."},
     {"moldau.answer.bytes", Type::kLong, kNull, between(1048576, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "Memory of each core for answers that clients have not taken yet; beyond it their connections "

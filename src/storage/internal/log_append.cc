@@ -82,6 +82,7 @@ void append_one(LogState& log, record::StoredBatch batch) {
     if (latest && fields.partition_leader_epoch < latest->epoch) log.end_doubted = true;
   }
   logstate::ProducerState& producers = log.producer_state();
+  const std::size_t producer_bytes = producers.memory_bytes();
   if (fields.attributes.control()) {
     const auto marker = record::read_end_txn(fields, batch.body);
     const auto ended = producers.replay_control(fields, marker ? *marker : std::nullopt);
@@ -94,6 +95,8 @@ void append_one(LogState& log, record::StoredBatch batch) {
   } else {
     producers.replay(fields);
   }
+  log.store->stats.producer_bytes +=
+      std::max(producers.memory_bytes(), producer_bytes) - producer_bytes;
   // What is missing compaction took, on the node that this one follows.
   if (fields.base_offset > log.end && log.cleaned_upto < base::Offset(0) && !log.is_metadata) {
     log.cleaned_upto = base::Offset(0);
@@ -136,6 +139,24 @@ Result<void> check_appendable(const LogState& log) {
     return error(ErrorCode::kThrottlingQuotaExceeded, "too many bytes wait to be written");
   }
   return {};
+}
+
+// To forget an old one instead would let its next retry in twice.
+Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header) {
+  StoreState& store = *log.store;
+  const bool fits = store.stats.producer_bytes + logstate::ProducerState::entry_bytes() <=
+                    store.options.producer_bytes_max;
+  if (fits || !header.has_producer_id() || log.producer_state().find(header.producer_id) != nullptr)
+    return {};
+  auto refusal =
+      error(ErrorCode::kThrottlingQuotaExceeded,
+            "producer " + std::to_string(header.producer_id.value()) + " is new to " +
+                log.partition.to_string() +
+                ", and the node has no room for more producers until others expire. Reuse "
+                "producers, lower producer.id.expiration.ms, or raise moldau.producer.state.bytes");
+  if (!std::exchange(store.told_producers_full, true))
+    LOG_WARN(store.loop->log(), "storage", "{}", refusal.error().message);
+  return refusal;
 }
 
 void roll_to(LogState& log, base::Offset base) {

@@ -19,4 +19,8 @@ namespace moldau::storage::internal {
 // A new segment at `base`; the active one is finished in the background.
 void roll_to(LogState& log, base::Offset base);
 
+// Refuses a producer that is new to the log while LogStoreOptions::producer_bytes_max is used up.
+[[nodiscard]] Result<void> check_room_for_producer(LogState& log,
+                                                   const record::BatchHeader& header);
+
 }  // namespace moldau::storage::internal

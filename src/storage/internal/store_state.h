@@ -127,6 +127,7 @@ struct StoreState {
   CheckpointWriter* checkpoints = nullptr;
   const std::atomic<double>* move_bytes_per_second = nullptr;
   std::size_t pending_bytes = 0;
+  bool told_producers_full = false;  // since the last look for expired records
   LogStoreStats stats;
   rt::StopSource cleaning;                      // ends compaction
   std::optional<base::Timestamp> oldest_dirty;  // as compaction last saw it
