@@ -5,10 +5,12 @@ set(storage ${PROJECT_SOURCE_DIR}/src/storage/internal)
 set(coord ${PROJECT_SOURCE_DIR}/src/coord/internal)
 set(src ${PROJECT_SOURCE_DIR}/src)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
-  SOURCES planted_test.cc ${storage}/committer.cc ${storage}/compaction.cc ${storage}/log_change.cc
-          ${storage}/log_cleaner.cc ${storage}/log_files.cc ${storage}/log_loader.cc
-          ${storage}/log_mending.cc ${storage}/space_budget.cc ${storage}/storage_recovery.cc
-          ${storage}/journal_replay.cc
+  SOURCES planted_test.cc
+          ${storage}/log/committer.cc ${storage}/cleaner/compaction.cc
+          ${storage}/log/log_change.cc ${storage}/cleaner/log_cleaner.cc
+          ${storage}/log/log_files.cc ${storage}/recovery/log_loader.cc
+          ${storage}/recovery/log_mending.cc ${storage}/dirs/space_budget.cc
+          ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/sync.cc
           ${src}/coordinator/group_driver.cc ${src}/quorum/loop_raft_driver.cc
   DEPS sim)

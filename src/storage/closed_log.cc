@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "base/result.h"
-#include "storage/internal/batch_chunks.h"
-#include "storage/internal/damage.h"
+#include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/file_names.h"
-#include "storage/internal/segment_scan.h"
+#include "storage/internal/log/segment_scan.h"
+#include "storage/internal/recovery/damage.h"
 
 namespace moldau::storage {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "record/control.h"
-#include "storage/internal/compaction_world_test.h"
+#include "storage/internal/cleaner/compaction_world_test.h"
 
 namespace moldau::storage {
 namespace {

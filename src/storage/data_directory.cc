@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "storage/format.h"
-#include "storage/internal/checkpoint_file.h"
+#include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/random_id.h"
 #include "storage/internal/text.h"

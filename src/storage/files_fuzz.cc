@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "base/assert.h"
-#include "storage/internal/checkpoint_file.h"
-#include "storage/internal/sparse_index.h"
+#include "storage/internal/dirs/checkpoint_file.h"
+#include "storage/internal/log/sparse_index.h"
 #include "storage/meta_properties.h"
 
 using namespace moldau;

@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/internal/checkpoint_file.h"
-#include "storage/internal/log_files.h"
+#include "storage/internal/dirs/checkpoint_file.h"
+#include "storage/internal/log/log_files.h"
 #include "storage/internal/world_test.h"
 #include "storage/snapshot_files.h"
 

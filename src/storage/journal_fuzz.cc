@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/assert.h"
-#include "storage/internal/journal_format.h"
+#include "storage/internal/journal/journal_format.h"
 
 namespace {
 

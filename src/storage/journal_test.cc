@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/internal/journal_format.h"
+#include "storage/internal/journal/journal_format.h"
 #include "storage/internal/world_test.h"
 
 namespace moldau::storage {

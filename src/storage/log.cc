@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/result.h"
-#include "storage/internal/log_append.h"
-#include "storage/internal/log_files.h"
-#include "storage/internal/log_loader.h"
-#include "storage/internal/log_mending.h"
+#include "storage/internal/log/log_append.h"
+#include "storage/internal/log/log_files.h"
+#include "storage/internal/recovery/log_loader.h"
+#include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage {

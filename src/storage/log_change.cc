@@ -1,15 +1,15 @@
 // The calls of Log that change the past, and retention.
-#include "storage/internal/log_change.h"
+#include "storage/internal/log/log_change.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/result.h"
-#include "storage/internal/log_append.h"
-#include "storage/internal/log_files.h"
-#include "storage/internal/log_loss.h"
-#include "storage/internal/log_mending.h"
-#include "storage/internal/log_reader.h"
+#include "storage/internal/log/log_append.h"
+#include "storage/internal/log/log_files.h"
+#include "storage/internal/log/log_reader.h"
+#include "storage/internal/recovery/log_loss.h"
+#include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"
 

@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
-#include "storage/internal/cleaning.h"
-#include "storage/internal/log_mending.h"
+#include "storage/internal/cleaner/cleaning.h"
+#include "storage/internal/recovery/log_mending.h"
 #include "storage/log.h"
 #include "storage/log_store.h"
 

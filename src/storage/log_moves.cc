@@ -8,9 +8,9 @@
 
 #include "base/result.h"
 #include "rt/sleep.h"
-#include "storage/internal/log_change.h"
-#include "storage/internal/log_files.h"
-#include "storage/internal/log_move.h"
+#include "storage/internal/dirs/log_move.h"
+#include "storage/internal/log/log_change.h"
+#include "storage/internal/log/log_files.h"
 #include "storage/internal/store_state.h"
 #include "storage/log_store.h"
 

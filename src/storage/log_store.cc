@@ -9,12 +9,12 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/internal/dirs/log_move.h"
 #include "storage/internal/file_names.h"
-#include "storage/internal/log_change.h"
-#include "storage/internal/log_files.h"
-#include "storage/internal/log_mending.h"
-#include "storage/internal/log_move.h"
+#include "storage/internal/log/log_change.h"
+#include "storage/internal/log/log_files.h"
 #include "storage/internal/random_id.h"
+#include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/internal/log_files.h"
+#include "storage/internal/log/log_files.h"
 #include "storage/internal/world_test.h"
 
 namespace moldau::storage {

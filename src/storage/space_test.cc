@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/internal/space_budget.h"
+#include "storage/internal/dirs/space_budget.h"
 #include "storage/internal/world_test.h"
 
 namespace moldau::storage {

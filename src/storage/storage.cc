@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "rt/call.h"
-#include "storage/internal/storage_state.h"
+#include "storage/internal/dirs/storage_state.h"
 
 namespace moldau::storage {
 

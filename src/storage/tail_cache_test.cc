@@ -1,5 +1,5 @@
 // The tail cache keeps to its budget, also when a log cannot let go of what it has.
-#include "storage/internal/tail_cache.h"
+#include "storage/internal/log/tail_cache.h"
 
 #include <gtest/gtest.h>
 

@@ -43,12 +43,13 @@ def is_globbed(path, lists):
     """Whether add_module() of its folder, or of the one above that names it, finds the test."""
     folder = pathlib.PurePosixPath(path).parent
     own = lists.get(f"{folder}/CMakeLists.txt", "")
-    above = lists.get(f"{folder.parent}/CMakeLists.txt", "")
+    module = folder.parent.parent if folder.parent.name == "internal" else folder.parent
+    above = lists.get(f"{module}/CMakeLists.txt", "")
     if re.search(r"\badd_(?:module|program)\(", own):
         return True
     if "add_module(" not in above:
         return False
-    part = re.escape(folder.name)
+    part = re.escape(str(folder.relative_to(module)))
     parts = re.search(rf"\bPARTS\b[^A-Z)]*\b{part}\b|\b{part}/\*(?:_test)?\.cc", above)
     return folder.name == "internal" or parts is not None
 

@@ -20,7 +20,7 @@
 #include "sim/runtime/run_task.h"
 #include "sim/runtime/simulation.h"
 #include "storage/format.h"
-#include "storage/internal/checkpoint_file.h"
+#include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/storage.h"
 
 namespace moldau::storage::testing {

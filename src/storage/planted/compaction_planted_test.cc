@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/planted.h"
-#include "storage/internal/compaction_world_test.h"
+#include "storage/internal/cleaner/compaction_world_test.h"
 
 namespace moldau {
 namespace {

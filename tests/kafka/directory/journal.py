@@ -1,4 +1,4 @@
-"""What of a moldau.journal counts. Its bytes: src/storage/internal/journal_format.{h,cc}."""
+"""What of a moldau.journal counts. Its bytes: src/storage/internal/journal/journal_format.*."""
 
 import struct
 

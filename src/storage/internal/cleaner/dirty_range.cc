@@ -1,0 +1,98 @@
+#include "storage/internal/cleaner/dirty_range.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "storage/internal/log/log_files.h"
+#include "storage/internal/log/log_reader.h"
+#include "storage/internal/store_state.h"
+
+namespace moldau::storage::internal {
+
+namespace {
+
+// Whether compaction may read and replace the segment.
+bool is_cleanable(const LogState& log, const SegmentRef& segment) {
+  return log.is_finished(segment) && segment->exists && segment->synced == segment->size;
+}
+
+// When the segment's first batch was made; -1 when it has none.
+rt::Task<Result<base::Timestamp>> first_timestamp_of(LogState& log, SegmentRef segment) {
+  if (segment->first_timestamp.has_value()) co_return *segment->first_timestamp;
+  if (segment->size == 0) co_return base::kNoTimestamp;
+  const auto file = CO_TRY(co_await open_segment(log, segment));
+  base::ByteBuffer buffer(record::kBatchHeaderBytes);
+  const auto count =
+      co_await disk_of(log).read_at(file, 0, buffer.extend(record::kBatchHeaderBytes));
+  if (!count) co_return io_error("read", file->path(), count.error());
+  buffer.shrink(*count);
+  const auto header = record::parse_header(buffer.span());
+  segment->first_timestamp = header ? header->max_timestamp : base::kNoTimestamp;
+  co_return *segment->first_timestamp;
+}
+
+// Records without a timestamp are as young as their segment's file.
+base::Timestamp time_or_files(base::Timestamp time, const Segment& segment) {
+  return time < base::Timestamp(0) && segment.size > 0 ? segment.modified : time;
+}
+
+base::Timestamp later_by(base::Timestamp time, std::int64_t ms) {
+  return time.value() > INT64_MAX - ms ? base::Timestamp(INT64_MAX) : time + ms;
+}
+
+// From where on the log is dirty: what the last run left, if that is still within the log.
+base::Offset first_dirty(const LogState& log) {
+  const bool known = log.cleaned_upto >= log.log_start && log.cleaned_upto <= log.end;
+  return known ? log.cleaned_upto : log.log_start;
+}
+
+bool is_due(const LogState& log, const DirtyRange& range) {
+  if (range.dirty_bytes == 0) return false;
+  const base::Timestamp now = log.store->loop->wall_now();
+  const bool overdue = range.oldest > base::Timestamp(0) &&
+                       now - range.oldest > log.options->max_compaction_lag.count();
+  return overdue || range.ratio() > log.options->min_dirty_ratio;
+}
+
+}  // namespace
+
+rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
+  DirtyRange range{.from = first_dirty(log), .truncations = log.truncations};
+  range.upto = range.from;
+  const auto segments = log.segments;
+  const base::Offset stable = std::min(log.log->last_stable_offset(), log.recovery_point);
+  const base::Timestamp now = log.store->loop->wall_now();
+  const std::int64_t lag = log.options->min_compaction_lag.count();
+  // The active one is never cleaned.
+  for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
+    const SegmentRef& segment = segments[i];
+    const base::Offset end = segments[i + 1]->base_offset;
+    if (end > stable || !is_cleanable(log, segment)) break;
+    if (end > range.from) {
+      CO_TRY(co_await learn_largest(log, segment));
+      const base::Timestamp newest = time_or_files(segment->largest_timestamp, *segment);
+      if (lag > 0 && newest > now - lag) {
+        range.changes_at = later_by(newest, lag);
+        break;
+      }
+      const base::Timestamp first =
+          time_or_files(CO_TRY(co_await first_timestamp_of(log, segment)), *segment);
+      if (first > base::Timestamp(0) && (range.oldest < base::Timestamp(0) || first < range.oldest))
+        range.oldest = first;
+      range.dirty_bytes += segment->size;
+      range.upto = end;
+    } else {
+      range.clean_bytes += segment->size;
+    }
+    range.segments.push_back(segment);
+  }
+  range.due = is_due(log, range);
+  if (!range.due && range.oldest > base::Timestamp(0)) {
+    range.changes_at =
+        std::min(range.changes_at, later_by(range.oldest, log.options->max_compaction_lag.count()));
+  }
+  co_return range;
+}
+
+}  // namespace moldau::storage::internal

@@ -1,0 +1,425 @@
+#include "storage/internal/log/log_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "base/endian.h"
+#include "base/result.h"
+#include "record/placeholder.h"
+#include "rt/work.h"
+#include "storage/internal/file_names.h"
+#include "storage/internal/log/log_files.h"
+#include "storage/internal/log/txn_index.h"
+#include "storage/internal/recovery/log_mending.h"
+#include "storage/internal/store_state.h"
+
+namespace moldau::storage::internal {
+
+namespace {
+
+// One read of the disk; a larger answer takes several fetches.
+constexpr std::size_t kDiskReadBytesMax = std::size_t{16} << 20;
+// What is read besides, since an index entry points up to an interval before the batch.
+constexpr std::size_t kIndexSlackBytes = 16384;
+// One read of headers: an index entry's interval, by default.
+constexpr std::size_t kHeadersBytes = 4096;
+// What is checked on the loop; more would keep others waiting.
+constexpr std::size_t kCheckedAtOnceBytes = std::size_t{2} << 20;
+
+Error out_of_range(const LogState& log, base::Offset offset) {
+  return error(ErrorCode::kOffsetOutOfRange, "offset " + std::to_string(offset.value()) + " of " +
+                                                 log.path + " is not in [" +
+                                                 std::to_string(log.log_start.value()) + ", " +
+                                                 std::to_string(log.end.value()) + "]")
+      .error();
+}
+
+// The number of the first cached batch that ends at or after `offset`.
+std::uint64_t find_in_tail(const LogTail& tail, base::Offset offset) {
+  std::uint64_t low = tail.begin_number();
+  std::uint64_t high = tail.end_number();
+  while (low < high) {
+    const std::uint64_t middle = low + (high - low) / 2;
+    if (tail.at(middle).last_offset < offset) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+// Where a read begins, and what the batch there must be like.
+struct ReadStart {
+  std::uint64_t position = 0;
+  base::Offset offset_min{0};
+  bool from_index = false;  // it does not end above the wanted offset
+};
+
+// Bytes of a segment as they were read, and which batches of them go out.
+struct Slice {
+  base::SharedBytes batches;
+  base::Offset next_offset{0};
+  std::uint64_t next_position = 0;
+  base::Offset passed{0};    // where the batch before that position ends
+  std::size_t wanted = 0;    // size of the first batch, when it is not whole in what was read
+  bool reached_end = false;  // every batch that was read lies before the wanted offset
+};
+
+struct SliceFault {
+  std::uint64_t position = 0;
+  std::string text;
+};
+
+// Cuts the answer out of what was read, which begins at start.position. What goes out is checked:
+// who reads it may not do that, and the disk may have changed it since it was written.
+class SliceCut {
+ public:
+  SliceCut(base::SharedBytes bytes, ReadStart start, base::Offset limit, ReadRequest request)
+      : bytes_(std::move(bytes)),
+        start_(start),
+        limit_(limit),
+        request_(request),
+        batches_(bytes_) {
+    slice_.next_offset = request.from;
+    slice_.next_position = start.position;
+    slice_.passed = start.offset_min;
+  }
+
+  [[nodiscard]] std::expected<Slice, SliceFault> run() {
+    while (!done_) {
+      const std::size_t at = batches_.position();
+      const auto next = batches_.next();
+      if (!next && !found_) return fault(at, next.error().message);
+      done_ = !next;
+      if (!next || !next->has_value()) break;
+      if (std::string wrong = take(**next, at); !wrong.empty()) return fault(at, std::move(wrong));
+    }
+    if (!done_ && batches_.remaining() > 0) {
+      if (std::string wrong = look_at_rest(); !wrong.empty()) {
+        return fault(batches_.position(), std::move(wrong));
+      }
+    }
+    slice_.batches = bytes_.slice(from_, upto_ - from_);
+    slice_.reached_end = !found_ && !done_ && batches_.remaining() == 0;
+    return std::move(slice_);
+  }
+
+ private:
+  [[nodiscard]] std::unexpected<SliceFault> fault(std::size_t at, std::string text) const {
+    return std::unexpected(SliceFault{.position = start_.position + at, .text = std::move(text)});
+  }
+
+  // What is wrong with the batch at `at`; empty when nothing is.
+  std::string take(const record::BatchView& batch, std::size_t at) {
+    const record::BatchHeader& header = batch.header();
+    const bool misled = at == 0 && start_.from_index && header.last_offset() > request_.from;
+    if (header.base_offset < slice_.passed || header.next_offset() > limit_ || misled) {
+      return "offset " + std::to_string(header.base_offset.value()) + " has no place there";
+    }
+    const bool is_empty = record::is_placeholder(header) && header.record_count == 0;
+    if (header.last_offset() < request_.from || (is_empty && !found_)) {
+      slice_.passed = header.next_offset();
+      slice_.next_position = start_.position + batches_.position();
+      return {};
+    }
+    const std::size_t size = batches_.position() - (found_ ? from_ : at);
+    const bool first = !found_ && request_.at_least_one_batch;
+    done_ =
+        header.last_offset() >= request_.upto || (size > request_.bytes_max && !first) || is_empty;
+    if (done_) return {};
+    if (const auto whole = batch.check_crc(); !whole) {
+      done_ = found_;
+      return found_ ? std::string() : whole.error().message;
+    }
+    if (!found_) from_ = at;
+    found_ = true;
+    upto_ = batches_.position();
+    slice_.next_offset = header.next_offset();
+    slice_.passed = slice_.next_offset;
+    slice_.next_position = start_.position + upto_;
+    return {};
+  }
+
+  // Of a batch that is not whole in what was read the offset may be, which the one before must fit.
+  std::string look_at_rest() {
+    const base::Bytes rest = bytes_.span().subspan(batches_.position());
+    if (!found_) {
+      const auto size = record::peek_batch_size(rest);
+      if (!size) return size.error().message;
+      slice_.wanted = size->value_or(record::kBatchHeaderBytes);
+      slice_.next_position = start_.position + batches_.position();
+    } else if (rest.size() >= sizeof(std::int64_t) &&
+               base::Offset(base::load_be<std::int64_t>(rest.data())) < slice_.passed) {
+      return "the offset before it has no place there";
+    }
+    return {};
+  }
+
+  base::SharedBytes bytes_;
+  ReadStart start_;
+  base::Offset limit_;
+  ReadRequest request_;
+  record::BatchIterator batches_;
+  Slice slice_;
+  std::size_t from_ = 0;
+  std::size_t upto_ = 0;
+  bool found_ = false;
+  bool done_ = false;  // the next batch does not belong to the answer
+};
+
+rt::Task<Result<ReadStart>> find_start(LogState& log, SegmentRef segment, base::Offset offset) {
+  for (const ReadCursor& cursor : log.cursors) {
+    if (cursor.offset == offset && cursor.segment_base == segment->base_offset) {
+      co_return ReadStart{.position = cursor.position, .offset_min = cursor.passed};
+    }
+  }
+  const std::uint64_t position = CO_TRY(co_await position_for(log, segment, offset));
+  co_return ReadStart{
+      .position = position, .offset_min = segment->base_offset, .from_index = position > 0};
+}
+
+// Where the segment's offsets end.
+base::Offset limit_of(const LogState& log, const SegmentRef& segment) {
+  const Segment* above = log.segment_after(segment);
+  return above == nullptr ? log.end : above->base_offset;
+}
+
+// Means nothing when the log was truncated or the segment replaced meanwhile.
+rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequest request) {
+  const std::uint64_t truncations = log.truncations;
+  ReadStart start = CO_TRY(co_await find_start(log, segment, request.from));
+  const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
+  std::size_t wanted = std::min(request.bytes_max, kDiskReadBytesMax) + kIndexSlackBytes;
+  for (;;) {
+    if (start.position >= segment->written) {
+      co_return Slice{
+          .next_offset = request.from, .next_position = start.position, .reached_end = true};
+    }
+    const auto size = static_cast<std::size_t>(
+        std::min<std::uint64_t>(wanted, segment->written - start.position));
+    base::ByteBuffer buffer(size);
+    const auto count = co_await disk_of(log).read_at(file, start.position, buffer.extend(size));
+    if (!count) co_return io_error("read", file->path(), count.error());
+    buffer.shrink(*count);
+    const base::SharedBytes bytes = buffer.freeze();
+    const base::Offset limit = limit_of(log, segment);
+    std::expected<Slice, SliceFault> slice;
+    if (size <= kCheckedAtOnceBytes) {
+      slice = SliceCut(bytes, start, limit, request).run();
+    } else {
+      slice = co_await rt::run_work(*log.store->loop, [bytes, start, limit, request] {
+        return SliceCut(bytes, start, limit, request).run();
+      });
+    }
+    if (truncations != log.truncations || segment->deleted) co_return Slice();
+    if (!slice) {
+      co_return note_damage(log, segment, slice.error().position, slice.error().text);
+    }
+    const bool again =
+        slice->wanted > 0 || (slice->reached_end && slice->next_position < segment->written);
+    if (!again) co_return std::move(*slice);
+    if (slice->wanted > segment->written - slice->next_position || *count < size) {
+      co_return note_damage(log, segment, slice->next_position, "the file ends within a batch");
+    }
+    start = {.position = slice->next_position, .offset_min = slice->passed};
+    // With the offset of the batch behind it.
+    wanted = std::max(wanted, slice->wanted + record::kLogOverheadBytes);
+  }
+}
+
+using FoundHeader = std::optional<record::BatchHeader>;
+
+// Nothing when the segment has no batch that ends at or after `offset`. Means nothing as above.
+rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, base::Offset offset) {
+  const std::uint64_t truncations = log.truncations;
+  std::uint64_t position = CO_TRY(co_await position_for(log, segment, offset));
+  const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
+  while (position + record::kBatchHeaderBytes <= segment->written) {
+    std::array<std::byte, kHeadersBytes> bytes;
+    const auto count = co_await disk_of(log).read_at(file, position, bytes);
+    if (!count) co_return io_error("read", file->path(), count.error());
+    if (truncations != log.truncations || segment->deleted) break;
+    if (*count < record::kBatchHeaderBytes) break;
+    std::size_t at = 0;
+    while (at + record::kBatchHeaderBytes <= *count) {
+      const auto header = record::parse_header(base::Bytes(bytes).first(*count).subspan(at));
+      if (!header && header.error().code == record::Error::kUnsupportedForMessageFormat) {
+        co_return error(header.error());
+      }
+      if (!header) co_return note_damage(log, segment, position + at, header.error().message);
+      if (header->last_offset() >= offset) co_return FoundHeader(*header);
+      at += header->size();
+    }
+    position += at;
+  }
+  co_return FoundHeader();
+}
+
+}  // namespace
+
+std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const ReadRequest& request) {
+  log.tail_cache().note_read(log.store->loop->now());
+  if (request.from < log.log_start || request.from > log.end) {
+    return std::unexpected(out_of_range(log, request.from));
+  }
+  ReadResult result{.next_offset = request.from, .from_cache = true};
+  if (request.from >= request.upto || request.from == log.end) return result;
+  const LogTail& tail = log.tail();
+  if (tail.empty() || request.from < tail.front().base_offset) return std::nullopt;
+  for (std::uint64_t number = find_in_tail(tail, request.from); number < tail.end_number();
+       ++number) {
+    const TailBatch& batch = tail.at(number);
+    if (batch.last_offset >= request.upto) break;
+    const bool first = result.batches.empty() && request.at_least_one_batch;
+    if (result.batches.size() + batch.size() > request.bytes_max && !first) break;
+    result.batches.append(batch.header);
+    result.batches.append(batch.body);
+    result.next_offset = batch.last_offset + 1;
+  }
+  ++log.store->stats.reads_cached;
+  return result;
+}
+
+rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) {
+  Mending mending(log);
+  for (;;) {
+    if (auto cached = read_from_tail(log, request); cached.has_value())
+      co_return std::move(*cached);
+    SegmentRef segment = log.segment_for(request.from);
+    if (segment == nullptr) segment = log.segments.front();
+    const std::uint64_t truncations = log.truncations;
+    const auto slice = co_await read_segment(log, segment, request);
+    if (truncations != log.truncations || segment->deleted) continue;  // Look again.
+    if (!slice) {
+      if (co_await mending.helps(slice.error().code)) continue;
+      // A consumer ends at a corrupt message, and tries again after this.
+      Error cause = slice.error();
+      if (cause.code == ErrorCode::kCorruptMessage && !log.is_metadata) {
+        cause.code = ErrorCode::kKafkaStorageError;
+      }
+      co_return std::unexpected(std::move(cause));
+    }
+    ++log.store->stats.reads_disk;
+    log.last_disk_read = log.store->loop->now();
+    if (slice->reached_end) {
+      const Segment* above = log.segment_after(segment);
+      if (above == nullptr) co_return ReadResult{.next_offset = request.from};
+      const base::Offset next = above->base_offset;
+      if (request.from < next && log.dense()) {
+        const auto missing =
+            note_damage(log, segment, slice->next_position, "the end of the segment is missing");
+        if (co_await mending.helps(missing.error().code)) continue;
+      }
+      // Compaction took the rest of this segment, or all of it: go on with the next one.
+      request.from = std::max(request.from, next);
+      continue;
+    }
+    log.remember_cursor({.offset = slice->next_offset,
+                         .segment_base = segment->base_offset,
+                         .position = slice->next_position,
+                         .passed = slice->passed});
+    ReadResult result{.next_offset = slice->next_offset};
+    result.batches.append(slice->batches);
+    co_return std::move(result);
+  }
+}
+
+rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, base::Offset from,
+                                                                 base::Offset upto) {
+  for (;;) {
+    const std::uint64_t replacements = log.replacements;
+    std::vector<logstate::AbortedTxn> found;
+    const auto segments = log.segments;
+    bool complete = false;
+    for (std::size_t i = 0; i < segments.size() && !complete; ++i) {
+      const SegmentRef& segment = segments[i];
+      const bool below = i + 1 < segments.size() && segments[i + 1]->base_offset <= from;
+      if (below || (!segment->has_txn_index && segment->unsaved_aborts.empty())) continue;
+      // Compaction is about to give the file its name.
+      while (segment->creating) co_await log.changed.wait();
+      const auto entries = co_await aborts_of(&log, segment);
+      if (replacements != log.replacements) break;
+      if (segment->deleted) continue;  // Retention took it.
+      if (!entries) {
+        if (entries.error().code == ErrorCode::kCorruptMessage) log.damaged = segment;
+        co_return std::unexpected(entries.error());
+      }
+      auto here = logstate::collect_aborted(*entries, from, upto);
+      found.insert(found.end(), here.txns.begin(), here.txns.end());
+      complete = here.complete;
+    }
+    if (replacements == log.replacements) co_return std::move(found);
+  }
+}
+
+// From its time index when it is not in memory.
+rt::Task<Result<void>> learn_largest(LogState& log, SegmentRef segment) {
+  if (segment->largest_known || segment == log.segments.back()) co_return Result<void>();
+  if (!segment->index_loaded) {
+    const auto loaded = co_await load_index(log, segment);
+    if (segment->deleted) co_return Result<void>();
+    CO_TRY(loaded);
+    log.store->keep_index(segment);
+  }
+  const base::Timestamp largest = segment->index.max_timestamp();
+  const base::Offset offset = segment->index.max_timestamp_offset();
+  // An index that is cut short is in order, too, and retention would go by it: the last batch
+  // tells.
+  const auto last = co_await find_header(log, segment, limit_of(log, segment) - 1);
+  if (segment->deleted || segment->largest_known) co_return Result<void>();
+  if (!last && last.error().code != ErrorCode::kUnsupportedForMessageFormat) {
+    co_return std::unexpected(last.error());
+  }
+  if (last && last->has_value() && (*last)->max_timestamp > largest) {
+    co_return note_damage(log, segment, segment->size, "its time index is too short");
+  }
+  segment->largest_known = true;
+  segment->largest_timestamp = largest;
+  segment->largest_timestamp_offset = offset;
+  co_return Result<void>();
+}
+
+rt::Task<Result<base::Offset>> offset_before_timestamp(LogState& log, SegmentRef segment,
+                                                       base::Timestamp timestamp) {
+  const auto entry = CO_TRY(co_await time_entry_before(log, segment, timestamp));
+  if (!entry) co_return segment->base_offset;
+  const base::Offset offset = segment->base_offset + entry->relative_offset;
+  const auto header = co_await read_header(log, offset);
+  if (!header && header.error().code != ErrorCode::kUnsupportedForMessageFormat) {
+    co_return std::unexpected(header.error());
+  }
+  // An entry that says something else than its batch is damaged: the whole segment is looked at.
+  const bool agrees =
+      !header || (header->has_value() && (*header)->max_timestamp.value() == entry->timestamp);
+  co_return agrees ? offset : segment->base_offset;
+}
+
+rt::Task<Result<std::optional<record::BatchHeader>>> read_header(LogState& log,
+                                                                 base::Offset offset) {
+  Mending mending(log);
+  while (offset < log.end) {
+    const LogTail& tail = log.tail();
+    if (!tail.empty() && offset >= tail.front().base_offset) {
+      const auto header = record::parse_header(tail.at(find_in_tail(tail, offset)).header.span());
+      if (!header) co_return error(header.error());
+      co_return FoundHeader(*header);
+    }
+    SegmentRef segment = log.segment_for(offset);
+    if (segment == nullptr) segment = log.segments.front();
+    const std::uint64_t truncations = log.truncations;
+    const auto found = co_await find_header(log, segment, offset);
+    if (truncations != log.truncations || segment->deleted) continue;  // Look again.
+    if (!found && co_await mending.helps(found.error().code)) continue;
+    if (!found || *found) co_return found;
+    // Compaction took the rest of this segment.
+    const Segment* above = log.segment_after(segment);
+    if (above == nullptr) break;
+    offset = std::max(offset, above->base_offset);
+  }
+  co_return FoundHeader();
+}
+
+}  // namespace moldau::storage::internal

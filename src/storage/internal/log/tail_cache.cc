@@ -1,0 +1,162 @@
+#include "storage/internal/log/tail_cache.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+
+namespace moldau::storage::internal {
+
+namespace {
+
+// Frames may pin this much more than four times the cached bytes before slices are copied.
+constexpr std::size_t kPinnedSlackBytes = std::size_t{4} << 20;
+constexpr std::size_t kPinnedFactor = 4;
+// Runs of batches of one log that are remembered; beyond it the oldest go although there is room.
+constexpr std::size_t kArrivalsMax = std::size_t{1} << 20;
+
+std::size_t cost(const TailBatch& batch) { return batch.size() + sizeof(TailBatch); }
+
+}  // namespace
+
+void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position) {
+  std::array<std::byte, record::kBatchHeaderBytes> header;
+  record::write_header(batch.header, header.data());
+  TailBatch entry{.base_offset = batch.header.base_offset,
+                  .last_offset = batch.header.last_offset(),
+                  .position = position,
+                  .pinned = 0,
+                  .staged = 0,
+                  .header = headers_.copy_of(header),
+                  .body = std::move(batch.body)};
+  if (entry.body.block() != last_block_) {
+    const std::size_t pinned = entry.body.pinned();
+    if (pinned_bytes_ + pinned > kPinnedFactor * (bytes_ + cost(entry)) + kPinnedSlackBytes) {
+      entry.body = entry.body.compacted();
+    }
+    last_block_ = entry.body.block();
+    entry.pinned =
+        static_cast<std::uint32_t>(std::min<std::size_t>(entry.body.pinned(), UINT32_MAX));
+  }
+  bytes_ += cost(entry);
+  added_since_read_ += cost(entry);
+  pinned_bytes_ += entry.pinned;
+  owner.tail_.push_back(std::move(entry));
+  note_arrival(owner);
+}
+
+void TailCache::note_arrival(TailOwner& owner) {
+  if (owner.place_ == TailOwner::kNoPlace) {
+    if (free_places_.empty()) {
+      free_places_.push_back(static_cast<std::uint32_t>(places_.size()));
+      places_.emplace_back();
+    }
+    owner.place_ = free_places_.back();
+    free_places_.pop_back();
+    places_[owner.place_] = {.owner = &owner, .arrivals = 0};
+  }
+  if (!arrivals_.empty() && arrivals_.back().place == owner.place_) {
+    ++arrivals_.back().count;
+    return;
+  }
+  arrivals_.push_back({.place = owner.place_, .count = 1});
+  ++places_[owner.place_].arrivals;
+}
+
+void TailCache::end_arrival() {
+  const std::uint32_t place = arrivals_.front().place;
+  arrivals_.pop_front();
+  --places_[place].arrivals;
+  free_place_if_unused(place);
+}
+
+void TailCache::free_place_if_unused(std::uint32_t place) {
+  Place& at = places_[place];
+  if (at.arrivals > 0 || at.passed > 0) return;
+  if (at.owner != nullptr) at.owner->place_ = TailOwner::kNoPlace;
+  at.owner = nullptr;
+  free_places_.push_back(place);
+}
+
+void TailCache::forget(const TailBatch& batch) {
+  // The block may be freed, and the next frame come to its address.
+  if (batch.body.block() == last_block_) last_block_ = nullptr;
+  bytes_ -= cost(batch);
+  pinned_bytes_ -= batch.pinned;
+}
+
+void TailCache::drop_from(TailOwner& owner, base::Offset offset) {
+  while (!owner.tail_.empty() && owner.tail_.back().last_offset >= offset) {
+    forget(owner.tail_.back());
+    owner.tail_.pop_back();
+  }
+  last_block_ = nullptr;
+}
+
+void TailCache::drop_below(TailOwner& owner, base::Offset offset) {
+  offset = std::min(offset, owner.evictable_below_);
+  while (!owner.tail_.empty() && owner.tail_.front().last_offset < offset) {
+    forget(owner.tail_.front());
+    owner.tail_.pop_front();
+  }
+}
+
+void TailCache::drop_all(TailOwner& owner) {
+  while (!owner.tail_.empty()) {
+    forget(owner.tail_.front());
+    owner.tail_.pop_front();
+  }
+  last_block_ = nullptr;
+  if (owner.place_ == TailOwner::kNoPlace) return;
+  const std::uint32_t place = std::exchange(owner.place_, TailOwner::kNoPlace);
+  places_[place].owner = nullptr;
+  places_[place].passed = 0;
+  free_place_if_unused(place);
+}
+
+void TailCache::note_read(base::Instant now) {
+  last_read_ = now;
+  added_since_read_ = 0;
+}
+
+void TailCache::reader_left(base::Instant now) {
+  ASSERT(readers_ > 0);
+  --readers_;
+  note_read(now);
+}
+
+bool TailCache::is_unread(base::Instant now) const {
+  if (readers_ > 0 || added_since_read_ <= bytes_max_) return false;
+  return !last_read_ || now - *last_read_ > kUnreadAfter;
+}
+
+void TailCache::reconsider(TailOwner& owner) {
+  if (owner.place_ == TailOwner::kNoPlace) return;
+  Place& at = places_[owner.place_];
+  if (at.passed == 0) return;
+  arrivals_.push_front({.place = owner.place_, .count = std::exchange(at.passed, 0)});
+  ++at.arrivals;
+}
+
+void TailCache::trim(base::Instant now) {
+  const std::size_t budget = is_unread(now) ? 0 : bytes_max_;
+  const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
+  while (full() && !arrivals_.empty()) {
+    Arrival& oldest = arrivals_.front();
+    Place& at = places_[oldest.place];
+    while (at.owner != nullptr && oldest.count > 0 && !at.owner->tail_.empty() && full() &&
+           at.owner->tail_.front().last_offset < at.owner->evictable_below_) {
+      forget(at.owner->tail_.front());
+      at.owner->tail_.pop_front();
+      --oldest.count;
+    }
+    const bool gone = at.owner == nullptr || at.owner->tail_.empty();
+    if (!gone && oldest.count > 0 && !full()) return;
+    // A log whose sync lasts must not keep what arrived after it.
+    if (!gone) at.passed += oldest.count;
+    end_arrival();
+  }
+}
+
+}  // namespace moldau::storage::internal
