@@ -220,9 +220,10 @@ TEST(Follower, TakesTheBatchInWhichItsLeadersLogStarts) {
   world.start();
   Log* log = world.open("t");
   ASSERT_TRUE(world.run(0, log->truncate_fully_and_start_at(Offset(12))));
-  ASSERT_TRUE(world.run(0, log->append_fetched(one(fetched(10, 0, {.records = 5})))));
+  EXPECT_FALSE(log->append_as_follower(one(fetched(10, 0, {.records = 5}))));
+  ASSERT_TRUE(world.run(0, log->truncate_fully_and_start_at(Offset(10))));
+  ASSERT_TRUE(log->append_as_follower(one(fetched(10, 0, {.records = 5}))));
   ASSERT_TRUE(world.durable(*log));
-  EXPECT_FALSE(world.run(0, log->append_fetched(one(fetched(10, 0, {.records = 6})))));
   world.crash(sim::CrashKind::kPower);
   world.start();
   expect_dense(world, *world.open("t"), Offset(10), Offset(15));

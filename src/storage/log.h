@@ -144,10 +144,6 @@ class Log {
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or
   // after end_offset() and grow. The caller has checked the checksums.
   [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches);
-  // The same for a follower's fetch. A leader's log start may lie inside a batch, which comes
-  // whole: an empty log that was started there goes back to where the batch begins.
-  [[nodiscard]] rt::Task<Result<AppendInfo>> append_fetched(
-      std::vector<record::StoredBatch> batches);
   // Returns when durable_end() >= upto, or with the error that keeps it from getting there; with
   // kUnknownServerError when the token stopped the wait.
   [[nodiscard]] rt::Task<Result<void>> wait_durable(base::Offset upto, rt::StopToken token = {});

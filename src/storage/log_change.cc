@@ -40,16 +40,6 @@ rt::Task<Result<void>> Log::truncate_fully_and_start_at(base::Offset offset) {
   }
 }
 
-rt::Task<Result<AppendInfo>> Log::append_fetched(std::vector<record::StoredBatch> batches) {
-  CO_TRY(co_await prepare());
-  const record::BatchHeader first = batches.front().header;
-  const base::Offset end = state_->end;
-  if (state_->log_start == end && first.base_offset < end && first.last_offset() >= end) {
-    CO_TRY(co_await truncate_fully_and_start_at(first.base_offset));
-  }
-  co_return append_as_follower(std::move(batches));
-}
-
 std::optional<base::Offset> Log::lost_from() const {
   if (state_->losses.empty()) return std::nullopt;
   return std::ranges::min(state_->losses);
