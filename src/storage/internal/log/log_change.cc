@@ -120,16 +120,15 @@ rt::Task<Result<Cut>> find_cut(LogState& log, SegmentRef segment, base::Offset o
   co_return Cut{.position = end.position, .end = find.end(), .border = find.border()};
 }
 
-// Before anything changes: damage where the log is to be cut is taken out first. Yields the
-// cut's border.
-rt::Task<Result<base::Offset>> check_cut(LogState& log, base::Offset offset) {
-  if (log.is_metadata) co_return offset;
+// Before anything changes: damage where the log is to be cut is taken out first.
+rt::Task<Result<Cut>> check_cut(LogState& log, base::Offset offset) {
+  const Cut plain{.end = offset, .border = offset};
+  if (log.is_metadata) co_return plain;
   co_await log.gate.enter();
   const Gate::Pass pass(log.gate);
   const SegmentRef segment = log.segment_for(offset);
-  if (!segment->exists) co_return offset;
-  const Cut cut = CO_TRY(co_await find_cut(log, segment, offset, true));
-  co_return cut.border;
+  if (!segment->exists) co_return plain;
+  co_return co_await find_cut(log, segment, offset, true);
 }
 
 rt::Task<Result<void>> truncate_file(LogState& log, std::string path, std::uint64_t size,
@@ -384,14 +383,17 @@ rt::Task<Result<base::Offset>> truncate_at_batch(LogState* of, base::Offset offs
   const PastChange change(log);
   co_await settle(log);
   if (log.failed()) co_return std::unexpected(*log.failure);
-  const base::Offset border = CO_TRY(co_await check_cut(log, offset));
-  if (border < offset) co_return border;
-  CO_TRY(co_await note_in_journal(log, EntryKind::kTruncate, offset));
-  CO_TRY(co_await lower_checkpoints(log, offset));
+  const Cut cut = CO_TRY(co_await check_cut(log, offset));
+  if (cut.border < offset) co_return cut.border;
+  // When `offset` lies in a gap, a crash may leave the log ending before that gap.
+  const base::Offset watermark = std::min(log.high_watermark, offset);
+  CO_TRY(co_await note_in_journal(log, EntryKind::kTruncate, cut.end));
+  CO_TRY(co_await lower_checkpoints(log, cut.end));
   co_await log.gate.close();
   auto done = co_await truncate_files(log, offset);
   log.gate.reopen();
   if (done && has_gap_to_note(log)) done = co_await note_gaps(&log);
+  log.high_watermark = std::max(log.high_watermark, watermark);
   if (!done) {
     log.fail(done.error());
     co_return std::unexpected(done.error());
