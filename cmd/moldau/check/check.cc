@@ -65,15 +65,18 @@ std::expected<Findings, std::string> check_files(const std::vector<std::string>&
   for (const std::string& path : files) {
     auto properties = read_settings_file(path);
     if (!properties) return std::unexpected(properties.error());
-    for (const auto& problem : config::resolve_references(*properties, process_sources())) {
-      findings.push_back({.gravity = Gravity::kWarning,
-                          .rule = "unresolved",
-                          .where = path + ":" + std::to_string(problem.line),
-                          .what = problem.message,
-                          .why = "The node does not start unless that resolves where it runs.",
-                          .fix = "check the file with the node's variables and files"});
-      properties->erase(problem.key);
+    const auto unresolved = config::resolve_references(*properties, process_sources());
+    for (const config::Problem& problem : unresolved) {
+      findings.push_back(
+          {.gravity = Gravity::kWarning,
+           .rule = "unresolved",
+           .where = path + ":" + std::to_string(problem.line),
+           .what = problem.message,
+           .why = "The node starts only if that resolves. The rest of the file is not checked.",
+           .fix = "check the file with the node's variables and files"});
     }
+    // The other rules would judge values that the node will not have.
+    if (!unresolved.empty()) continue;
     for (Finding& finding : check_file(*properties, path)) findings.push_back(std::move(finding));
   }
   return findings;
