@@ -118,6 +118,7 @@ controller::Settings settings() {
   settings.node_id = kSelf;
   settings.cluster_id = "cluster";
   settings.controller.broker_session_timeout = std::chrono::milliseconds(9000);
+  settings.controller.leader_imbalance_check_interval = std::chrono::seconds(300);
   settings.controller.unclean_election_interval = std::chrono::seconds(300);
   settings.kraft_version = 1;
   return settings;
@@ -264,6 +265,7 @@ TEST_F(ControllerDriverTest, APauseOfTheControllerFencesNobody) {
   ask(100, 1);
   world_.run_for(1ms);
   run(beat_on_loop(100));
+  world_.run_for(1ms);
   node_.pause(60s);
   world_.run_for(61s);
   EXPECT_FALSE(fenced(100));
