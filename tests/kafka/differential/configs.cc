@@ -194,7 +194,10 @@ rt::Task<> alter_as_a_whole(World& world, const Trial& trial, bool back) {
   auto& resource = request.resources.emplace_back();
   resource.resource_type = trial.resource.type;
   resource.resource_name = trial.resource.name;
-  for (const Setting& setting : back ? std::vector<Setting>() : trial.settings) {
+  std::vector<Setting> settings = back ? std::vector<Setting>() : trial.settings;
+  // With eligible leader replicas Kafka refuses a request that leaves this out. We keep the value.
+  if (trial.resource.name.empty()) settings.push_back({"min.insync.replicas", "1"});
+  for (const Setting& setting : settings) {
     auto& config = resource.configs.emplace_back();
     config.name = setting.name;
     config.value = setting.value;

@@ -6,10 +6,14 @@
 
 #include "record/builder.h"
 #include "tests/kafka/differential/scripts.h"
+#include "wire/fields/add_raft_voter_request.h"
+#include "wire/fields/add_raft_voter_response.h"
 #include "wire/fields/alter_client_quotas_request.h"
 #include "wire/fields/alter_client_quotas_response.h"
 #include "wire/fields/alter_configs_request.h"
 #include "wire/fields/alter_configs_response.h"
+#include "wire/fields/alter_partition_reassignments_request.h"
+#include "wire/fields/alter_partition_reassignments_response.h"
 #include "wire/fields/alter_replica_log_dirs_request.h"
 #include "wire/fields/alter_replica_log_dirs_response.h"
 #include "wire/fields/create_partitions_request.h"
@@ -72,6 +76,8 @@
 #include "wire/fields/offset_for_leader_epoch_response.h"
 #include "wire/fields/produce_request.h"
 #include "wire/fields/produce_response.h"
+#include "wire/fields/remove_raft_voter_request.h"
+#include "wire/fields/remove_raft_voter_response.h"
 #include "wire/fields/sync_group_request.h"
 #include "wire/fields/sync_group_response.h"
 #include "wire/fields/unregister_broker_request.h"
@@ -129,6 +135,41 @@ rt::Task<> ask_of_cluster(World& world) {
   wire::UnregisterBrokerRequest unregister;
   unregister.broker_id = base::BrokerId(77);  // There is only one, and it stays.
   co_await ask_each<wire::UnregisterBrokerResponse>(world, unregister);
+  // The voters are fixed, so both refuse.
+  wire::AddRaftVoterRequest add;
+  add.cluster_id.reset();
+  add.timeout_ms = kPatience;
+  add.voter_id = unregister.broker_id;
+  add.voter_directory_id = base::DirectoryId(base::Uuid{.msb = 77, .lsb = 77});
+  auto& listener = add.listeners.emplace_back();
+  listener.name = "CONTROLLER";
+  listener.host = "127.0.0.1";
+  co_await ask_each<wire::AddRaftVoterResponse>(world, add);
+  wire::RemoveRaftVoterRequest remove;
+  remove.cluster_id.reset();
+  remove.voter_id = add.voter_id;
+  remove.voter_directory_id = add.voter_directory_id;
+  co_await ask_each<wire::RemoveRaftVoterResponse>(world, remove);
+}
+
+// With one broker nothing can move: a cancel, the same replica, and each kind of mistake.
+rt::Task<> ask_to_reassign(World* world, Topic topic) {
+  wire::AlterPartitionReassignmentsRequest request;
+  auto& moved = request.topics.emplace_back();
+  moved.name = topic.name;
+  moved.partitions.emplace_back();
+  moved.partitions.emplace_back().partition_index = base::PartitionIndex(50);
+  auto& unknown = request.topics.emplace_back();
+  unknown.name = base::TopicName("nowhere");
+  unknown.partitions.emplace_back();
+  co_await ask_each<wire::AlterPartitionReassignmentsResponse>(*world, request);
+  const base::BrokerId own(1);
+  const std::vector<std::vector<base::BrokerId>> targets{
+      {own}, {}, {own, own}, {base::BrokerId(77)}};
+  for (const auto& target : targets) {
+    request.topics[0].partitions[0].replicas = target;
+    co_await world->both.ask<wire::AlterPartitionReassignmentsResponse>(request, std::int16_t{1});
+  }
 }
 
 rt::Task<> ask_of_topics(World& world, Topic topic) {
@@ -145,6 +186,7 @@ rt::Task<> ask_of_topics(World& world, Topic topic) {
   co_await ask_each<wire::ElectLeadersResponse>(world, elect);
   co_await ask_each<wire::ListPartitionReassignmentsResponse>(
       world, wire::ListPartitionReassignmentsRequest());
+  co_await ask_to_reassign(&world, topic);
   wire::AlterReplicaLogDirsRequest move;
   auto& directory = move.dirs.emplace_back();
   directory.path = "/nowhere";  // The two have no directory in common.
