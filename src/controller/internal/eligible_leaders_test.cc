@@ -116,7 +116,7 @@ TEST_F(EligibleLeadersTest, AfterALossOfPowerAReplicaWithAllRecordsLeads) {
     for (const int lost : {0, 1, 2, 3, -1, -2, -3}) {
       controller_.deactivate();
       metadata::Delta delta{metadata::Image()};
-      for (const Record& record : log) static_cast<void>(delta.apply(record));
+      for (const Record& record : log) ASSERT_TRUE(delta.apply(record));
       ASSERT_TRUE(controller_.load(delta.image(), next_ - 1));
       epochs_ = epochs;
       activate();
