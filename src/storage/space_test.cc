@@ -238,5 +238,20 @@ TEST(Space, TheMetadataLogTakesTheReserveWhenOthersHaveFilledTheDisk) {
   EXPECT_EQ(world.marks("reserve given back"), 1U);
 }
 
+// Regression: it stayed, and whoever had a note for it waited, as a log that goes on with space.
+TEST(Space, AJournalThatIsGivenUpIsRemoved) {
+  World world(1);
+  leave_now(world, 32 << 10);  // Less than a region.
+  world.start();
+  world.simulation.run_for(2s);
+  ASSERT_EQ(world.marks("journal given up"), 1U);
+  EXPECT_EQ(std::ranges::count(world.list(""), "moldau.journal"), 0);
+  make_space(world);
+  fill(world, *world.open("t"), 3);
+  EXPECT_TRUE(world.stop().has_value());
+  world.start();
+  expect_dense(world, *world.open("t"), Offset(0), Offset(3));
+}
+
 }  // namespace
 }  // namespace moldau::storage

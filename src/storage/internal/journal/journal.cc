@@ -648,7 +648,8 @@ rt::Task<> Journal::stand_still() {
 
 // After a failure nothing in the file may ever be replayed: sync what it covered, then remove it.
 rt::Task<> Journal::retire() {
-  constexpr std::uint64_t kAllRegions = std::numeric_limits<std::uint64_t>::max();
+  // The highest number itself stands for none of them in JournaledLogs.
+  constexpr std::uint64_t kAllRegions = std::numeric_limits<std::uint64_t>::max() - 1;
   bool done = false;
   while (!done && !scope_.stop_requested() && !is_offline()) {
     {
