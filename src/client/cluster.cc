@@ -28,6 +28,18 @@ TopicInfo topic_info(const wire::MetadataResponse::MetadataResponseTopic& topic)
   return info;
 }
 
+// A broker that is cut off goes on naming the leaders it knew. Such a leader lacks records that its
+// successor has: it would refuse a producer's sequence, and a consumer's offset as out of range.
+void keep_newer_leaders(const TopicInfo& known, TopicInfo& told) {
+  if (known.id != told.id || told.id.is_zero()) return;
+  for (std::size_t i = 0; i < std::min(known.partitions.size(), told.partitions.size()); ++i) {
+    const base::LeaderEpoch epoch = told.partitions[i].leader_epoch;
+    if (epoch != base::kNoLeaderEpoch && epoch < known.partitions[i].leader_epoch) {
+      told.partitions[i] = known.partitions[i];
+    }
+  }
+}
+
 }  // namespace
 
 base::Duration Backoff::next(base::Rng& rng) {
@@ -91,7 +103,9 @@ void Cluster::learn(const wire::MetadataResponse& metadata) {
       continue;
     }
     if (topics_.size() >= kTopicsMax) topics_.erase(topics_.begin());
-    topics_[*topic.name] = {.info = topic_info(topic), .learned = loop_->now(), .stale = false};
+    TopicInfo info = topic_info(topic);
+    if (const TopicInfo* known = cached_topic(*topic.name)) keep_newer_leaders(*known, info);
+    topics_[*topic.name] = {.info = std::move(info), .learned = loop_->now(), .stale = false};
   }
 }
 

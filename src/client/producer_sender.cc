@@ -214,10 +214,18 @@ void Producer::send_ready() {
   std::vector<Partition*> served;
   // Each stays listed while it is looked at, so that it is in one list only.
   for (Partition* partition : std::exchange(ready_, {})) {
+    // It was still listed as ready when its last attempt failed.
+    if (partition->not_before > loop_->now()) {
+      postponed_.push_back(partition);
+      continue;
+    }
     const auto leader = leader_of(*partition);
     const std::size_t room =
         leader ? room_at(*leader, bytes[*leader]) : std::numeric_limits<std::size_t>::max();
-    Batch* batch = sendable(*partition, room);
+    // A leader remembers a producer's last five batches. If later ones went on at the new leader, a
+    // batch that still waits at the old one would not be recognised when it is sent again.
+    const bool moved = partition->in_flight > 0 && leader != partition->sent_to;
+    Batch* batch = moved ? nullptr : sendable(*partition, room);
     if (batch == nullptr) {
       // Otherwise an answer, or more records, list it again.
       partition->listed = partition->open != nullptr && partition->open_due;
@@ -247,6 +255,7 @@ void Producer::send_ready() {
     batch->in_flight = true;
     batch->attempted = true;
     ++partition->in_flight;
+    partition->sent_to = *leader;
     requests[*leader].push_back({.partition = partition, .batch = batch, .leader = *leader});
   }
   ready_.insert(ready_.begin(), served.begin(), served.end());

@@ -261,6 +261,42 @@ TEST(Producer, FailsAPartitionThatIsStuckWhileOthersGetOn) {
   EXPECT_LT(*failed, 5s);
 }
 
+// Regression: with a batch waiting behind the refused one, it was sent again without any pause.
+TEST(Producer, PausesBetweenAttemptsAtABrokerThatRefuses) {
+  ClientWorld world(50);
+  world.broker.add_topic("t", 1).partitions[0].refuses = true;
+  ProducerOptions options = small_batches();
+  options.delivery_timeout = 2s;
+  options.in_flight_max = 1;
+  EXPECT_EQ(world.run(produce(world, options, 30, 1)).failed, 30U);
+  EXPECT_LT(world.broker.requests(wire::ApiKey::kProduce), 20U);
+}
+
+// Regression: later batches pushed it out of the five that the new leader remembers, and it was
+// stored twice.
+TEST(Producer, SendsNothingToANewLeaderWhileABatchWaitsAtTheOldOne) {
+  ClientWorld world(51);
+  world.broker.add_topic("t", 1);
+  const base::TopicName topic("t");
+  const record::NewRecord record{.value = base::as_bytes("value")};
+  Cluster cluster(world.loop, world.options());
+  Producer producer(cluster, small_batches());
+  ASSERT_TRUE(world.run(producer.send_and_wait(topic, record)));
+  world.broker.faults.slow = 100;
+  world.broker.leaders_moved = true;
+  ASSERT_TRUE(world.run(producer.send(topic, record)));
+  // The question goes out just before the batch, and its response comes just after.
+  world.world.run_for(small_batches().linger - 30us);
+  ASSERT_TRUE(world.run(cluster.refresh(std::vector{topic}, cluster.default_deadline())));
+  ASSERT_TRUE(world.run(producer.send(topic, record)));
+  world.world.run_for(100ms);
+  EXPECT_EQ(world.broker.requests(wire::ApiKey::kProduce), 2U);
+  EXPECT_TRUE(world.run(producer.flush()));
+  EXPECT_EQ(world.broker.requests(wire::ApiKey::kProduce), 3U);
+  sim::run_task(world.world, world.loop, producer.close());
+  sim::run_task(world.world, world.loop, cluster.close());
+}
+
 TEST(Producer, TellsTheOffsetOfARecord) {
   ClientWorld world(54);
   world.broker.add_topic("t", 1);

@@ -39,6 +39,7 @@ struct Producer::Partition {
   std::size_t last_bytes = 0;                 // of the last batch, uncompressed
   std::deque<std::unique_ptr<Batch>> closed;  // in order; not yet delivered
   std::size_t in_flight = 0;
+  base::BrokerId sent_to = base::kNoBroker;  // where those are
   Identity identity;
   base::Sequence next_sequence{0};
   // The broker has taken a batch of this identity. Until then one is on its way at a time: a broker

@@ -23,6 +23,7 @@ namespace moldau::client::testing {
 namespace {
 
 constexpr base::BrokerId kBrokerId{7};
+constexpr base::BrokerId kSecondBrokerId{8};
 constexpr std::size_t kBatchesRemembered = 5;
 
 template <class Response>
@@ -177,6 +178,9 @@ FakeBroker::Answer FakeBroker::metadata(const wire::RequestHeader& header,
   response.cluster_id = "fake";
   response.brokers.push_back(
       {.node_id = kBrokerId, .host = endpoint_.host, .port = endpoint_.port});
+  const base::BrokerId leader = leaders_moved ? kSecondBrokerId : kBrokerId;
+  if (leaders_moved)
+    response.brokers.push_back({.node_id = leader, .host = endpoint_.host, .port = endpoint_.port});
   const auto add = [&](const base::TopicName& name) {
     const auto found = topics_.find(name);
     wire::MetadataResponse::MetadataResponseTopic topic{.name = name};
@@ -187,7 +191,8 @@ FakeBroker::Answer FakeBroker::metadata(const wire::RequestHeader& header,
       for (std::size_t i = 0; i < found->second.partitions.size(); ++i) {
         topic.partitions.push_back(
             {.partition_index = base::PartitionIndex(static_cast<std::int32_t>(i)),
-             .leader_id = kBrokerId,
+             .leader_id = leader,
+             .leader_epoch = found->second.partitions[i].leader_epoch,
              .replica_nodes = {kBrokerId},
              .isr_nodes = {kBrokerId}});
       }

@@ -43,6 +43,7 @@ class FakeBroker {
     base::Offset start{0};  // batches below it stay, and are read
     base::Offset end{0};
     std::map<base::ProducerId, Producer> producers;
+    base::LeaderEpoch leader_epoch = base::kNoLeaderEpoch;
     bool refuses = false;  // says that it is not the leader
   };
   struct Topic {
@@ -64,7 +65,8 @@ class FakeBroker {
 
   Faults faults;
   std::int16_t api_versions_max = 4;
-  bool silent = false;  // reads, and answers nothing
+  bool leaders_moved = false;  // the leader is a second broker id, at the same address
+  bool silent = false;         // reads, and answers nothing
   std::int32_t message_bytes_max = 1 << 20;
   std::size_t largest_request_records = 0;
 
