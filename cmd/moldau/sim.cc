@@ -30,6 +30,7 @@ struct Seeds {
 struct SimOptions {
   std::string scenario{kAll};
   std::string seeds = "1";
+  std::size_t nodes = 1;
   std::size_t jobs = 0;
   std::uint64_t steps_max = sim::kWorldStepsMax;
   bool trace = false;
@@ -56,6 +57,7 @@ std::optional<Seeds> seeds_of(std::string_view text) {
 json::object document_of(const sim::Scenario& scenario, const sim::WorldReport& world) {
   return {{"scenario", scenario.name},
           {"seed", world.seed},
+          {"nodes", world.nodes},
           {"trace_hash", fmt::format("{:016x}", world.trace_hash)},
           {"steps", world.steps},
           {"simulated_ms", world.simulated / std::chrono::milliseconds(1)},
@@ -71,6 +73,7 @@ sim::WorldReport world_of(const sim::Scenario& scenario, const json::object& doc
     return document.at(name).to_number<std::uint64_t>();
   };
   sim::WorldReport world{.seed = count("seed"),
+                         .nodes = count("nodes"),
                          .steps = count("steps"),
                          .simulated = std::chrono::milliseconds(count("simulated_ms")),
                          .acknowledged = count("acknowledged_" + std::string(scenario.unit)),
@@ -90,7 +93,7 @@ class SimRun {
   SimRun(const SimOptions& options, Seeds seeds) : options_(&options), seeds_(seeds) {
     for (const sim::Scenario& scenario : sim::scenarios()) {
       if (options.scenario != kAll && options.scenario != scenario.name) continue;
-      reports_.push_back({.scenario = &scenario});
+      reports_.push_back({.scenario = &scenario, .nodes = options.nodes});
     }
   }
 
@@ -102,7 +105,9 @@ class SimRun {
          .heard = [this](std::size_t piece, std::string_view said) { hear(piece, said); },
          .died =
              [this](std::size_t piece, const std::string& how) {
-               take(piece, {.seed = seed_of(piece), .problems = {"its process died: " + how}});
+               take(piece, {.seed = seed_of(piece),
+                            .nodes = options_->nodes,
+                            .problems = {"its process died: " + how}});
              }});
     if (!took) {
       print_error("cannot start a process: " + took.error().to_string());
@@ -126,7 +131,10 @@ class SimRun {
   // In another process. A text is a line of the log; an object comes last and is the report.
   void live(std::size_t piece, const io::Say& say) {
     const sim::Scenario& scenario = *report_of(piece).scenario;
-    sim::WorldOptions world{.seed = seed_of(piece), .steps_max = options_->steps_max, .on_log = {}};
+    sim::WorldOptions world{.seed = seed_of(piece),
+                            .nodes = options_->nodes,
+                            .steps_max = options_->steps_max,
+                            .on_log = {}};
     if (options_->trace) {
       world.on_log = [&say](std::string_view line) { say(json::serialize(json::string(line))); };
     }
@@ -225,7 +233,7 @@ void add_sim(CLI::App& app, Action& action) {
   for (const sim::Scenario& scenario : sim::scenarios()) names.emplace_back(scenario.name);
   names.emplace_back(kAll);
   CLI::App* command =
-      app.add_subcommand("sim", "Run a broker and its clients in virtual time, under seeds");
+      app.add_subcommand("sim", "Run brokers and their clients in virtual time, under seeds");
   command->add_option("--scenario", options->scenario, "What happens in the worlds")
       ->check(CLI::IsMember(names))
       ->capture_default_str();
@@ -236,6 +244,11 @@ void add_sim(CLI::App& app, Action& action) {
         return seeds_of(text) ? std::string() : "'" + text + "' is neither 7 nor 1..300";
       })
       ->type_name("A..B")
+      ->capture_default_str();
+  command
+      ->add_option("--nodes", options->nodes,
+                   "Servers in each world; with 1, a scenario that needs a cluster draws 3 to 5")
+      ->check(CLI::IsMember({1, 3, 4, 5}))
       ->capture_default_str();
   command->add_option("--jobs", options->jobs, "Worlds at a time (0: one a core)")
       ->capture_default_str();
@@ -250,6 +263,7 @@ void add_sim(CLI::App& app, Action& action) {
       "Examples:\n"
       "  moldau sim --scenario groups --seeds 7 --trace\n"
       "  moldau sim --scenario produce-consume --seeds 1..300\n"
+      "  moldau sim --scenario groups --nodes 3 --seeds 1..20\n"
       "  moldau sim --seeds 1..1000 --jobs 8\n\n"
       "A world that fails tells the command that shows it again. A run of many worlds also fails "
       "when a required mark was reached by none of them.");

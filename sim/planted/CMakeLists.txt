@@ -13,6 +13,9 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/sync.cc
           ${src}/coordinator/group_driver.cc ${src}/quorum/loop_raft_driver.cc
+          ${src}/controller/internal/partition_change.cc ${src}/raft/snapshot.cc
+          ${src}/replica/replica.cc ${src}/replication/partition_repair.cc
+          ${src}/replication/replica_fetcher_partitions.cc ${src}/storage/log.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

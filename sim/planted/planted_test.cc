@@ -93,5 +93,17 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kOneAssignmentForAll, "groups"},
                       Plant{PlantedBug::kStableCannotCommit, "groups", kNoProgress}));
 
+INSTANTIATE_TEST_SUITE_P(
+    OfACluster, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kLaggardsIgnored, "isolated-leader"},
+                      Plant{PlantedBug::kNoEligibleLeaders, "last-replica"},
+                      Plant{PlantedBug::kFollowerForgetsProducers, "retried-batch"},
+                      Plant{PlantedBug::kDivergenceIgnored, "diverged-log"},
+                      Plant{PlantedBug::kMoveEndsEarly, "moving-replicas"},
+                      Plant{PlantedBug::kMoveIsUnknownError, "moved-leader"},
+                      Plant{PlantedBug::kFollowerFetchesUnsynced, "power-loss"},
+                      Plant{PlantedBug::kDamagedReplicaStays, "damaged-replica"},
+                      Plant{PlantedBug::kSnapshotNotChecked, "damaged-snapshot"}));
+
 }  // namespace
 }  // namespace moldau::sim

@@ -52,6 +52,14 @@ std::vector<base::TopicName> Administrator::topics() {
   return there;
 }
 
+// A broker passes on a request even when its client has given up on it and asked another one, which
+// would undo a later change.
+client::ClusterOptions Administrator::client_options() const {
+  client::ClusterOptions options = patient_client(options_.servers->world(), options_.name);
+  if (options_.servers->is_cluster()) options.channel.request_timeout = 40s;
+  return options;
+}
+
 std::string Administrator::next_setting() { return std::to_string(kLeastSetting + ++settings_); }
 
 bool Administrator::goes_on(const std::string& what, const client::ClientError& error) {
@@ -61,7 +69,7 @@ bool Administrator::goes_on(const std::string& what, const client::ClientError& 
 }
 
 rt::Task<> Administrator::work() {
-  client::Cluster cluster(*loop_, patient_client(options_.bootstrap, options_.name));
+  client::Cluster cluster(*loop_, client_options());
   while (changes_ < options_.changes && problems_->empty()) {
     Names missing;
     Names there;
@@ -107,7 +115,6 @@ rt::Task<> Administrator::create(client::Cluster& cluster, Names names) {
       const TopicLedger::Topic& topic = drawn.at(name);
       wanted.push_back({.name = name,
                         .partitions = topic.partitions,
-                        .replication_factor = 1,
                         .configs = {{std::string(kSetting), topic.setting}}});
     }
     const auto outcomes = co_await admin.create_topics(std::move(wanted));
@@ -208,6 +215,7 @@ rt::Task<> Administrator::fill(client::Cluster& cluster, base::TopicName name) {
 
 // One that should be there is waited for.
 rt::Task<> Administrator::look(client::Cluster& cluster, base::TopicName name) {
+  co_await options_.servers->await_metadata(loop_);
   if (ledger_.find(name) != nullptr) {
     cluster.mark_stale(name);
     const auto info = co_await cluster.topic(name);
@@ -225,6 +233,7 @@ rt::Task<> Administrator::look(client::Cluster& cluster, base::TopicName name) {
 }
 
 rt::Task<> Administrator::look_at_setting(client::Cluster& cluster, base::TopicName name) {
+  co_await options_.servers->await_metadata(loop_);
   client::SettingsAdmin admin(cluster);
   for (;;) {
     const auto told = co_await admin.describe_one(client::ConfigResource::kTopic, name.value());
@@ -243,6 +252,7 @@ rt::Task<> Administrator::look_at_setting(client::Cluster& cluster, base::TopicN
 }
 
 rt::Task<> Administrator::read(client::Cluster& cluster, base::TopicName name) {
+  co_await options_.servers->await_metadata(loop_);
   client::Consumer consumer(cluster, {.wait_max = 100ms});
   std::vector<std::string> records;
   const auto assigned = co_await consumer.assign(name, {base::PartitionIndex(0)}, {});
@@ -265,7 +275,7 @@ rt::Task<> Administrator::read(client::Cluster& cluster, base::TopicName name) {
 }
 
 rt::Task<> Administrator::verify() {
-  client::Cluster cluster(*loop_, patient_client(options_.bootstrap, options_.name));
+  client::Cluster cluster(*loop_, client_options());
   for (const base::TopicName& name : names_) {
     co_await look(cluster, name);
     if (ledger_.find(name) == nullptr) continue;

@@ -14,12 +14,13 @@
 #include "rt/loop.h"
 #include "rt/task.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/servers.h"
 #include "sim/scenario/topic_ledger.h"
 
 namespace moldau::sim {
 
 struct AdministratorOptions {
-  rt::Endpoint bootstrap;
+  const Servers* servers = nullptr;
   std::string name;
   std::uint64_t topics = 4;    // names
   std::uint64_t changes = 60;  // after which it is done
@@ -51,6 +52,7 @@ class Administrator {
   rt::Task<> look_at_setting(client::Cluster& cluster, base::TopicName name);
   rt::Task<> read(client::Cluster& cluster, base::TopicName name);
 
+  [[nodiscard]] client::ClusterOptions client_options() const;
   // Whether to ask again; else the error is a problem.
   [[nodiscard]] bool goes_on(const std::string& what, const client::ClientError& error);
   [[nodiscard]] std::string next_setting();

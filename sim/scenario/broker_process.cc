@@ -29,7 +29,9 @@ void BrokerProcess::start() {
 }
 
 rt::Task<bool> BrokerProcess::format() {
-  const auto formatted = co_await broker::format_first_start(node_->loop(0), config_);
+  rt::Loop& loop = node_->loop(0);
+  const auto formatted = co_await (format_ ? broker::format_node(loop, config_, *format_)
+                                           : broker::format_first_start(loop, config_));
   if (!formatted) failure_ = formatted.error();
   co_return formatted.has_value();
 }

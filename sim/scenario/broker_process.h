@@ -7,9 +7,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "config/broker_config.h"
 #include "node/broker.h"
+#include "node/format_node.h"
 #include "rt/scope.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"
@@ -24,12 +26,15 @@ class BrokerProcess {
   BrokerProcess& operator=(const BrokerProcess&) = delete;
   ~BrokerProcess();
 
+  // From now on an empty directory is formatted so, as an operator does for a node of a cluster.
+  void format_as(broker::FormatRequest request) { format_ = std::move(request); }
   // Begins to start it; serving() or failure() tells how that went.
   void start();
   [[nodiscard]] bool serving() const { return serving_; }
   // What the node said when it could not start, or could not go on.
   [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
+  [[nodiscard]] bool has_quorum() const { return running() && broker_->has_quorum(); }
   [[nodiscard]] const storage::LogStoreOptions& store_options() const { return store_options_; }
   // Of a running one.
   [[nodiscard]] const broker::Broker& broker() const { return *broker_; }
@@ -51,6 +56,7 @@ class BrokerProcess {
   config::BrokerConfig config_;
   broker::Guards guards_;
   storage::LogStoreOptions store_options_;
+  std::optional<broker::FormatRequest> format_;
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<rt::Scope> scope_;
   std::unique_ptr<rt::Scope> watching_;

@@ -28,7 +28,7 @@ void CommittedOffsets::check_all() {
 }
 
 rt::Task<> CommittedOffsets::commit() {
-  client::Cluster cluster(node_->loop(0), patient_client(server_address(), "committer"));
+  client::Cluster cluster(node_->loop(0), patient_client(node_->simulation(), "committer"));
   client::GroupAdmin admin(cluster);
   const base::TopicPartition partition{base::TopicName("kept"), base::PartitionIndex(0)};
   for (std::size_t i = 0; i < kGroups; ++i) {
@@ -45,7 +45,7 @@ rt::Task<> CommittedOffsets::commit() {
 }
 
 rt::Task<> CommittedOffsets::check() {
-  client::Cluster cluster(node_->loop(0), patient_client(server_address(), "committer"));
+  client::Cluster cluster(node_->loop(0), patient_client(node_->simulation(), "committer"));
   client::GroupAdmin admin(cluster);
   for (std::size_t i = 0; i < kGroups; ++i) {
     const auto told = co_await admin.committed(group_of(i));

@@ -23,7 +23,7 @@ std::string drawn(base::Rng& rng, std::initializer_list<std::uint64_t> choices) 
   return std::to_string(one_of(rng, choices));
 }
 
-config::BrokerConfig compaction_config(base::Rng& rng) {
+config::Properties compaction_config(base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   properties.set("log.retention.check.interval.ms", "50");
   properties.set("log.flush.offset.checkpoint.interval.ms", drawn(rng, {50, 1'000}));
@@ -31,7 +31,7 @@ config::BrokerConfig compaction_config(base::Rng& rng) {
   properties.set("log.cleaner.threads", drawn(rng, {1, 2}));
   properties.set("log.cleaner.dedupe.buffer.size", drawn(rng, {500, 100'000}));
   properties.set("log.cleaner.io.buffer.size", drawn(rng, {500, 20'000}));
-  return valid_config(properties);
+  return properties;
 }
 
 KeyedLoadOptions load_options(base::Rng& rng) {
@@ -66,7 +66,7 @@ class CompactionTrial {
  private:
   std::unique_ptr<KeyedLoad> make_load() {
     KeyedLoadOptions options = load_options(rng_);
-    return std::make_unique<KeyedLoad>(trial_.world(), std::move(options), rng_.fork(),
+    return std::make_unique<KeyedLoad>(trial_.servers(), std::move(options), rng_.fork(),
                                        trial_.problems());
   }
 
@@ -101,7 +101,7 @@ class CompactionTrial {
       return false;
     }
     load_->verify();
-    return trial_.problems().empty();
+    return trial_.compare_replicas();
   }
 
   base::Rng rng_;

@@ -21,13 +21,13 @@ constexpr std::uint64_t kSpoiledMin = 3;
 // damage from a write that a crash cut short.
 constexpr base::Duration kNoteDue = 1s;
 
-config::BrokerConfig damage_config(base::Rng& rng) {
+config::Properties damage_config(base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   properties.set("replica.high.watermark.checkpoint.interval.ms", "100");
   properties.set("offsets.topic.num.partitions", "1");
   properties.set("metadata.log.max.record.bytes.between.snapshots",
                  std::to_string(one_of(rng, {1'000, 1'000'000})));
-  return valid_config(properties);
+  return properties;
 }
 
 WorkloadOptions damage_workload() {
@@ -53,8 +53,8 @@ class DamageWorld {
         files_(trial_.server(), trial_.problems()),
         clients_(trial_.world().add_node({.name = "clients", .loops = 2})),
         offsets_(clients_, trial_.problems()) {
-    workload_ = std::make_unique<Workload>(trial_.world(), clients_, damage_workload(), rng_.fork(),
-                                           trial_.problems());
+    workload_ = std::make_unique<Workload>(trial_.servers(), clients_, damage_workload(),
+                                           rng_.fork(), trial_.problems());
   }
 
   WorldReport run() {

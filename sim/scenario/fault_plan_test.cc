@@ -20,7 +20,7 @@ struct FaultyWorld {
       : world({.seed = seed}),
         server(world.add_node({.name = "server"})),
         client(world.add_node({.name = "client"})),
-        plan(world, server, {&client}, base::Rng(seed), among) {}
+        plan(world, {&server}, {&client}, base::Rng(seed), among) {}
 
   // Of the server, before the world's own time.
   [[nodiscard]] std::int64_t clock_error_ms() const {

@@ -39,12 +39,12 @@ constexpr base::Duration kAgain = 50ms;
 // A node with much space looks at its disk so often at least.
 constexpr base::Duration kNodeLooks = 6s;
 
-config::BrokerConfig full_disk_config(base::Rng& rng) {
+config::Properties full_disk_config(base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   properties.set("moldau.disk.reserve.bytes", std::to_string(kReserveBytes));
   properties.set("log.retention.check.interval.ms", "100");
   properties.set("offsets.topic.num.partitions", "2");
-  return valid_config(properties);
+  return properties;
 }
 
 WorkloadOptions small_workload() {
@@ -61,14 +61,14 @@ class FullDisk {
         trial_{options, {.broker = full_disk_config(rng_)}, rng_.fork()},
         clients_(trial_.world().add_node({.name = "clients", .loops = 2})),
         filler_(trial_.world().add_node({.name = "filler", .loops = 1})),
-        workload_(std::make_unique<Workload>(trial_.world(), clients_, small_workload(),
+        workload_(std::make_unique<Workload>(trial_.servers(), clients_, small_workload(),
                                              rng_.fork(), trial_.problems())),
         group_("group", trial_.problems()) {
     client::GroupMemberOptions member;
     member.group = base::GroupId(group_.name());
     member.topics = {base::TopicName("kept")};
     consumer_ = std::make_unique<GroupConsumer>(
-        trial_.world(), group_, trial_.problems(),
+        trial_.servers(), group_, trial_.problems(),
         GroupConsumerOptions{.machine = "consumer", .member = member}, rng_.fork());
   }
 
@@ -123,7 +123,7 @@ class FullDisk {
     filling_->spawn(send_ballast());
     const bool full =
         trial_.run_until([this] { return is_full(); }, kFillLimit, "the disk does not get full");
-    if (full) trial_.server().loop(0).mark("disk full");
+    if (full) trial_.mark("disk full");
     return full;
   }
 
@@ -140,7 +140,7 @@ class FullDisk {
   }
 
   rt::Task<> send_ballast() {
-    client::Cluster cluster(filler_.loop(0), patient_client(server_address(), "filler"));
+    client::Cluster cluster(filler_.loop(0), patient_client(trial_.world(), "filler"));
     client::Producer producer(cluster, {.batch_bytes = 2 * kBallastRecordBytes,
                                         .buffer_bytes_max = 8 * kBallastRecordBytes,
                                         .delivery_timeout = kPatience});
@@ -154,7 +154,7 @@ class FullDisk {
 
   // False: nothing came of it, as after a lost answer.
   rt::Task<bool> make_space(std::uint64_t way) {
-    client::Cluster cluster(filler_.loop(0), patient_client(server_address(), "cleaner"));
+    client::Cluster cluster(filler_.loop(0), patient_client(trial_.world(), "cleaner"));
     bool done = false;
     if (way == 0) {
       client::Admin admin(cluster);
@@ -197,7 +197,7 @@ class FullDisk {
   }
 
   rt::Task<> create(std::string name) {
-    client::Cluster cluster(filler_.loop(0), patient_client(server_address(), "creator"));
+    client::Cluster cluster(filler_.loop(0), patient_client(trial_.world(), "creator"));
     client::Admin admin(cluster);
     const auto outcomes =
         co_await admin.create_topics({{.name = base::TopicName(name),
@@ -211,7 +211,7 @@ class FullDisk {
 
   rt::Task<> read() {
     rt::Loop& loop = filler_.loop(0);
-    client::Cluster cluster(loop, patient_client(server_address(), "reader"));
+    client::Cluster cluster(loop, patient_client(trial_.world(), "reader"));
     client::Consumer consumer(cluster, {.wait_max = 100ms});
     const auto assigned = co_await consumer.assign(base::TopicName("kept"), {}, {});
     const base::Instant end = loop.now() + kAnswerLimit;

@@ -34,10 +34,11 @@ const char* refusal_mark(const client::ClientError& error) {
 
 }  // namespace
 
-GroupConsumer::GroupConsumer(Simulation& world, GroupLedger& ledger, Problems& problems,
+GroupConsumer::GroupConsumer(const Servers& servers, GroupLedger& ledger, Problems& problems,
                              GroupConsumerOptions options, base::Rng rng)
-    : world_(&world),
-      node_(&world.add_node({.name = options.machine, .loops = 1})),
+    : servers_(&servers),
+      world_(&servers.world()),
+      node_(&world_->add_node({.name = options.machine, .loops = 1})),
       ledger_(&ledger),
       problems_(&problems),
       options_(std::move(options)),
@@ -64,8 +65,7 @@ void GroupConsumer::start() {
   leaving_ = false;
   ended_ = false;
   rt::Loop& loop = node_->loop(0);
-  cluster_ =
-      std::make_unique<client::Cluster>(loop, patient_client(server_address(), options_.machine));
+  cluster_ = std::make_unique<client::Cluster>(loop, patient_client(*world_, options_.machine));
   member_ = std::make_unique<client::GroupMember>(*cluster_, options_.member);
   scope_ = std::make_unique<rt::Scope>(loop);
   scope_->spawn(live());
@@ -131,6 +131,7 @@ rt::Task<std::vector<client::GroupOffset>> GroupConsumer::ask(
     std::vector<base::TopicPartition> partitions) {
   if (partitions.empty()) co_return {};
   const GroupLedger::Moment asked = ledger_->next_moment();
+  co_await servers_->await_metadata(&node_->loop(0));
   auto offsets = co_await member_->committed(std::move(partitions));
   if (!offsets) {
     problems_->add(options_.machine + " learns no offsets: " + offsets.error().message);

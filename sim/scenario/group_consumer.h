@@ -19,6 +19,7 @@
 #include "sim/runtime/simulation.h"
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/servers.h"
 
 namespace moldau::sim {
 
@@ -30,7 +31,7 @@ struct GroupConsumerOptions {
 
 class GroupConsumer {
  public:
-  GroupConsumer(Simulation& world, GroupLedger& ledger, Problems& problems,
+  GroupConsumer(const Servers& servers, GroupLedger& ledger, Problems& problems,
                 GroupConsumerOptions options, base::Rng rng);
   GroupConsumer(const GroupConsumer&) = delete;
   GroupConsumer& operator=(const GroupConsumer&) = delete;
@@ -58,6 +59,7 @@ class GroupConsumer {
   [[nodiscard]] GroupLedger::Place place() const;
   void forget();
 
+  const Servers* servers_;
   Simulation* world_;
   Node* node_;
   GroupLedger* ledger_;

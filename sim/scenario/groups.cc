@@ -30,7 +30,7 @@ constexpr base::Duration kStableLimit = std::chrono::minutes(2);
 constexpr base::Duration kLookEvery = 20ms;
 constexpr base::Duration kRebalanceLimit = 500ms;
 
-config::BrokerConfig groups_config(base::Rng& rng) {
+config::Properties groups_config(base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   const auto set = [&](std::string key, int value) {
     properties.set(std::move(key), std::to_string(value));
@@ -40,7 +40,7 @@ config::BrokerConfig groups_config(base::Rng& rng) {
   set("offsets.topic.compression.codec", one_of(rng, {0, 0, 0, 4}));
   set("group.min.session.timeout.ms", 100);
   set("group.initial.rebalance.delay.ms", one_of(rng, {0, 0, 100}));
-  return valid_config(properties);
+  return properties;
 }
 
 struct ConsumerGroup {
@@ -102,7 +102,7 @@ class GroupsWorld {
   std::unique_ptr<GroupConsumer> consumer(ConsumerGroup& group, std::string machine,
                                           const client::GroupMemberOptions& member) {
     return std::make_unique<GroupConsumer>(
-        trial_.world(), group.ledger, trial_.problems(),
+        trial_.servers(), group.ledger, trial_.problems(),
         GroupConsumerOptions{.machine = std::move(machine), .member = member}, rng_.fork());
   }
 
@@ -118,6 +118,7 @@ class GroupsWorld {
     const auto enough = [this] { return taken() >= kCommitsMin; };
     if (!trial_.run_until(enough, kStableLimit, "the groups hardly commit")) return;
     for (const auto& group : groups_) group->members.front()->check(partitions_);
+    if (trial_.servers().is_cluster()) trial_.watch().compare_logs();
   }
 
   [[nodiscard]] std::uint64_t taken() const {
@@ -128,13 +129,12 @@ class GroupsWorld {
 
   rt::Task<bool> create_topic() {
     client::ClusterOptions options;
-    options.bootstrap = {server_address()};
+    options.bootstrap = bootstrap_of(trial_.world());
     client::Cluster cluster(admin_.loop(0), options);
     client::Admin admin(cluster);
-    const auto created =
-        co_await admin.create_topics({{.name = partitions_.front().topic,
-                                       .partitions = static_cast<std::int32_t>(partitions_.size()),
-                                       .replication_factor = 1}});
+    const auto created = co_await admin.create_topics(
+        {{.name = partitions_.front().topic,
+          .partitions = static_cast<std::int32_t>(partitions_.size())}});
     co_await cluster.close();
     co_return created&& is_created(created->front());
   }
@@ -188,7 +188,7 @@ class GroupsWorld {
   bool crash_broker() {
     if (rng_.chance(2, 3)) {
       if (!trial_.run_for(kRebalanceLimit, [this] { return rebalances(); })) return false;
-      if (rebalances()) trial_.server().loop(0).mark("broker crash during a rebalance");
+      if (rebalances()) trial_.mark("broker crash during a rebalance");
     }
     if (!trial_.run_for(up_to(rng_, 5ms))) return false;
     ++crashes_;

@@ -13,6 +13,7 @@
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/scenario.h"
+#include "sim/scenario/topic_outcome.h"
 
 namespace moldau::sim {
 namespace {
@@ -36,15 +37,13 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kSettings
     {"max.compaction.lag.ms", "100"},
 }};
 
-client::ClusterOptions keyed_client(std::string name) {
-  return patient_client(server_address(), std::move(name));
-}
-
 }  // namespace
 
-KeyedLoad::KeyedLoad(Simulation& world, KeyedLoadOptions options, base::Rng rng, Problems& problems)
-    : world_(&world),
-      node_(&world.add_node({.name = "clients", .loops = 1})),
+KeyedLoad::KeyedLoad(const Servers& servers, KeyedLoadOptions options, base::Rng rng,
+                     Problems& problems)
+    : servers_(&servers),
+      world_(&servers.world()),
+      node_(&world_->add_node({.name = "clients", .loops = 1})),
       options_(std::move(options)),
       rng_(rng),
       problems_(&problems),
@@ -78,13 +77,11 @@ void KeyedLoad::write(std::uint64_t records) {
 void KeyedLoad::verify() { run_task(*world_, node_->loop(0), verify_all(), kPatience); }
 
 rt::Task<> KeyedLoad::create() {
-  client::Cluster cluster(node_->loop(0), keyed_client("creator"));
+  client::Cluster cluster(node_->loop(0), patient_client(*world_, "creator"));
   client::Admin admin(cluster);
-  const auto outcomes = co_await admin.create_topics({{.name = options_.topic,
-                                                       .partitions = options_.partitions,
-                                                       .replication_factor = 1,
-                                                       .configs = options_.configs}});
-  const bool created = outcomes && outcomes->front().result;
+  const auto outcomes = co_await admin.create_topics(
+      {{.name = options_.topic, .partitions = options_.partitions, .configs = options_.configs}});
+  const bool created = outcomes && is_created(outcomes->front());
   if (!created) problems_->add("the topic cannot be created");
   co_await cluster.close();
 }
@@ -107,7 +104,7 @@ void KeyedLoad::take(const client::Delivery& delivery) {
 
 rt::Task<> KeyedLoad::write_some(std::uint64_t writer, std::uint64_t records, base::Rng rng) {
   rt::Loop& loop = node_->loop(0);
-  client::Cluster cluster(loop, keyed_client("writer" + std::to_string(writer)));
+  client::Cluster cluster(loop, patient_client(*world_, "writer" + std::to_string(writer)));
   client::ProducerOptions options;
   options.batch_bytes = 600;
   options.buffer_bytes_max = 6'000;
@@ -139,7 +136,7 @@ rt::Task<> KeyedLoad::write_some(std::uint64_t writer, std::uint64_t records, ba
 
 rt::Task<> KeyedLoad::change_settings(base::Rng rng) {
   rt::Loop& loop = node_->loop(0);
-  client::Cluster cluster(loop, keyed_client("changer"));
+  client::Cluster cluster(loop, patient_client(*world_, "changer"));
   client::SettingsAdmin admin(cluster);
   while (writing_ > 0) {
     const auto& [name, value] = kSettings[rng.below(kSettings.size())];
@@ -159,6 +156,7 @@ rt::Task<> KeyedLoad::change_settings(base::Rng rng) {
 
 rt::Task<KeyedLoad::Passes> KeyedLoad::read(client::Cluster& cluster) {
   rt::Loop& loop = node_->loop(0);
+  co_await servers_->await_metadata(&loop);
   Passes passes(ledgers_.size());
   client::Consumer consumer(cluster, {.wait_max = 100ms});
   const auto assigned = co_await consumer.assign(options_.topic, {}, {});
@@ -185,7 +183,7 @@ rt::Task<KeyedLoad::Passes> KeyedLoad::read(client::Cluster& cluster) {
 }
 
 rt::Task<> KeyedLoad::read_on() {
-  client::Cluster cluster(node_->loop(0), keyed_client("reader"));
+  client::Cluster cluster(node_->loop(0), patient_client(*world_, "reader"));
   while (writing_ > 0) {
     const Passes passes = co_await read(cluster);
     for (std::size_t i = 0; i < passes.size(); ++i) ledgers_[i].check(passes[i], false, *problems_);
@@ -197,7 +195,7 @@ rt::Task<> KeyedLoad::read_on() {
 // A tombstone may go while somebody who has seen an old value is on his way to it: what looks wrong
 // must do so twice.
 rt::Task<> KeyedLoad::verify_all() {
-  client::Cluster cluster(node_->loop(0), keyed_client("verifier"));
+  client::Cluster cluster(node_->loop(0), patient_client(*world_, "verifier"));
   Problems first;
   const Passes passes = co_await read(cluster);
   for (std::size_t i = 0; i < passes.size(); ++i) ledgers_[i].check(passes[i], true, first);

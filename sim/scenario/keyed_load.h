@@ -20,11 +20,13 @@
 #include "sim/runtime/simulation.h"
 #include "sim/scenario/keyed_ledger.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/scenario.h"
+#include "sim/scenario/servers.h"
 
 namespace moldau::sim {
 
 struct KeyedLoadOptions {
-  base::TopicName topic{"keyed"};
+  base::TopicName topic{kCompactedTopic};
   std::int32_t partitions = 1;
   std::vector<std::pair<std::string, std::string>> configs;
   bool tombstones_stay = false;
@@ -33,7 +35,7 @@ struct KeyedLoadOptions {
 
 class KeyedLoad {
  public:
-  KeyedLoad(Simulation& world, KeyedLoadOptions options, base::Rng rng, Problems& problems);
+  KeyedLoad(const Servers& servers, KeyedLoadOptions options, base::Rng rng, Problems& problems);
   KeyedLoad(const KeyedLoad&) = delete;
   KeyedLoad& operator=(const KeyedLoad&) = delete;
   ~KeyedLoad();
@@ -57,6 +59,7 @@ class KeyedLoad {
   rt::Task<Passes> read(client::Cluster& cluster);
   void take(const client::Delivery& delivery);
 
+  const Servers* servers_;
   Simulation* world_;
   Node* node_;
   KeyedLoadOptions options_;

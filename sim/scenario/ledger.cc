@@ -72,7 +72,7 @@ void PartitionLedger::told(base::Offset durable, base::Offset earliest, base::Of
   }
   // A deletion that nobody was told of as done may be undone by a crash.
   const bool asked = deletion_asked_ > base::Offset(0);
-  if (earliest < (asked ? std::min(earliest_, deletion_done_) : earliest_)) {
+  if (earliest < (asked || replicated_ ? std::min(earliest_, deletion_done_) : earliest_)) {
     problem("the start went back from " + text_of(earliest_) + " to " + text_of(earliest));
   }
   if (earliest > latest) {

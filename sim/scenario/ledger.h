@@ -65,6 +65,9 @@ class PartitionLedger {
 
   [[nodiscard]] const std::string& name() const { return name_; }
 
+  // Each replica deletes old segments by itself: a new leader may begin before the last one.
+  void replicate() { replicated_ = true; }
+
   // The next record of this producer.
   RecordName send(std::int32_t producer, Promise promise = Promise::kExactlyOnce);
   // The offset is missing when the broker only said that it knows the batch.
@@ -119,6 +122,7 @@ class PartitionLedger {
   base::Offset latest_{0};
   base::Offset deletion_asked_{0};
   base::Offset deletion_done_{0};
+  bool replicated_ = false;
 };
 
 }  // namespace moldau::sim

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/cluster.h"
+#include "sim/scenario/servers.h"
 
 namespace moldau::sim {
 
@@ -16,11 +17,11 @@ inline constexpr base::Duration kPatience = std::chrono::minutes(10);
 // Nor does one pass over a topic take longer than this.
 inline constexpr base::Duration kReadingLimit = std::chrono::minutes(5);
 
-[[nodiscard]] inline client::ClusterOptions patient_client(const rt::Endpoint& bootstrap,
+[[nodiscard]] inline client::ClusterOptions patient_client(const Simulation& world,
                                                            std::string name) {
   using std::chrono::milliseconds;
   client::ClusterOptions options;
-  options.bootstrap = {bootstrap};
+  options.bootstrap = bootstrap_of(world);
   options.channel.client_id = std::move(name);
   options.channel.connect_timeout = milliseconds(300);
   options.channel.request_timeout = milliseconds(300);

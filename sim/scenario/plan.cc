@@ -24,7 +24,7 @@ CrashKind crash_kind(base::Rng& rng, const Kind& kind) {
   return kind.page_cache ? CrashKind::kProcess : drawn;
 }
 
-config::BrokerConfig broker_config(base::Rng& rng, const Kind& kind) {
+config::Properties broker_config(base::Rng& rng, const Kind& kind) {
   config::Properties properties = server_properties(rng);
   properties.set("moldau.log.sync", kind.page_cache ? "os" : "ack");
   properties.set("metadata.log.max.record.bytes.between.snapshots",
@@ -35,7 +35,7 @@ config::BrokerConfig broker_config(base::Rng& rng, const Kind& kind) {
   properties.set("replica.high.watermark.checkpoint.interval.ms", "100");
   properties.set("log.retention.check.interval.ms", "100");
   properties.set("moldau.tail.cache.bytes", std::to_string(one_of(rng, {0, 5'000, 10'000'000})));
-  return valid_config(properties);
+  return properties;
 }
 
 WorkloadTopic topic(base::Rng& rng, const Kind& kind, std::string name) {
@@ -77,7 +77,6 @@ std::vector<WorkloadProducer> producers(base::Rng& rng) {
 
 WorkloadOptions workload_options(base::Rng& rng, const Kind& kind) {
   WorkloadOptions options;
-  options.bootstrap = server_address();
   const std::uint64_t topics = 1 + rng.below(2);
   for (std::uint64_t i = 0; i < topics; ++i) {
     options.topics.push_back(topic(rng, kind, "kept" + std::to_string(i)));
@@ -127,6 +126,14 @@ std::vector<EarlyCrash> early_crashes(base::Rng& rng, const Kind& kind, base::Du
   return plan;
 }
 
+// What only a leader has acknowledged is lost with it, and nobody else writes to a replica's files.
+void fit_to_cluster(Plan& plan) {
+  for (WorkloadProducer& producer : plan.workload.producers) {
+    if (producer.acks == 1) producer.promise = Promise::kNothing;
+  }
+  if (plan.last_end == LastEnd::kOthers) plan.last_end = LastEnd::kStop;
+}
+
 }  // namespace
 
 config::Properties server_properties(base::Rng& rng) {
@@ -158,8 +165,6 @@ config::BrokerConfig valid_config(const config::Properties& properties) {
   return std::move(loaded.config);
 }
 
-rt::Endpoint server_address() { return {.host = std::string(kServerName), .port = kServerPort}; }
-
 WorkloadOptions plain_workload(std::int32_t partitions,
                                const std::vector<std::pair<std::string, std::string>>& configs) {
   const auto made = [&configs](std::string_view name) {
@@ -169,7 +174,6 @@ WorkloadOptions plain_workload(std::int32_t partitions,
     return topic;
   };
   WorkloadOptions options;
-  options.bootstrap = server_address();
   options.topics = {made("kept")};
   options.topics.front().partitions = partitions;
   options.deleted_topic = made("deleted");
@@ -186,7 +190,7 @@ base::Duration up_to(base::Rng& rng, base::Duration longest) {
   return base::Duration(static_cast<std::int64_t>(rng.below(count + 1)));
 }
 
-Plan draw_plan(base::Rng& rng) {
+Plan draw_plan(base::Rng& rng, std::size_t nodes) {
   const Kind kind{.page_cache = rng.chance(1, 10), .large = rng.chance(1, 10)};
   Plan plan{.broker = broker_config(rng, kind)};
   plan.loops = 2 + rng.below(2);
@@ -197,6 +201,7 @@ Plan draw_plan(base::Rng& rng) {
   plan.crashes = crashes(rng, kind, plan.workload.batches_min);
   plan.last_end = one_of(rng, {LastEnd::kStop, LastEnd::kOthers, LastEnd::kCrash, LastEnd::kCrash});
   plan.last_crash = crash_kind(rng, kind);
+  if (nodes > 1) fit_to_cluster(plan);
   return plan;
 }
 

@@ -42,7 +42,7 @@ enum class LastEnd : std::uint8_t {
 };
 
 struct Plan {
-  config::BrokerConfig broker;
+  config::Properties broker;
   std::size_t loops = 2;
   NetOptions net;
   std::vector<EarlyCrash> during_first_start;
@@ -53,15 +53,13 @@ struct Plan {
   CrashKind last_crash = CrashKind::kRandom;
 };
 
-[[nodiscard]] Plan draw_plan(base::Rng& rng);
+[[nodiscard]] Plan draw_plan(base::Rng& rng, std::size_t nodes);
 
 // What the broker of every scenario is set to: its address, a quorum of either kind, a small
 // journal, and now and then little memory.
 [[nodiscard]] config::Properties server_properties(base::Rng& rng);
 // What such properties mean, all of which are valid.
 [[nodiscard]] config::BrokerConfig valid_config(const config::Properties& properties);
-// Where clients reach that broker.
-[[nodiscard]] rt::Endpoint server_address();
 
 // Clients with a topic of each kind, all set alike; `kept` has so many partitions.
 [[nodiscard]] WorkloadOptions plain_workload(

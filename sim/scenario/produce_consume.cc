@@ -25,12 +25,12 @@ class ProduceConsume {
  public:
   explicit ProduceConsume(const WorldOptions& options)
       : rng_(options.seed ^ kScenarioStream),
-        plan_(draw_plan(rng_)),
+        plan_(draw_plan(rng_, options.nodes)),
         trial_(options, {.broker = plan_.broker, .loops = plan_.loops, .net = plan_.net},
                rng_.fork()),
         clients_(trial_.world().add_node({.name = "clients", .loops = 2})),
-        workload_(std::make_unique<Workload>(trial_.world(), clients_, plan_.workload, rng_.fork(),
-                                             trial_.problems())) {}
+        workload_(std::make_unique<Workload>(trial_.servers(), clients_, plan_.workload,
+                                             rng_.fork(), trial_.problems())) {}
 
   WorldReport run() {
     live();
@@ -53,7 +53,9 @@ class ProduceConsume {
                                            "the clients do not come to their end");
     if (!finished) return;
     workload_->verify(true);
-    if (trial_.problems().empty() && end()) workload_->verify(true);
+    if (!trial_.compare_replicas() || !end()) return;
+    workload_->verify(true);
+    static_cast<void>(trial_.compare_replicas());
   }
 
   // The first start and the topics, interrupted or not.
@@ -72,7 +74,7 @@ class ProduceConsume {
   bool interrupt(const std::vector<EarlyCrash>& crashes, std::string_view mark) {
     for (const EarlyCrash& crash : crashes) {
       if (!trial_.run_for(crash.after)) return false;
-      if (!workload_->created()) trial_.server().loop(0).mark(mark);
+      if (!workload_->created()) trial_.mark(mark);
       trial_.end_process(crash.kind);
       trial_.start();
     }

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "sim/scenario/anomalies.h"
+#include "sim/scenario/cluster.h"
+#include "sim/scenario/cluster_world.h"
 #include "sim/scenario/compaction.h"
 #include "sim/scenario/damage.h"
 #include "sim/scenario/full_disk.h"
@@ -79,7 +82,41 @@ constexpr std::array<std::string_view, 17> kDamageMarks = {
     "damaged: segment",
 };
 
-constexpr std::array<Scenario, 6> kScenarios = {{
+constexpr std::array<std::string_view, 7> kClusterMarks = {
+    "controller moved",    "leader moved", "leader alone in the ISR", "power loss of all nodes",
+    "controlled shutdown", "disk emptied", "network partition",
+};
+
+constexpr std::array<std::string_view, 2> kVoterMarks = {"voter removed", "disk emptied"};
+constexpr std::array<std::string_view, 1> kLeaderMarks = {"leader moved"};
+constexpr std::array<std::string_view, 1> kLastReplicaMarks = {"last replica lost"};
+constexpr std::array<std::string_view, 1> kReassignmentMarks = {"partition reassigned"};
+constexpr std::array<std::string_view, 2> kDamagedReplicaMarks = {"file damaged",
+                                                                  "damaged node leads"};
+constexpr std::array<std::string_view, 1> kDamagedSnapshotMarks = {"file damaged"};
+
+constexpr Scenario of_cluster(std::string_view name, WorldReport (*run)(const WorldOptions&),
+                              std::span<const std::string_view> marks, std::uint64_t seeds = 10) {
+  return {.name = name,
+          .unit = "batches",
+          .run = run,
+          .acknowledged_min = kClusterBatchesMin,
+          .crashes_min = kClusterNodesMin,
+          .seeds_for_marks = seeds,
+          .required_marks = marks,
+          .needs_cluster = true};
+}
+
+// On a cluster these faults are those of one node, which the others have to make good.
+WorldReport run_any_full_disk(const WorldOptions& options) {
+  return options.nodes > 1 ? run_full_replica(options) : run_full_disk(options);
+}
+
+WorldReport run_any_damage(const WorldOptions& options) {
+  return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
+}
+
+constexpr std::array<Scenario, 17> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -110,18 +147,29 @@ constexpr std::array<Scenario, 6> kScenarios = {{
      .required_marks = kCompactionMarks},
     {.name = "full-disk",
      .unit = "batches",
-     .run = run_full_disk,
+     .run = run_any_full_disk,
      .acknowledged_min = kBatchesOnFullDisk,
      .crashes_min = 1,
      .seeds_for_marks = 100,
      .required_marks = kFullDiskMarks},
     {.name = "damage",
      .unit = "batches",
-     .run = run_damage,
+     .run = run_any_damage,
      .acknowledged_min = kBatchesBeforeDamage,
      .crashes_min = 0,
      .seeds_for_marks = 100,
      .required_marks = kDamageMarks},
+    of_cluster("cluster", run_cluster, kClusterMarks, 50),
+    of_cluster("voter-changes", run_voter_changes, kVoterMarks),
+    of_cluster("isolated-leader", run_isolated_leader, kLeaderMarks),
+    of_cluster("last-replica", run_last_replica, kLastReplicaMarks),
+    of_cluster("retried-batch", run_retried_batch, kLeaderMarks),
+    of_cluster("diverged-log", run_diverged_log, kLeaderMarks),
+    of_cluster("moving-replicas", run_moving_replicas, kReassignmentMarks),
+    of_cluster("moved-leader", run_moved_leader, kReassignmentMarks),
+    of_cluster("power-loss", run_power_loss, kLeaderMarks),
+    of_cluster("damaged-replica", run_damaged_replica, kDamagedReplicaMarks),
+    of_cluster("damaged-snapshot", run_damaged_snapshot, kDamagedSnapshotMarks),
 }};
 
 }  // namespace

@@ -4,6 +4,7 @@
 // worlds or more in which a required mark was reached by none.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <span>
@@ -16,16 +17,20 @@
 
 namespace moldau::sim {
 
-// The machine that runs the broker, in every scenario.
+// The machine that runs the broker; those of a cluster have their node id behind it.
 inline constexpr std::string_view kServerName = "server";
 inline constexpr std::uint16_t kServerPort = 9092;
 inline constexpr std::string_view kDataDirectory = "/data";
+inline constexpr std::string_view kCompactedTopic = "keyed";
+inline constexpr std::size_t kClusterNodesMin = 3;
+inline constexpr std::size_t kClusterNodesMax = 5;
 
 // A world that takes more steps than this spins somewhere: it aborts and names its seed.
 inline constexpr std::uint64_t kWorldStepsMax = 20'000'000;
 
 struct WorldOptions {
   std::uint64_t seed = 1;
+  std::size_t nodes = 1;  // or those of a cluster; a scenario that needs one then draws its size
   std::uint64_t steps_max = kWorldStepsMax;
   // Sees every log line; changes nothing else.
   std::function<void(std::string_view line)> on_log;
@@ -33,6 +38,7 @@ struct WorldOptions {
 
 struct WorldReport {
   std::uint64_t seed = 0;
+  std::size_t nodes = 1;  // as asked for
   std::uint64_t trace_hash = 0;
   std::uint64_t steps = 0;
   base::Duration simulated{0};     // time of the world
@@ -56,6 +62,7 @@ struct Scenario {
   std::uint64_t crashes_min;
   std::uint64_t seeds_for_marks;
   std::span<const std::string_view> required_marks;
+  bool needs_cluster = false;
 };
 
 [[nodiscard]] std::span<const Scenario> scenarios();

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -46,7 +47,30 @@ std::string name_of_test(const ::testing::TestParamInfo<Scenario>& info) {
   return name;
 }
 
-INSTANTIATE_TEST_SUITE_P(Of, EachScenario, ::testing::ValuesIn(scenarios()), name_of_test);
+std::vector<Scenario> scenarios_of_one_node() {
+  std::vector<Scenario> found(scenarios().begin(), scenarios().end());
+  std::erase_if(found, [](const Scenario& scenario) { return scenario.needs_cluster; });
+  return found;
+}
+
+INSTANTIATE_TEST_SUITE_P(Of, EachScenario, ::testing::ValuesIn(scenarios_of_one_node()),
+                         name_of_test);
+
+// A world of a cluster costs many of one node: only a few, which between them have every kind of
+// end of a process, a replica that is dropped, and coordinators that move.
+TEST(ClusterScenarios, KeepTheirPromises) {
+  const auto expect_kept = [](std::string_view name, std::uint64_t seed, std::size_t nodes) {
+    const Scenario& scenario = *find_scenario(name);
+    const WorldReport world = run_world(scenario, {.seed = seed, .nodes = nodes, .on_log = {}});
+    const std::string text = to_text(scenario, world);
+    std::puts(text.c_str());
+    EXPECT_TRUE(world.problems.empty()) << text;
+  };
+  expect_kept("cluster", 1, 1);
+  expect_kept("cluster", 2, 1);
+  expect_kept("moving-replicas", 1, 1);
+  expect_kept("groups", 1, 3);
+}
 
 }  // namespace
 }  // namespace moldau::sim

@@ -8,6 +8,7 @@ namespace moldau::sim {
 // A world that was too easy proves nothing.
 WorldReport run_world(const Scenario& scenario, const WorldOptions& options) {
   WorldReport world = scenario.run(options);
+  world.nodes = options.nodes;
   if (!world.problems.empty()) return world;
   if (world.acknowledged < scenario.acknowledged_min) {
     world.problems.push_back("only " + std::to_string(world.acknowledged) + " " +
@@ -21,18 +22,21 @@ WorldReport run_world(const Scenario& scenario, const WorldOptions& options) {
 
 std::string to_text(const Scenario& scenario, const WorldReport& world) {
   const std::string name(scenario.name);
+  const std::string nodes = std::to_string(world.nodes);
+  const std::string title = world.nodes == 1 ? name : name + " on " + nodes + " nodes";
   char line[250];
   std::snprintf(line, sizeof line,
                 "seed %" PRIu64 " of %s: trace hash %016" PRIx64 ", %" PRIu64
                 " %.*s acknowledged, %" PRIu64 " crashes, %" PRIu64 " steps, %s",
-                world.seed, name.c_str(), world.trace_hash, world.acknowledged,
+                world.seed, title.c_str(), world.trace_hash, world.acknowledged,
                 static_cast<int>(scenario.unit.size()), scenario.unit.data(), world.crashes,
                 world.steps, world.problems.empty() ? "ok" : "FAILED");
   std::string text = line;
   for (const std::string& problem : world.problems) text += "\n  " + problem;
   if (world.problems.empty()) return text;
-  return text + "\n  again: moldau sim --scenario " + name + " --seeds " +
-         std::to_string(world.seed) + " --trace";
+  return text + "\n  again: moldau sim --scenario " + name +
+         (world.nodes == 1 ? "" : " --nodes " + nodes) + " --seeds " + std::to_string(world.seed) +
+         " --trace";
 }
 
 void SeedsReport::add(const WorldReport& world) {
@@ -44,6 +48,7 @@ void SeedsReport::add(const WorldReport& world) {
 
 std::vector<std::string> SeedsReport::missing_marks() const {
   std::vector<std::string> missing;
+  if (nodes > 1 && !scenario->needs_cluster) return missing;  // Its marks are those of one node.
   for (const std::string_view name : scenario->required_marks) {
     if (!marks.contains(name)) missing.emplace_back(name);
   }

@@ -24,6 +24,7 @@ namespace moldau::sim {
 // The sum of worlds of one scenario.
 struct SeedsReport {
   const Scenario* scenario = &scenarios().front();
+  std::size_t nodes = 1;
   std::uint64_t worlds = 0;
   std::uint64_t failed_worlds = 0;
   base::Duration simulated{0};

@@ -34,6 +34,9 @@ TEST(Seeds, AFailureTellsHowToSeeItAgain) {
   EXPECT_TRUE(text.starts_with("seed 7 of groups: ")) << text;
   EXPECT_TRUE(text.contains("FAILED\n  a record is lost\n")) << text;
   EXPECT_TRUE(text.ends_with("moldau sim --scenario groups --seeds 7 --trace")) << text;
+  world.nodes = 3;
+  EXPECT_TRUE(to_text(scenario, world).starts_with("seed 7 of groups on 3 nodes: "));
+  EXPECT_TRUE(to_text(scenario, world).ends_with("groups --nodes 3 --seeds 7 --trace"));
 }
 
 }  // namespace

@@ -10,4 +10,10 @@ namespace moldau::sim {
   return outcome.result || outcome.result.error().code == wire::ErrorCode::kTopicAlreadyExists;
 }
 
+// The controller has changed, or could not be reached in time.
+[[nodiscard]] inline bool is_undecided(const client::ClientError& error) {
+  return error.code == wire::ErrorCode::kRequestTimedOut ||
+         error.code == wire::ErrorCode::kNotController;
+}
+
 }  // namespace moldau::sim

@@ -27,7 +27,7 @@ constexpr std::uint64_t kAdministrators = 3;
 // A node looks for old snapshots once a minute.
 constexpr base::Duration kOldSnapshotsGo = 70s;
 
-config::BrokerConfig topics_config(base::Rng& rng) {
+config::Properties topics_config(base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   const auto set = [&](std::string key, std::uint64_t value) {
     properties.set(std::move(key), std::to_string(value));
@@ -36,7 +36,7 @@ config::BrokerConfig topics_config(base::Rng& rng) {
   set("internal.metadata.log.segment.bytes", 5'000 + rng.below(20'000));
   set("metadata.max.retention.bytes", 1 + rng.below(20'000));
   set("log.segment.delete.delay.ms", rng.below(100));
-  return valid_config(properties);
+  return properties;
 }
 
 class TopicsWorld {
@@ -49,7 +49,7 @@ class TopicsWorld {
     for (std::uint64_t i = 0; i < kAdministrators; ++i) {
       administrators_.push_back(std::make_unique<Administrator>(
           node_.loop(0),
-          AdministratorOptions{.bootstrap = server_address(), .name = "admin" + std::to_string(i)},
+          AdministratorOptions{.servers = &trial_.servers(), .name = "admin" + std::to_string(i)},
           rng_.fork(), trial_.problems()));
     }
   }
@@ -68,7 +68,10 @@ class TopicsWorld {
     trial_.start();
     if (!trial_.wait_until_serving()) return;
     for (const auto& one : administrators_) work_->spawn(one->work());
-    trial_.begin_faults();
+    // What a network holds back reaches a cluster's controller after later changes, and undoes
+    // them.
+    const std::vector<Fault> late = {Fault::kReset, Fault::kCut, Fault::kClog, Fault::kPartition};
+    trial_.begin_faults(trial_.servers().is_cluster() ? late : std::vector<Fault>());
     const std::uint64_t crashes = 2 + rng_.below(3);
     for (std::uint64_t i = 0; i < crashes; ++i) {
       if (!trial_.run_for(up_to(rng_, 400ms)) || !crash()) return;
@@ -89,7 +92,7 @@ class TopicsWorld {
   bool crash() {
     ++crashes_;
     const std::uint64_t more = rng_.chance(1, 3) ? 3 + rng_.below(8) : 0;
-    if (more > 0) trial_.server().loop(0).mark("restart loop");
+    if (more > 0) trial_.mark("restart loop");
     for (std::uint64_t i = 0; i < more; ++i) {
       trial_.end_process(power_or_process(rng_));
       trial_.start();
@@ -103,11 +106,11 @@ class TopicsWorld {
       run_task(trial_.world(), node_.loop(0), one->verify(), kPatience);
     }
     run_task(trial_.world(), node_.loop(0), look_for_others(), kPatience);
-    return trial_.problems().empty();
+    return trial_.compare_replicas();
   }
 
   rt::Task<> look_for_others() {
-    client::Cluster cluster(node_.loop(0), patient_client(server_address(), "auditor"));
+    client::Cluster cluster(node_.loop(0), patient_client(trial_.world(), "auditor"));
     client::Admin admin(cluster);
     const auto told = co_await admin.list_topics();
     co_await cluster.close();
@@ -127,7 +130,7 @@ class TopicsWorld {
     const auto files = trial_.server().files(log);
     const std::string first = log + "/00000000000000000000.log";
     if (std::ranges::count(files, first) > 0) return;
-    trial_.server().loop(0).mark("metadata log begins with a snapshot");
+    trial_.mark("metadata log begins with a snapshot");
   }
 
   base::Rng rng_;

@@ -33,9 +33,14 @@ std::string text_of(const client::ClientError& error) { return error.message; }
 
 }  // namespace
 
-Workload::Workload(Simulation& world, Node& node, WorkloadOptions options, base::Rng rng,
+Workload::Workload(const Servers& servers, Node& node, WorkloadOptions options, base::Rng rng,
                    Problems& problems)
-    : world_(&world), node_(&node), options_(std::move(options)), rng_(rng), problems_(&problems) {}
+    : servers_(&servers),
+      world_(&node.simulation()),
+      node_(&node),
+      options_(std::move(options)),
+      rng_(rng),
+      problems_(&problems) {}
 
 // The machine is gone by then, or nothing runs on it: frames first, then what they use.
 Workload::~Workload() {
@@ -50,7 +55,9 @@ PartitionLedger& Workload::ledger(const base::TopicName& topic, base::PartitionI
   if (generation > 0) name += "@" + std::to_string(generation);
   const auto found = ledgers_.find(name);
   if (found != ledgers_.end()) return found->second;
-  return ledgers_.try_emplace(name, name, *problems_).first->second;
+  PartitionLedger& made = ledgers_.try_emplace(name, name, *problems_).first->second;
+  if (servers_->is_cluster()) made.replicate();
+  return made;
 }
 
 void Workload::take(const client::Delivery& delivery, Sending sending) {
@@ -116,7 +123,7 @@ void Workload::start() {
 }
 
 rt::Task<> Workload::create_all() {
-  client::Cluster cluster(node_->loop(1), patient_client(options_.bootstrap, "creator"));
+  client::Cluster cluster(node_->loop(1), patient_client(*world_, "creator"));
   for (const WorkloadTopic& topic : options_.topics) co_await create(cluster, topic);
   co_await create(cluster, options_.shared_topic);
   co_await cluster.close();
@@ -126,10 +133,8 @@ rt::Task<> Workload::create_all() {
 rt::Task<bool> Workload::create(client::Cluster& cluster, WorkloadTopic topic) {
   client::Admin admin(cluster);
   for (;;) {
-    const auto outcomes = co_await admin.create_topics({{.name = topic.name,
-                                                         .partitions = topic.partitions,
-                                                         .replication_factor = 1,
-                                                         .configs = topic.configs}});
+    const auto outcomes = co_await admin.create_topics(
+        {{.name = topic.name, .partitions = topic.partitions, .configs = topic.configs}});
     if (!outcomes) {
       problems_->add("cannot create " + topic.name.value() + ": " + text_of(outcomes.error()));
       co_return false;
@@ -179,8 +184,7 @@ rt::Task<bool> Workload::send(client::Producer& producer, const WorkloadTopic& t
 
 rt::Task<> Workload::produce(std::int32_t number, base::Rng rng) {
   rt::Loop& loop = node_->loop(0);
-  client::Cluster cluster(loop,
-                          patient_client(options_.bootstrap, "producer" + std::to_string(number)));
+  client::Cluster cluster(loop, patient_client(*world_, "producer" + std::to_string(number)));
   const WorkloadProducer& kind = options_.producers[static_cast<std::size_t>(number)];
   const Sending sending{.number = number, .promise = kind.promise};
   client::Producer producer(cluster, producer_options(kind),
@@ -221,7 +225,7 @@ void Workload::check_identity(std::int32_t number, std::optional<base::ProducerI
 // --- Readers ------------------------------------------------------------------------------------
 
 rt::Task<> Workload::follow(base::Rng rng) {
-  client::Cluster cluster(node_->loop(1), patient_client(options_.bootstrap, "reader"));
+  client::Cluster cluster(node_->loop(1), patient_client(*world_, "reader"));
   while (producing_ > 0) co_await follow_once(cluster, rng);
   co_await cluster.close();
   --running_;
@@ -273,7 +277,7 @@ const WorkloadTopic* Workload::passing(const base::TopicName& name) const {
 
 rt::Task<> Workload::watch_ends(base::Rng rng) {
   rt::Loop& loop = node_->loop(1);
-  client::Cluster cluster(loop, patient_client(options_.bootstrap, "watcher"));
+  client::Cluster cluster(loop, patient_client(*world_, "watcher"));
   while (producing_ > 0) {
     co_await watch_ends_of(cluster, options_.topics[rng.below(options_.topics.size())]);
     co_await rt::sleep_for(loop, std::chrono::microseconds(rng.below(100'000)));
@@ -292,6 +296,7 @@ rt::Task<> Workload::watch_ends_of(client::Cluster& cluster, const WorkloadTopic
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
     durable.push_back(ledger(topic.name, base::PartitionIndex(i)).acknowledged_end());
   }
+  co_await servers_->await_metadata(&cluster.loop());
   client::Admin admin(cluster);
   const auto ends = co_await admin.offsets(*info);
   for (std::size_t i = 0; i < ends.size() && i < durable.size(); ++i) {
@@ -313,7 +318,7 @@ client::ConsumerOptions Workload::consumer_options() {
 
 rt::Task<> Workload::trim(base::Rng rng) {
   rt::Loop& loop = node_->loop(1);
-  client::Cluster cluster(loop, patient_client(options_.bootstrap, "trimmer"));
+  client::Cluster cluster(loop, patient_client(*world_, "trimmer"));
   const auto topic = std::ranges::find(options_.topics, true, &WorkloadTopic::trimmed);
   while (topic != options_.topics.end() && producing_ > 0) {
     co_await trim_once(cluster, *topic, rng);
@@ -330,6 +335,7 @@ rt::Task<> Workload::trim_once(client::Cluster& cluster, const WorkloadTopic& to
     problems_->add(topic.name.value() + " is not known: " + text_of(info.error()));
     co_return;
   }
+  co_await servers_->await_metadata(&cluster.loop());
   client::Admin admin(cluster);
   const auto ranges = co_await admin.offsets(*info);
   const std::uint64_t index = rng.below(ranges.size());
@@ -348,8 +354,13 @@ rt::Task<> Workload::trim_once(client::Cluster& cluster, const WorkloadTopic& to
 
 rt::Task<> Workload::come_and_go(base::Rng rng) {
   rt::Loop& loop = node_->loop(1);
+  const std::string name = options_.deleted_topic.name.value();
   for (int generation = 1; producing_ > 0; ++generation) {
-    client::Cluster cluster(loop, patient_client(options_.bootstrap, "changer"));
+    // In a cluster a request that its client has given up may yet arrive, and hit the next topic.
+    if (servers_->is_cluster()) {
+      options_.deleted_topic.name = base::TopicName(name + std::to_string(generation));
+    }
+    client::Cluster cluster(loop, patient_client(*world_, "changer"));
     bool well = co_await create(cluster, options_.deleted_topic);
     well = well && co_await fill(cluster, generation, rng);
     if (well) {
@@ -358,7 +369,8 @@ rt::Task<> Workload::come_and_go(base::Rng rng) {
     }
     co_await cluster.close();
     if (!well) break;
-    co_await rt::sleep_for(loop, std::chrono::microseconds(rng.below(200'000)));
+    const auto longest = static_cast<std::uint64_t>(options_.passing_pause_max / 1us);
+    co_await rt::sleep_for(loop, std::chrono::microseconds(rng.below(longest)));
   }
   --running_;
 }
@@ -381,7 +393,10 @@ rt::Task<bool> Workload::remove(client::Cluster& cluster) {
   client::Admin admin(cluster);
   const base::TopicName& name = options_.deleted_topic.name;
   deleting_ = true;
-  const auto outcomes = co_await admin.delete_topics({name});
+  auto outcomes = co_await admin.delete_topics({name});
+  while (outcomes && !outcomes->front().result && is_undecided(outcomes->front().result.error())) {
+    outcomes = co_await admin.delete_topics({name});
+  }
   deleting_ = false;
   if (!outcomes) {
     problems_->add("cannot delete " + name.value() + ": " + text_of(outcomes.error()));
@@ -406,7 +421,7 @@ void Workload::write(std::vector<WorkloadTopic> topics) {
 }
 
 rt::Task<> Workload::write_some(std::vector<WorkloadTopic> topics) {
-  client::Cluster cluster(node_->loop(1), patient_client(options_.bootstrap, "sharer"));
+  client::Cluster cluster(node_->loop(1), patient_client(*world_, "sharer"));
   const Sending sending{.number = 0};
   client::Producer producer(cluster, producer_options(options_.producers.front()),
                             [this, sending](const auto& delivery) { take(delivery, sending); });
@@ -438,6 +453,7 @@ void Workload::others_wrote(base::Offset end, bool appended) {
 rt::Task<> Workload::read_all(client::Cluster& cluster, std::vector<WorkloadTopic> topics,
                               int generation, bool all_settled) {
   rt::Loop& loop = node_->loop(1);
+  co_await servers_->await_metadata(&loop);
   std::map<base::TopicPartition, Pass> passes;
   client::Consumer consumer(cluster, consumer_options());
   for (const WorkloadTopic& topic : topics) {
@@ -524,7 +540,7 @@ void Workload::finish(rt::Task<> task, const std::string& problem) {
 }
 
 rt::Task<> Workload::verify_all(bool all_settled) {
-  client::Cluster cluster(node_->loop(1), patient_client(options_.bootstrap, "verifier"));
+  client::Cluster cluster(node_->loop(1), patient_client(*world_, "verifier"));
   std::vector<WorkloadTopic> topics = options_.topics;
   topics.push_back(options_.shared_topic);
   co_await read_all(cluster, std::move(topics), 0, all_settled);

@@ -27,6 +27,7 @@
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/servers.h"
 
 namespace moldau::sim {
 
@@ -45,23 +46,24 @@ struct WorkloadProducer {
 };
 
 struct WorkloadOptions {
-  rt::Endpoint bootstrap;
   std::vector<WorkloadTopic> topics;
   WorkloadTopic deleted_topic;  // the one that comes and goes
   WorkloadTopic shared_topic;   // the one that somebody else may write to as well
   std::vector<WorkloadProducer> producers;
   std::uint64_t batches_min = 1'000;  // acknowledged, before the producers end
+  bool until_told = false;            // nor do they end before wind_down()
   std::size_t batch_bytes = 1'000;
   std::size_t buffer_bytes = 16'000;
   std::size_t in_flight_max = client::kIdempotentInFlightMax;  // requests of a producer
   std::size_t value_bytes_max = 200;
   base::Duration linger{0};
   base::Duration pause_max = std::chrono::milliseconds(1);  // of a producer between two records
+  base::Duration passing_pause_max = std::chrono::milliseconds(200);  // before a topic comes again
 };
 
 class Workload {
  public:
-  Workload(Simulation& world, Node& node, WorkloadOptions options, base::Rng rng,
+  Workload(const Servers& servers, Node& node, WorkloadOptions options, base::Rng rng,
            Problems& problems);
   Workload(const Workload&) = delete;
   Workload& operator=(const Workload&) = delete;
@@ -72,6 +74,7 @@ class Workload {
   [[nodiscard]] bool created() const { return created_; }
   // The clients begin.
   void start();
+  void wind_down() { options_.until_told = false; }
   [[nodiscard]] bool finished() const { return running_ == 0; }
   [[nodiscard]] std::uint64_t batches() const { return batches_; }
   // A DeleteTopics request is under way.
@@ -105,7 +108,9 @@ class Workload {
   };
   PartitionLedger& ledger(const base::TopicName& topic, base::PartitionIndex partition,
                           int generation = 0);
-  [[nodiscard]] bool enough() const { return batches_ >= options_.batches_min; }
+  [[nodiscard]] bool enough() const {
+    return !options_.until_told && batches_ >= options_.batches_min;
+  }
   void take(const client::Delivery& delivery, Sending sending);
   // The records of one batch, compared with what was sent; appended to `reads` unless it is null.
   void take(client::ConsumedBatch& batch, int generation,
@@ -154,6 +159,7 @@ class Workload {
                       bool all_settled);
   rt::Task<> verify_all(bool all_settled);
 
+  const Servers* servers_;
   Simulation* world_;
   Node* node_;
   WorkloadOptions options_;

@@ -33,6 +33,16 @@ enum class PlantedBug : std::uint8_t {
   kOldGenerationCommits,   // a commit need not be of the group's generation
   kOneAssignmentForAll,    // every member gets that of the first
   kStableCannotCommit,     // a stable group's commits are to be repeated, for ever
+  // Of a cluster.
+  kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
+  kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small
+  kFollowerForgetsProducers,  // it does not track the sequences of what it copies
+  kDivergenceIgnored,         // a follower is not told that its log has another history
+  kMoveEndsEarly,             // the new replicas of a reassignment count as in sync at once
+  kMoveIsUnknownError,        // a leader that steps down fails waiting requests for good
+  kFollowerFetchesUnsynced,   // what a follower has written counts as durable
+  kDamagedReplicaStays,       // it serves what is left, although others have all
+  kSnapshotNotChecked,        // a metadata snapshot is loaded whatever its checksums say
 };
 
 #ifdef MOLDAU_PLANTED_BUGS

@@ -1,1 +1,2 @@
 add_module(controller DEPS base wire metadata config)
+plant_for_sim(controller internal/partition_change.cc)

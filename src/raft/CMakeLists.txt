@@ -1,1 +1,2 @@
 add_module(raft DEPS base wire record)
+plant_for_sim(raft snapshot.cc)

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/result.h"
 #include "raft/control_records.h"
 #include "raft/quorum_config.h"
@@ -153,7 +154,9 @@ std::expected<std::optional<SnapshotBatch>, std::string> SnapshotReader::next() 
     if (!next) return std::unexpected(next.error().message);
     if (!next->has_value()) return std::unexpected(std::string("it ends without a footer"));
     const record::BatchView& view = **next;
-    if (const auto crc = view.check_crc(); !crc) return std::unexpected(crc.error().message);
+    const auto crc = view.check_crc();
+    if (!crc && !base::planted(base::PlantedBug::kSnapshotNotChecked))
+      return std::unexpected(crc.error().message);
     position_ += batches.position();
     if (!view.header().attributes.control()) {
       if (!begun_) return std::unexpected(std::string("it does not begin with a header"));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 
 namespace moldau::replica {
 namespace {
@@ -360,6 +361,7 @@ void Replica::advance_high_watermark(base::Instant now, Output& out) {
   base::Offset reached = durable_end_;
   for (const Peer& peer : peers_) {
     if (peer.log_end >= reached) continue;
+    if (base::planted(base::PlantedBug::kLaggardsIgnored) && !caught_up(peer, now)) continue;
     // A replica about to join counts too: else it could fall behind just by our moving on.
     if (contains(maximal_isr(), peer.id) || (caught_up(peer, now) && eligible(peer))) {
       reached = peer.log_end;
@@ -395,6 +397,7 @@ void Replica::release_from(base::Offset from, ErrorCode error, Output& out) {
 }
 
 void Replica::release_all(ErrorCode error, Output& out) {
+  if (base::planted(base::PlantedBug::kMoveIsUnknownError)) error = ErrorCode::kUnknownServerError;
   release_from(base::Offset(0), error, out);
 }
 
@@ -527,7 +530,9 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
       decision.error = ErrorCode::kOffsetOutOfRange;
       return decision;
     }
-    if (end.epoch < position.last_fetched_epoch || end.end_offset < position.fetch_offset) {
+    const bool diverges =
+        end.epoch < position.last_fetched_epoch || end.end_offset < position.fetch_offset;
+    if (diverges && !base::planted(base::PlantedBug::kDivergenceIgnored)) {
       decision.diverging = end;
       return decision;
     }

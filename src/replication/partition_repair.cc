@@ -6,6 +6,7 @@
 #include <chrono>
 #include <string>
 
+#include "base/planted.h"
 #include "metadata/withdrawn_directory.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
@@ -41,6 +42,7 @@ rt::Task<> wait_before_next_look(rt::Loop* loop, Partition* partition) {
 }  // namespace
 
 bool Partition::may_withdraw() const {
+  if (base::planted(base::PlantedBug::kDamagedReplicaStays)) return false;
   const auto version = replicas_->image()->metadata_version();
   return replicated_ && replica_ && version && version->directory_assignment();
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/planted.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -78,7 +79,8 @@ rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
     if (followed == nullptr) continue;
     const Partition::Use use(*followed->partition);
     storage::Log& log = *followed->partition->log();
-    const auto durable = co_await log.wait_durable(log.end_offset());
+    const bool at_once = base::planted(base::PlantedBug::kFollowerFetchesUnsynced);
+    const auto durable = co_await log.wait_durable(at_once ? log.durable_end() : log.end_offset());
     followed = find(ticket);
     if (followed == nullptr) continue;
     if (!durable) {

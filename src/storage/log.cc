@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
@@ -170,6 +171,8 @@ Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batc
                         .timestamp = batches.back().header.max_timestamp,
                         .log_start_offset = log.log_start};
   TRY(internal::append_batches(log, batches));
+  if (base::planted(base::PlantedBug::kFollowerForgetsProducers))
+    log.producer_state().clear(log.end);
   return info;
 }
 

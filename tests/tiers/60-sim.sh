@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# the whole broker in virtual time: crashes and faults under hundreds of seeds, planted bugs found
+# brokers and clusters in virtual time: crashes and faults under seeds, planted bugs found
 source "$(dirname "$0")/lib.sh"
 need build check
 timed_build release moldau sim_planted_test
 timed_build fuzz sim_test
 
-# worlds SCENARIO COUNT: they keep their promises, and together they reach each required mark.
+# worlds SCENARIO COUNT [NODES]: they keep their promises, and together reach each required mark.
 worlds() {
-  local log=$LOGS/worlds-$1.txt
-  limited "$MOLDAU" sim --scenario "$1" --seeds "1..$2" >"$log" 2>&1 || true
+  local log=$LOGS/worlds-$1${3:+-on-$3}.txt
+  limited "$MOLDAU" sim --scenario "$1" --nodes "${3:-1}" --seeds "1..$2" >"$log" 2>&1 || true
   grep -E 'FAILED|NEVER REACHED|^  |assertion|simulation:' "$log" || true
   sed -n 's/^[0-9]* worlds, /     &/p' "$log"
   tail -n 1 "$log" | grep -E '^[0-9]+ passed, ' || echo "0 passed, 1 failed"
@@ -42,8 +42,16 @@ start full-disk worlds full-disk 150
 start compaction worlds compaction 200
 start groups worlds groups 150
 start damage worlds damage 150
+start cluster worlds cluster 50
+for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
+  moving-replicas moved-leader power-loss damaged-replica damaged-snapshot; do
+  start "$scenario" worlds "$scenario" 10
+done
+for scenario in produce-consume groups topics compaction full-disk; do
+  start "$scenario-on-3" worlds "$scenario" 10 3
+done
 collect
-show produce-consume groups topics compaction full-disk damage
+show produce-consume groups topics compaction full-disk damage cluster
 group pinned-world pinned_world
 group same-worlds same_worlds
 group nothing-planted only_planted_there

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
+
 namespace moldau::controller {
 namespace {
 
@@ -89,6 +91,7 @@ PartitionChange::Elected PartitionChange::elect() const {
 // A reassignment is done when all new replicas are in sync and someone stays.
 void PartitionChange::complete_reassignment() {
   if (adding_.empty() && removing_.empty()) return;
+  if (base::planted(base::PlantedBug::kMoveEndsEarly)) isr_ = replicas_;
   const Replicas isr = without(isr_, removing_);
   const Replicas replicas = without(replicas_, removing_);
   if (isr.empty() || replicas.empty()) return;
@@ -106,7 +109,7 @@ bool PartitionChange::has_min_isr() const {
 }
 
 void PartitionChange::populate_elr() {
-  if (!rules_.elr_enabled || has_min_isr()) {
+  if (!rules_.elr_enabled || has_min_isr() || base::planted(base::PlantedBug::kNoEligibleLeaders)) {
     elr_.clear();
     return;
   }

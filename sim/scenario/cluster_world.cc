@@ -1,0 +1,177 @@
+#include "sim/scenario/cluster_world.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/trace.h"
+#include "sim/scenario/plan.h"
+
+namespace moldau::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kClusterStream = 0x636C757374657200ULL;
+constexpr std::int32_t kClusterPartitions = 3;
+constexpr std::uint64_t kBatchesOfProgress = 30;
+
+WorldOptions with_cluster(WorldOptions options, base::Rng& rng) {
+  const auto drawn = one_of<std::size_t>(rng, {3, 3, 3, 4, 5});
+  if (options.nodes < kClusterNodesMin) options.nodes = drawn;
+  return options;
+}
+
+TrialOptions cluster_trial(ClusterShape shape, base::Rng& rng) {
+  config::Properties properties = server_properties(rng);
+  const auto set = [&](std::string key, int value) {
+    properties.set(std::move(key), std::to_string(value));
+  };
+  set("metadata.log.max.record.bytes.between.snapshots", one_of(rng, {1'000, 5'000}));
+  set("replica.high.watermark.checkpoint.interval.ms", one_of(rng, {200, 5'000}));
+  set("log.retention.check.interval.ms", 500);
+  set("moldau.tail.cache.bytes", one_of(rng, {0, 5'000, 10'000'000}));
+  // A follower that comes back needs many fetches, or one.
+  set("replica.fetch.max.bytes", one_of(rng, {2'000, 1'048'576}));
+  if (shape.replica_lag_ms > 0) set("replica.lag.time.max.ms", shape.replica_lag_ms);
+  properties.set("moldau.disk.reserve.bytes", std::to_string(kClusterReserveBytes));
+  return {.broker = std::move(properties),
+          .loops = 1 + rng.below(2),
+          .dynamic_quorum = shape.dynamic_quorum};
+}
+
+// Slow enough for the many seconds that timeouts take.
+WorkloadOptions cluster_workload(base::Rng& rng) {
+  WorkloadOptions options = plain_workload(
+      kClusterPartitions, {{"internal.segment.bytes", one_of<const char*>(rng, {"4000", "30000"})},
+                           {"index.interval.bytes", "500"}});
+  options.producers = {{}, {.codec = record::Codec::kLz4}};
+  // What only the leader has acknowledged may be lost: replicas have to agree on what stays.
+  if (rng.chance(1, 2)) options.producers.push_back({.promise = Promise::kNothing, .acks = 1});
+  if (rng.chance(1, 3)) options.producers.push_back({.promise = Promise::kAtLeastOnce});
+  options.batches_min = kClusterBatchesMin;
+  options.until_told = true;
+  options.buffer_bytes = 4'000;
+  options.pause_max = 100ms;
+  options.passing_pause_max = 4s;
+  return options;
+}
+
+}  // namespace
+
+ClusterWorld::ClusterWorld(const WorldOptions& options, ClusterShape shape)
+    : rng_(options.seed ^ kClusterStream),
+      trial_{with_cluster(options, rng_), cluster_trial(shape, rng_), rng_.fork()},
+      clients_(trial_.world().add_node({.name = "clients", .loops = 2})),
+      operator_(trial_.world().add_node({.name = "operator", .loops = 1})) {
+  WorkloadOptions workload = cluster_workload(rng_);
+  workload_ = std::make_unique<Workload>(servers(), clients_, std::move(workload), rng_.fork(),
+                                         trial_.problems());
+}
+
+WorldReport ClusterWorld::run(Script script) {
+  if (begin() && script(*this) && heal()) end();
+  const std::uint64_t batches = workload_->batches();
+  workload_.reset();
+  return trial_.report(batches, crashes_);
+}
+
+bool ClusterWorld::begin() {
+  trial_.start();
+  if (!trial_.wait_until_serving()) return false;
+  workload_->create_topics();
+  const auto created = [this] { return workload_->created(); };
+  if (!trial_.run_until(created, kProgressLimit, "the topics cannot be created")) return false;
+  workload_->start();
+  return progress();
+}
+
+void ClusterWorld::end() {
+  workload_->wind_down();
+  const auto finished = [this] { return workload_->finished(); };
+  if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end")) return;
+  if (!verify()) return;
+  for (std::size_t i = 0; i < servers().size(); ++i) crash(i, CrashKind::kPower);
+  trial_.start();
+  if (trial_.wait_until_serving()) static_cast<void>(verify());
+}
+
+bool ClusterWorld::verify() {
+  workload_->verify(true);
+  return trial_.compare_replicas();
+}
+
+base::TopicPartition ClusterWorld::any_partition() {
+  const auto index = static_cast<std::int32_t>(rng_.below(kClusterPartitions));
+  return {.topic = base::TopicName("kept"), .partition = base::PartitionIndex(index)};
+}
+
+metadata::Partition ClusterWorld::registration(const base::TopicPartition& partition) {
+  const auto image = servers().newest_image();
+  const metadata::Topic* topic = image == nullptr ? nullptr : image->topic(partition.topic.view());
+  return topic == nullptr ? metadata::Partition() : *topic->partitions.find(partition.partition);
+}
+
+std::size_t ClusterWorld::any_leader() {
+  const std::size_t any = rng_.below(servers().size());
+  if (rng_.chance(1, 3)) return servers().controller().value_or(any);
+  const metadata::Partition partition = registration(any_partition());
+  return partition.has_leader() ? server_of(partition.leader) : any;
+}
+
+void ClusterWorld::note(const std::string& text) {
+  LOG_INFO(operator_.loop(0).log(), "sim", "{text}", text);
+}
+
+// A static quorum cannot tell a voter's new disk from its old one: what the old one had voted for
+// or acknowledged has to be settled among the others first.
+bool ClusterWorld::replace_disk(std::size_t server) {
+  if (server < servers().voters() && !servers().has_dynamic_quorum()) {
+    constexpr base::Duration kSettled = 1s;
+    const auto missing = [&] {
+      const bool fenced = servers().newest_image()->broker(id_of_server(server))->fenced;
+      return fenced && servers().controller() != server ? "" : "it still counts";
+    };
+    if (!trial_.run_while(missing, kProgressLimit, "a node is dead") || !trial_.run_for(kSettled)) {
+      return false;
+    }
+  }
+  note(servers().machine(server).name() + " gets an empty disk");
+  trial_.mark("disk emptied");
+  servers().empty_disk(server);
+  return true;
+}
+
+void ClusterWorld::crash(std::size_t server, CrashKind kind) {
+  ++crashes_;
+  trial_.watch().compare_logs();
+  trial_.crash(server, kind);
+}
+
+void ClusterWorld::isolate(const std::vector<std::size_t>& side) {
+  for (const std::size_t inside : side) {
+    note(servers().machine(inside).name() + " is cut off");
+    for (std::size_t other = 0; other < servers().size(); ++other) {
+      if (std::ranges::count(side, other) > 0) continue;
+      trial_.world().cut(servers().machine(inside), servers().machine(other));
+    }
+  }
+}
+
+bool ClusterWorld::heal() {
+  note("cuts are healed, and all servers are started");
+  heal_between(trial_.world(), servers().machines());
+  trial_.start();
+  return trial_.wait_until_serving() && progress();
+}
+
+bool ClusterWorld::run_up_to(base::Duration longest) {
+  return trial_.run_for(up_to(rng_, longest));
+}
+
+bool ClusterWorld::progress() {
+  const std::uint64_t wanted = workload_->batches() + kBatchesOfProgress;
+  return trial_.run_until([&] { return workload_->batches() >= wanted; }, kProgressLimit,
+                          "the producers make no progress");
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,82 @@
+// ClusterWorld is what the scenarios of a cluster have in common. Producers and readers are at work
+// from its beginning; then a script does its harm; then all is healed, and the cluster has to come
+// back: every replica in sync, new records acknowledged, none lost or repeated, the same on all
+// replicas, and all of that again after a power loss of all nodes. Called from outside the loops.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "metadata/image.h"
+#include "sim/scenario/scenario.h"
+#include "sim/scenario/trial.h"
+#include "sim/scenario/workload.h"
+
+namespace moldau::sim {
+
+inline constexpr std::uint64_t kClusterBatchesMin = 300;
+
+inline constexpr std::uint64_t kClusterReserveBytes = std::uint64_t{1} << 20;  // of each disk
+
+// What a script needs of the cluster; all else is drawn.
+struct ClusterShape {
+  int replica_lag_ms = 0;  // 0: drawn
+  bool dynamic_quorum = false;
+};
+
+class ClusterWorld {
+ public:
+  // False when the world has a problem.
+  using Script = bool (*)(ClusterWorld& world);
+
+  // With fewer nodes in the options than a cluster has, the seed draws their number.
+  explicit ClusterWorld(const WorldOptions& options, ClusterShape shape = {});
+  [[nodiscard]] WorldReport run(Script script);
+
+  [[nodiscard]] base::Rng& rng() { return rng_; }
+  [[nodiscard]] Trial& trial() { return trial_; }
+  [[nodiscard]] Servers& servers() { return trial_.servers(); }
+  [[nodiscard]] Node& clients() { return clients_; }
+  // A machine for what an operator does.
+  [[nodiscard]] Node& operator_machine() { return operator_; }
+
+  // Of the topic that is written to and keeps all.
+  [[nodiscard]] base::TopicPartition any_partition();
+  // As the newest metadata has it; some server serves.
+  [[nodiscard]] metadata::Partition registration(const base::TopicPartition& partition);
+  // The leader of some partition or of the quorum, or any server.
+  [[nodiscard]] std::size_t any_leader();
+
+  // A line in the world's log.
+  void note(const std::string& text);
+  void crash(std::size_t server, CrashKind kind);
+  // Of a server that has ended, while the others can keep a quorum.
+  [[nodiscard]] bool replace_disk(std::size_t server);
+  // Between these servers and the others, in both directions; clients reach all.
+  void isolate(const std::vector<std::size_t>& side);
+  // Ends all cuts, starts those that do not run, and waits until they serve; without faults, until
+  // the cluster has settled and takes records.
+  [[nodiscard]] bool heal();
+  // For up to so long, while clients work.
+  [[nodiscard]] bool run_up_to(base::Duration longest);
+  // Until the producers have got some more batches acknowledged.
+  [[nodiscard]] bool progress();
+
+ private:
+  [[nodiscard]] bool begin();
+  [[nodiscard]] bool verify();
+  void end();
+
+  base::Rng rng_;
+  Trial trial_;
+  Node& clients_;
+  Node& operator_;
+  std::unique_ptr<Workload> workload_;
+  std::uint64_t crashes_ = 0;
+};
+
+}  // namespace moldau::sim

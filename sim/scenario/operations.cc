@@ -1,0 +1,83 @@
+#include "sim/scenario/operations.h"
+
+#include <string>
+
+#include "client/cluster.h"
+#include "rt/sleep.h"
+#include "sim/runtime/run_task.h"
+#include "sim/scenario/patient_client.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
+#include "wire/remove_raft_voter_request.h"
+#include "wire/remove_raft_voter_response.h"
+
+namespace moldau::sim {
+namespace {
+
+wire::ErrorCode outcome_of(const wire::AlterPartitionReassignmentsResponse& response) {
+  if (response.error_code != wire::ErrorCode::kNone) return response.error_code;
+  if (response.responses.empty() || response.responses.front().partitions.empty()) {
+    return wire::ErrorCode::kUnknownServerError;
+  }
+  return response.responses.front().partitions.front().error_code;
+}
+
+wire::ErrorCode outcome_of(const wire::RemoveRaftVoterResponse& response) {
+  return response.error_code;
+}
+
+template <class Response, class Request>
+rt::Task<wire::ErrorCode> ask_controller(const Simulation* world, rt::Loop* loop, Request request) {
+  client::Cluster cluster(*loop, patient_client(*world, "operator"));
+  wire::ErrorCode code = wire::ErrorCode::kRequestTimedOut;
+  while (wire::is_retriable(code)) {
+    const auto response = co_await cluster.call_any<Response>(request, cluster.default_deadline());
+    code = response ? outcome_of(*response) : wire::ErrorCode::kUnknownServerError;
+    if (wire::is_retriable(code)) co_await rt::sleep_for(*loop, cluster.options().backoff_max);
+  }
+  co_await cluster.close();
+  co_return code;
+}
+
+template <class Response, class Request>
+wire::ErrorCode operate(ClusterWorld& world, const Request& request) {
+  Simulation& simulation = world.trial().world();
+  rt::Loop& loop = world.operator_machine().loop(0);
+  return run_task(simulation, loop, ask_controller<Response>(&simulation, &loop, request));
+}
+
+}  // namespace
+
+bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
+              const std::optional<std::vector<base::BrokerId>>& replicas) {
+  wire::AlterPartitionReassignmentsRequest request;
+  request.topics.push_back({.name = partition.topic});
+  request.topics.front().partitions.push_back(
+      {.partition_index = partition.partition, .replicas = replicas});
+  const wire::ErrorCode code = operate<wire::AlterPartitionReassignmentsResponse>(world, request);
+  if (code == wire::ErrorCode::kNone) {
+    world.trial().mark(replicas ? "partition reassigned" : "reassignment cancelled");
+  } else if (replicas || code != wire::ErrorCode::kNoReassignmentInProgress) {
+    world.trial().problems().add(partition.to_string() +
+                                 " cannot be reassigned: " + wire::to_string(code));
+  }
+  return world.trial().problems().empty();
+}
+
+bool remove_voter(ClusterWorld& world, std::size_t server) {
+  const broker::Broker& node = world.servers().process(server).broker();
+  const raft::ReplicaKey voter = node.raft().voters().by_id().at(id_of_server(server)).key;
+  const wire::ErrorCode code = operate<wire::RemoveRaftVoterResponse>(
+      world, wire::RemoveRaftVoterRequest{.cluster_id = node.cluster_id(),
+                                          .voter_id = voter.id,
+                                          .voter_directory_id = voter.directory});
+  // It is gone already when a response was lost.
+  if (code == wire::ErrorCode::kNone || code == wire::ErrorCode::kVoterNotFound) {
+    world.trial().mark("voter removed");
+  } else {
+    world.trial().problems().add("a voter cannot be removed: " + wire::to_string(code));
+  }
+  return world.trial().problems().empty();
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,21 @@
+// What an operator does to a ClusterWorld. Each call runs the world until the controller has
+// agreed, and yields false when the world has a problem. Called from outside the loops.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "sim/scenario/cluster_world.h"
+
+namespace moldau::sim {
+
+// Without replicas it cancels the reassignment under way, if there is one.
+[[nodiscard]] bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
+                            const std::optional<std::vector<base::BrokerId>>& replicas);
+
+// Of a whole cluster with a dynamic quorum.
+[[nodiscard]] bool remove_voter(ClusterWorld& world, std::size_t server);
+
+}  // namespace moldau::sim

@@ -1,0 +1,161 @@
+#include "sim/scenario/replica_watch.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "record/batch.h"
+#include "sim/runtime/file_system.h"
+#include "sim/scenario/scenario.h"
+
+namespace moldau::sim {
+namespace {
+
+constexpr std::size_t kImagesKept = 32;
+
+// The headers in the segment files, as the kernel shows them, of batches that end by `upto`.
+std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::Offset upto,
+                                  bool dense) {
+  std::vector<HeldBatch> held;
+  std::array<std::byte, record::kBatchHeaderBytes> bytes{};
+  for (const std::string& path : machine.files(log.path())) {
+    const auto inode = machine.file_system().find(path);
+    if (!inode || !path.ends_with(".log")) continue;
+    for (std::uint64_t at = 0; (*inode)->content.read(at, bytes) == bytes.size();) {
+      const auto header = record::parse_header(bytes);
+      if (!header || header->next_offset() > upto) break;  // Zeros may follow the last one.
+      at += header->size();
+      if (header->next_offset() <= log.log_start_offset()) continue;
+      held.push_back({.base = header->base_offset,
+                      .next = header->next_offset(),
+                      .epoch = header->partition_leader_epoch,
+                      .crc = dense ? header->crc : 0});
+    }
+  }
+  return held;
+}
+
+// The scenarios name the topics that are compacted at some time so.
+bool is_ever_compacted(std::string_view topic) {
+  return topic == "__consumer_offsets" || topic == kCompactedTopic;
+}
+
+}  // namespace
+
+ReplicaWatch::ReplicaWatch(const Servers& servers, Problems& problems)
+    : servers_(&servers),
+      problems_(&problems),
+      quorum_("the quorum", problems),
+      seen_(servers.size()) {}
+
+ReplicaLedger& ReplicaWatch::ledger(const base::TopicIdPartition& id, std::string_view topic) {
+  const auto found = partitions_.find(id);
+  if (found != partitions_.end()) return found->second;
+  return partitions_.try_emplace(id, fmt::format("{}-{}", topic, id.partition.value()), *problems_)
+      .first->second;
+}
+
+void ReplicaWatch::mark(std::size_t server, std::string_view name) const {
+  servers_->machine(server).loop(0).mark(name);
+}
+
+std::map<base::TopicIdPartition, ReplicaWatch::Copies> ReplicaWatch::all_copies() const {
+  std::map<base::TopicIdPartition, Copies> all;
+  for (std::size_t server = 0; server < servers_->size(); ++server) {
+    if (!servers_->process(server).serving()) continue;
+    const broker::Broker& broker = servers_->process(server).broker();
+    for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+      const broker::PartitionHost& host = broker.shard(i).partitions();
+      for (const base::TopicIdPartition& id : host.ids()) {
+        const broker::Partition* copy = host.find_awake(id);
+        if (copy == nullptr || copy->replica() == nullptr || copy->log() == nullptr) continue;
+        if (copy->log()->failure() == nullptr) all[id][server] = copy;
+      }
+    }
+  }
+  return all;
+}
+
+void ReplicaWatch::look() {
+  for (std::size_t server = 0; server < servers_->size(); ++server) {
+    const BrokerProcess& process = servers_->process(server);
+    if (!process.has_quorum()) continue;
+    const raft::LeaderAndEpoch known = process.broker().raft().leader_and_epoch();
+    if (known.leader && quorum_.leads(*known.leader, known.epoch)) mark(server, "controller moved");
+    if (process.serving()) look_at_image(server);
+  }
+  for (const auto& [id, copies] : all_copies()) {
+    for (const auto& [server, copy] : copies) {
+      if (!copy->is_leader()) continue;
+      ledger(id, copy->topic().view()).leads(id_of_server(server), copy->replica()->leader_epoch());
+      look_at_leader(*copy, copies);
+    }
+  }
+}
+
+void ReplicaWatch::look_at_image(std::size_t server) {
+  const broker::Broker& broker = servers_->process(server).broker();
+  const auto image = broker.image();
+  if (std::exchange(seen_[server], image) == image) return;
+  const auto [at, fresh] = images_.emplace(broker.image_offset(), image);
+  if (!fresh) {
+    if (*at->second == *image) return;
+    return problems_->add(fmt::format("the metadata of broker {} at offset {} is not the others'",
+                                      server + 1, at->first.value()));
+  }
+  if (images_.size() > kImagesKept) images_.erase(images_.begin());
+  for (const auto& [id, topic] : image->topics()) {
+    for (const auto& [index, partition] : topic->partitions) {
+      if (!partition.has_leader()) continue;
+      ReplicaLedger& log = ledger({id, index}, topic->name.view());
+      if (!log.leads(partition.leader, partition.leader_epoch)) continue;
+      mark(server, "leader moved");
+      if (partition.isr.size() == 1) mark(server, "leader alone in the ISR");
+    }
+  }
+}
+
+// A replica that has heard of later changes may rightly have dropped its log.
+void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies& copies) {
+  const replica::Replica& core = *leader.replica();
+  for (const base::BrokerId member : core.isr()) {
+    const auto copy = copies.find(server_of(member));
+    if (copy == copies.end()) continue;
+    if (copy->second->replica()->partition_epoch() != core.partition_epoch()) continue;
+    ledger(leader.id(), leader.topic().view())
+        .in_sync(member, copy->second->log()->durable_end(), core.high_watermark());
+  }
+}
+
+void ReplicaWatch::compare_logs() {
+  for (const auto& [id, copies] : all_copies()) {
+    for (const auto& [server, copy] : copies) {
+      if (spared_.contains(server)) continue;
+      const storage::Log& log = *copy->log();
+      const bool dense = !is_ever_compacted(copy->topic().view());
+      const base::Offset upto = std::min(log.high_watermark(), log.durable_end());
+      ledger(id, copy->topic().view())
+          .holds(id_of_server(server), batches_on(servers_->machine(server), log, upto, dense),
+                 dense);
+    }
+  }
+}
+
+std::string ReplicaWatch::lagging() const {
+  for (const auto& [id, copies] : all_copies()) {
+    base::Offset end(0);
+    for (const auto& [server, copy] : copies) end = std::max(end, copy->log()->end_offset());
+    for (const auto& [server, copy] : copies) {
+      const storage::Log& log = *copy->log();
+      if (log.durable_end() == end && log.high_watermark() == end) continue;
+      return fmt::format("{}-{} ends at offset {}, and broker {} has it up to {}, committed to {}",
+                         copy->topic().view(), id.partition.value(), end.value(), server + 1,
+                         log.durable_end().value(), log.high_watermark().value());
+    }
+  }
+  return {};
+}
+
+}  // namespace moldau::sim
