@@ -8,9 +8,9 @@
 
 #include "client/admin.h"
 #include "cmd/moldau/bench/bench_load.h"
+#include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/codec_option.h"
-#include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "io/runtime.h"

@@ -6,10 +6,10 @@
 
 #include <fmt/core.h>
 
-#include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/cluster/http_get.h"
-#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/cluster/samples.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
 #include "config/broker_config.h"
 
 namespace moldau::cmd {

@@ -4,9 +4,9 @@
 
 #include "client/group_admin.h"
 #include "cmd/moldau/command.h"
-#include "cmd/moldau/group/group.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/group/group.h"
 
 namespace moldau::cmd {
 namespace {

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/group/group.h"
 #include "cmd/moldau/group/group_changes.h"
 #include "cmd/moldau/group/group_lag.h"
-#include "cmd/moldau/common/output.h"
-#include "cmd/moldau/common/text_escape.h"
 #include "rt/sleep.h"
 
 namespace moldau::cmd {
