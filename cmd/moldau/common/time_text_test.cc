@@ -55,12 +55,12 @@ TEST(TimeText, KnowsNumbersThatLookLikeTimes) {
 
 TEST(TimeText, WhateverItAcceptsIsATimeThatReadsBack) {
   base::Rng rng(1);
-  constexpr std::string_view kLetters = "0123456789-+:.,TZ hms\xff";
+  constexpr std::string_view kTimeLetters = "0123456789-+:.,TZ hms\xff";
   int accepted = 0;
   for (int round = 0; round < 5000; ++round) {
     std::string text = round % 2 == 0 ? "2026-01-31T12:00:00.123+01:00" : "-12h30m";
     const std::size_t at = rng.below(text.size());
-    text.replace(at, rng.below(3), rng.below(3), kLetters[rng.below(kLetters.size())]);
+    text.replace(at, rng.below(3), rng.below(3), kTimeLetters[rng.below(kTimeLetters.size())]);
     const auto time = parse_time(text, kNoon);
     if (!time) continue;
     ++accepted;

@@ -38,11 +38,11 @@ TEST(OffsetsFile, NeverGuessesANumber) {
 
 TEST(OffsetsFile, AnyBytesGiveOffsetsOrAnError) {
   base::Rng rng(1);
-  constexpr std::string_view kLetters = "t09-,;\t\" \r\n\xff\xfe";
+  constexpr std::string_view kFileLetters = "t09-,;\t\" \r\n\xff\xfe";
   for (int round = 0; round < 5000; ++round) {
     std::string text = "\"t\",0,1\r\nu;22;333\n";
     const std::size_t at = rng.below(text.size());
-    text.replace(at, rng.below(4), rng.below(3), kLetters[rng.below(kLetters.size())]);
+    text.replace(at, rng.below(4), rng.below(3), kFileLetters[rng.below(kFileLetters.size())]);
     const std::string result = offsets_or_error(text);
     EXPECT_FALSE(result.empty() || result.contains("=-")) << text;
   }
