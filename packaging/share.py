@@ -77,7 +77,8 @@ def section(command: dict[str, Any]) -> Iterator[str]:
         if option["positional"]:
             name = option["name"].upper() + ("..." if option["many"] else "")
         default = f" (default: {option['default']})" if option["default"] else ""
-        yield from (".TP", rf"\fB{roff(name.rstrip())}\fR", roff(option["help"] + default))
+        tag = roff(name.rstrip()).replace("|", r"|\:")  # A long list of choices may be broken.
+        yield from (".TP", rf"\fB{tag}\fR", roff(option["help"] + default))
     if command["footer"]:
         yield from (".PP", ".nf", *map(roff, command["footer"].splitlines()), ".fi")
 
