@@ -192,6 +192,25 @@ TEST_P(ForeignBatch, IsNeverOverwritten) {
   EXPECT_EQ(world.file("t-0/00000000000000000000.log"), bytes.text());
 }
 
+// Regression (seed 8 of the scenario compaction on three nodes): entries of a region that was long
+// free were replayed, over what compaction or a truncation had made of the log since.
+TEST(Journal, LeavesOutWhatFreedRegionsHadInItsSlots) {
+  Filled filled(40);
+  World& world = filled.world;
+  const auto replayed_after_crash = [&] {
+    world.crash(sim::CrashKind::kProcess);
+    const auto entries = world.start()[0].entries_replayed;
+    filled.log = world.open("t");
+    world.simulation.run_for(5s);  // The adopted regions are freed.
+    return entries;
+  };
+  ASSERT_GT(replayed_after_crash(), 1U);
+  ASSERT_EQ(replayed_after_crash(), 0U);
+  filled.append(1);
+  EXPECT_EQ(replayed_after_crash(), 1U);
+  EXPECT_EQ(filled.log->end_offset(), Offset(21));
+}
+
 TEST(Journal, IsSealedAndEmptyAfterACleanStop) {
   Filled filled(9);
   ASSERT_TRUE(filled.world.stop().has_value());

@@ -164,6 +164,9 @@ rt::Task<Result<void>> Journal::adopt(JournalEvidence evidence, AdoptedRegions a
   ASSERT(found_.has_value());
   header_ = *found_;
   header_.directory_id = options_.directory_id;
+  // Without a live region the entries are numbered from 0 again. Under the same id, those that
+  // earlier regions have left in the slots would pass for later ones.
+  if (adopted.regions.empty()) header_.journal_id = random_id(*loop_);
   std::vector<bool> taken(slot_count_, false);
   for (const auto& [number, slot] : adopted.regions) {
     live_.push_back({.number = number, .slot = slot});
