@@ -1,6 +1,7 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -105,7 +106,11 @@ final class Compacted {
           .forEach((topic, offset) -> lines.add(topic + " begins at " + offset));
     }
     for (String isolation : List.of("read_committed", "read_uncommitted")) {
-      for (ConsumerRecord<String, String> record : Records.read(bootstrap, partitions, isolation)) {
+      List<ConsumerRecord<String, String>> records =
+          new ArrayList<>(Records.read(bootstrap, partitions, isolation));
+      // How topics interleave depends on the size of responses. The sort keeps each one's order.
+      records.sort(Comparator.comparing(ConsumerRecord::topic));
+      for (ConsumerRecord<String, String> record : records) {
         lines.add(String.format("%s %s %d %d %s %s %s", record.topic(), isolation, record.offset(),
             record.timestamp(), record.headers(), record.key(), record.value()));
       }
