@@ -16,7 +16,6 @@ TEST(Admin, TellsTheOffsetsOfPartitionsBesideOneThatIsAway) {
     auto topic = co_await cluster.topic(base::TopicName("t"));
     EXPECT_TRUE(topic);
     topic->partitions[0].leader = base::kNoBroker;
-    topic->partitions[2].leader = base::BrokerId(99);
     auto ranges = co_await Admin(cluster).offsets(*topic);
     co_await cluster.close();
     co_return ranges;
@@ -27,7 +26,24 @@ TEST(Admin, TellsTheOffsetsOfPartitionsBesideOneThatIsAway) {
   EXPECT_EQ(ranges[0].error().message, "t-0 has no leader");
   ASSERT_TRUE(ranges[1]);
   EXPECT_EQ(ranges[1]->latest, base::Offset(0));
-  EXPECT_FALSE(ranges[2]);
+  EXPECT_TRUE(ranges[2]);
+}
+
+TEST(Admin, LooksForALeaderThatHasMoved) {
+  testing::ClientWorld world(60);
+  world.broker.add_topic("t", 1).partitions[0].end = base::Offset(7);
+  const auto run = [](testing::ClientWorld& w) -> rt::Task<std::vector<ClientResult<OffsetRange>>> {
+    Cluster cluster(w.loop, w.options());
+    auto topic = co_await cluster.topic(base::TopicName("t"));
+    EXPECT_TRUE(topic);
+    topic->partitions[0].leader = base::BrokerId(99);
+    auto ranges = co_await Admin(cluster).offsets(*topic);
+    co_await cluster.close();
+    co_return ranges;
+  };
+  const auto ranges = world.run(run(world));
+  ASSERT_TRUE(ranges.at(0));
+  EXPECT_EQ(ranges[0]->latest, base::Offset(7));
 }
 
 TEST(Admin, DeletesRecordsWhereALeaderTakesItAndSaysWhyNotElsewhere) {
