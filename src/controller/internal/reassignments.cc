@@ -67,8 +67,7 @@ Reassigned begin_reassignment(PartitionChange change, const metadata::Partition&
 Reassigned cancel_reassignment(const View& view, const metadata::Topic& topic,
                                base::PartitionIndex index, const metadata::Partition& partition) {
   if (!partition.reassigning()) {
-    return refuse(wire::ErrorCode::kNoReassignmentInProgress,
-                  "No partition reassignment is in progress.");
+    return std::unexpected(ApiError{.code = wire::ErrorCode::kNoReassignmentInProgress});
   }
   Brokers replicas = originals_among(partition.replicas, partition);
   Brokers isr = originals_among(partition.isr, partition);
