@@ -196,6 +196,7 @@ TEST_P(ForeignBatch, IsNeverOverwritten) {
 // free were replayed, over what compaction or a truncation had made of the log since.
 TEST(Journal, LeavesOutWhatFreedRegionsHadInItsSlots) {
   Filled filled(40);
+  filled.append(80);  // Far beyond the block that the one new entry overwrites.
   World& world = filled.world;
   const auto replayed_after_crash = [&] {
     world.crash(sim::CrashKind::kProcess);
@@ -208,7 +209,7 @@ TEST(Journal, LeavesOutWhatFreedRegionsHadInItsSlots) {
   ASSERT_EQ(replayed_after_crash(), 0U);
   filled.append(1);
   EXPECT_EQ(replayed_after_crash(), 1U);
-  EXPECT_EQ(filled.log->end_offset(), Offset(21));
+  EXPECT_EQ(filled.log->end_offset(), Offset(101));
 }
 
 TEST(Journal, IsSealedAndEmptyAfterACleanStop) {
