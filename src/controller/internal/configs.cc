@@ -122,7 +122,9 @@ ApiError check_values(const View& view, const ConfigResource& resource, const Ch
 ApiError check_guarded(const View& view, const ConfigResource& resource, const Changed& changed) {
   if (resource.type != ResourceType::kBroker) return {};
   const auto min_isr = changed.find(std::string(kMinIsr));
-  if (view.image().elr_enabled() && min_isr != changed.end()) {
+  // A broker that is alone has nobody to disagree with. The second one to register unifies it.
+  const bool shared = view.image().elr_enabled() && view.image().brokers().size() > 1;
+  if (shared && min_isr != changed.end()) {
     if (!resource.name.empty()) {
       return invalid("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
     }
@@ -267,7 +269,8 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
     changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
-  if (resource.type == ResourceType::kBroker && view.image().elr_enabled()) {
+  if (resource.type == ResourceType::kBroker && resource.name.empty() &&
+      view.image().elr_enabled()) {
     changed.erase(std::string(kMinIsr));
   }
   for (const auto& config : request.configs) {

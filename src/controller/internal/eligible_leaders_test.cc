@@ -187,6 +187,21 @@ TEST_F(WithoutElrTest, AnUpgradeGivesTheClusterOneMinimum) {
   EXPECT_EQ(controller_.image().configs(kBroker, "").at("min.insync.replicas"), "1");
 }
 
+class SoleBrokerTest : public ReplicatedTest {
+  void SetUp() override {}
+};
+
+// Programs that set up a single node did this before there was ELR.
+TEST_F(SoleBrokerTest, HasAMinimumOfItsOwnUntilASecondBrokerRegisters) {
+  const auto kBroker = metadata::ResourceType::kBroker;
+  ASSERT_EQ(set_feature(metadata::kElrFeature, 1), ErrorCode::kNone);
+  restart(1, {});
+  EXPECT_EQ(set_config("min.insync.replicas", "3", kBroker, "1"), ErrorCode::kNone);
+  restart(2, {});
+  EXPECT_TRUE(controller_.image().configs(kBroker, "1").empty());
+  EXPECT_EQ(set_config("min.insync.replicas", "3", kBroker, "1"), ErrorCode::kInvalidConfig);
+}
+
 TEST_F(WithoutElrTest, AnUpgradeNeedsItsMetadataVersion) {
   append(bootstrap_records({.metadata_version = metadata::metadata_version_of(21)}));
   EXPECT_EQ(set_feature(metadata::kElrFeature, 1), ErrorCode::kInvalidUpdateVersion);
