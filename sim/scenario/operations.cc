@@ -28,7 +28,10 @@ wire::ErrorCode outcome_of(const wire::RemoveRaftVoterResponse& response) {
 
 template <class Response, class Request>
 rt::Task<wire::ErrorCode> ask_controller(const Simulation* world, rt::Loop* loop, Request request) {
-  client::Cluster cluster(*loop, patient_client(*world, "operator"));
+  client::ClusterOptions options = patient_client(*world, "operator");
+  // A forwarded request takes several round trips, over links that a scenario may have clogged.
+  options.channel.request_timeout = std::chrono::seconds(2);
+  client::Cluster cluster(*loop, std::move(options));
   wire::ErrorCode code = wire::ErrorCode::kRequestTimedOut;
   while (wire::is_retriable(code)) {
     const auto response = co_await cluster.call_any<Response>(request, cluster.default_deadline());
