@@ -54,6 +54,7 @@ rt::Task<> BrokerProcess::watch() {
 
 void BrokerProcess::forget() {
   serving_ = false;
+  stopping_ = false;
   scope_.reset();
   watching_.reset();
   broker_.reset();
@@ -72,6 +73,7 @@ void BrokerProcess::restart() {
 
 void BrokerProcess::stop() {
   serving_ = false;
+  stopping_ = true;
   run_task(*world_, node_->loop(0), watching_->stop_and_join());
   run_task(*world_, node_->loop(0), broker_->stop());
   // The objects are gone before the process ends: nothing of them may be left on the loops.

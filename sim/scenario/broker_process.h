@@ -31,6 +31,7 @@ class BrokerProcess {
   // Begins to start it; serving() or failure() tells how that went.
   void start();
   [[nodiscard]] bool serving() const { return serving_; }
+  [[nodiscard]] bool stopping() const { return stopping_; }
   // What the node said when it could not start, or could not go on.
   [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
@@ -61,6 +62,7 @@ class BrokerProcess {
   std::unique_ptr<rt::Scope> scope_;
   std::unique_ptr<rt::Scope> watching_;
   bool serving_ = false;
+  bool stopping_ = false;
   std::optional<std::string> failure_;
 };
 

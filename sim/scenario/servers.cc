@@ -225,9 +225,11 @@ base::Offset Servers::committed() const {
   return end;
 }
 
-// One that does not serve yet catches up before it does.
+// One that does not serve yet catches up before it does. One that shuts down still responds while
+// it waits to hand over, and is waited for until it is gone.
 bool Servers::all_have(base::Offset end) const {
   return std::ranges::all_of(processes_, [end](const auto& one) {
+    if (one->stopping()) return false;
     const bool serves = one->running() && one->broker().serving();
     return !serves || one->broker().raft().told_offset() >= end;
   });
