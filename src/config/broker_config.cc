@@ -342,6 +342,7 @@ LoadedConfig load(const Properties& properties) {
   read_quotas(values, config.quotas);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
+  internal::read_transactions(values, config);
   config.log.topic_defaults = resolve_topic(config.layers, {});
   internal::check_settings(values, config);
 

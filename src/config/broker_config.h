@@ -21,6 +21,7 @@
 #include "config/layers.h"
 #include "config/properties.h"
 #include "config/topic_config.h"
+#include "config/transaction_settings.h"
 
 namespace moldau::config {
 
@@ -266,6 +267,7 @@ struct BrokerConfig {
   ControllerSettings controller;
   GroupSettings groups;
   OffsetsSettings offsets;
+  TransactionSettings transactions;
 
   // Every value as it was set, for DescribeConfigs and for resolving topics.
   Layers layers;

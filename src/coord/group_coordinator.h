@@ -46,6 +46,7 @@
 #include "base/ids.h"
 #include "base/rng.h"
 #include "base/time.h"
+#include "coord/coordinator_core.h"
 #include "wire/delete_groups_request.h"
 #include "wire/delete_groups_response.h"
 #include "wire/describe_groups_request.h"
@@ -100,14 +101,6 @@ struct GroupSettings {
   base::Milliseconds32 commit_timeout{5'000};              // offsets.commit.timeout.ms
 };
 
-struct Moment {
-  base::Instant now;
-  base::Timestamp wall;  // for records
-};
-
-// The driver's name for a request that waits.
-using Token = std::uint64_t;
-
 struct Caller {
   Token token = 0;
   std::int16_t version = 0;  // of the request
@@ -131,33 +124,12 @@ struct Answer {
   Response response;
 };
 
-// A record as it is in a batch. No value: a tombstone.
-struct RecordBytes {
-  base::SharedBytes key;
-  std::optional<base::SharedBytes> value;
-};
-
-struct Append {
-  std::uint64_t batch = 0;  // ascends
-  std::vector<RecordBytes> records;
-};
-
 struct Output {
   std::vector<Answer> answers;
   std::optional<Append> append;
   std::vector<std::string> notes;  // for the log: rebalances, members that failed, and why
   bool group_refused = false;      // because of Caller::groups_full or bytes_left
 };
-
-struct LoadedRecord {
-  RecordBytes record;
-  base::ProducerId producer_id = base::kNoProducerId;  // of its batch
-  bool committed = true;                               // below the high watermark
-};
-// What is not below the high watermark on load is committed as this batch.
-inline constexpr std::uint64_t kLoadedBatch = 0;
-
-struct Tick {};
 
 struct DeletedTopic {
   base::TopicId id;

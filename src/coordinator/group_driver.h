@@ -1,14 +1,10 @@
-// GroupDriver pumps the coordinator of the groups of one partition of __consumer_offsets: loads it
-// when the partition is led here, appends what it decides, tells it what is committed and when its
-// time has come, and brings its answers to who waits. It decides nothing. Steps of one turn of the
-// loop share a batch of the log. A partition that is not led here costs this object only. Lives on
-// the loop of its partition, from GroupHost::hold() to release(). Source: CoordinatorRuntime.java
-// (4.4).
+// GroupDriver runs the coordinator of the groups of one partition of __consumer_offsets on the
+// CoordinatorRuntime: it brings requests to the core, and its answers to who waits. It decides
+// nothing. Lives on the loop of its partition, from GroupHost::hold() to release().
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -20,10 +16,9 @@
 #include "base/ids.h"
 #include "coord/group_coordinator.h"
 #include "coord/refusal.h"
+#include "coordinator/coordinator_runtime.h"
 #include "replication/partition.h"
-#include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "wire/error_code.h"
 
 namespace moldau::broker {
@@ -42,12 +37,9 @@ template <class Request>
 using GroupResponse =
     decltype(coord::refusal(std::declval<const Request&>(), std::int16_t{}, wire::ErrorCode{}));
 
-class GroupDriver final : public PartitionObserver {
+class GroupDriver final : public CoordinatorRuntime {
  public:
   GroupDriver(GroupHost& host, ReplicaManager& replicas, Partition& partition);
-  GroupDriver(const GroupDriver&) = delete;
-  GroupDriver& operator=(const GroupDriver&) = delete;
-  ~GroupDriver();
 
   // Answers when the coordinator does. `terms`: what its step() wants beside the request.
   template <class Request, class... Terms>
@@ -64,18 +56,8 @@ class GroupDriver final : public PartitionObserver {
       std::int32_t partitions) const;
   // True when the step is committed.
   rt::Task<bool> move(coord::MovedOffsets moved, coord::MoveStep step);
-  // Why the groups of a partition that is led here have no coordinator; empty when they have one.
-  [[nodiscard]] const std::string& load_error() const { return load_error_; }
   // Nothing while it leads no groups.
   [[nodiscard]] std::optional<coord::GroupMetrics> metrics() const;
-
-  // Role, leader epoch or high watermark of the partition are others than before. Called in the
-  // middle of its step: takes note and acts on the next turn.
-  void partition_changed() override;
-  // The log has lost records that were not committed. Takes note only, too.
-  void records_lost() override;
-  // Answers everything that waits and ends.
-  rt::Task<> stop();
 
  private:
   // A request that waits; its address is the coordinator's token.
@@ -84,45 +66,30 @@ class GroupDriver final : public PartitionObserver {
     rt::Event done;
     std::optional<coord::Response> response;
   };
-  struct InFlight {
-    std::uint64_t batch = 0;
-    base::Offset end;
-  };
 
-  [[nodiscard]] bool leads() const;
-  // kNone when the coordinator may be asked.
-  [[nodiscard]] wire::ErrorCode refusal_error() const;
-  [[nodiscard]] coord::Moment moment() const;
+  void begin_load() override;
+  [[nodiscard]] std::expected<void, std::string> replay(const coord::LoadedRecord& loaded) override;
+  void replay_marker(base::ProducerId producer_id, bool commit, bool committed) override;
+  void abandon_load() override;
+  void activate() override;
+  void image_changed(const ImagePtr& image) override;
+  void committed(std::uint64_t batch) override;
+  void append_refused(std::uint64_t batch, wire::ErrorCode error) override;
+  [[nodiscard]] base::Instant wake_at() const override;
+  void tick() override;
+  void resign() override;
+
   [[nodiscard]] bool groups_full() const;
   [[nodiscard]] std::size_t bytes_left() const;
   void take(coord::Output output);
   void count_groups();
-  rt::Task<> run();
-  rt::Task<> load();
-  rt::Task<> lead();
-  rt::Task<> write();
-  void write_batch();
-  void settle();
-  void undo_lost();
-  void resign();
 
   GroupHost* host_;
-  ReplicaManager* replicas_;
-  Partition* partition_;
+  std::unique_ptr<coord::GroupCoordinator> loading_core_;
   std::unique_ptr<coord::GroupCoordinator> core_;  // while it leads, once it is loaded
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()
   std::size_t counted_bytes_ = 0;
-  std::string load_error_;
-  bool loading_ = false;
-  bool running_ = false;
-  bool lost_lead_ = false;                 // since run() looked
-  std::optional<base::Offset> lost_from_;  // what the log has lost, until settled
   std::vector<coord::DeletedTopic> deleted_while_loading_;
-  std::deque<coord::Append> unwritten_;
-  std::deque<InFlight> in_flight_;
-  rt::TimedEvent* pause_ = nullptr;  // of run()
-  base::Instant pause_until_ = base::kNever;
-  rt::Scope scope_;  // last: its frames use the members above
 };
 
 template <class Request, class... Terms>
@@ -131,7 +98,7 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
   if (const wire::ErrorCode error = refusal_error(); error != wire::ErrorCode::kNone) {
     co_return coord::refusal(request, caller.version, error);
   }
-  Waiting waiting(scope_.loop());
+  Waiting waiting(loop());
   take(core_->step(coord::Caller{.token = reinterpret_cast<coord::Token>(&waiting),
                                  .version = caller.version,
                                  .client_id = caller.client_id,

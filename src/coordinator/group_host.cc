@@ -9,11 +9,6 @@
 namespace moldau::broker {
 namespace {
 
-// Each holds a buffer of offsets.load.buffer.size.
-constexpr std::size_t kLoadsMax = 4;
-// Lines in half a minute about what groups do: ten thousand may come at once.
-constexpr std::uint32_t kNotesMax = 50;
-
 base::Milliseconds32 short_of(base::Milliseconds64 time) {
   return base::Milliseconds32(static_cast<std::int32_t>(time.count()));
 }
@@ -38,10 +33,9 @@ GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& confi
     : replicas_(&replicas),
       count_(&count),
       settings_(settings_of(config)),
-      compression_{.codec = static_cast<record::Codec>(config.offsets.topic_codec), .level = {}},
-      load_bytes_(static_cast<std::size_t>(config.offsets.load_bytes)),
-      loads_(replicas.loop(), kLoadsMax),
-      notes_log_(replicas.loop(), "groups", kNotesMax),
+      kind_(replicas.loop(), "groups",
+            {.codec = static_cast<record::Codec>(config.offsets.topic_codec), .level = {}},
+            static_cast<std::size_t>(config.offsets.load_bytes)),
       full_log_(replicas.loop(), "groups", 1) {
   replicas.partitions().set_coordinators(kOffsetsTopic, *this);
 }
@@ -70,6 +64,11 @@ rt::Task<> GroupHost::release(Partition& partition) {
   if (driver == nullptr) co_return;
   co_await driver->stop();
   std::erase_if(drivers_, [&](const auto& each) { return each.get() == driver; });
+}
+
+void GroupHost::image_published() {
+  const ImagePtr image = replicas_->image();
+  for (const auto& driver : drivers_) driver->image_published(image);
 }
 
 GroupDriver* GroupHost::find(const base::TopicIdPartition& id) const {

@@ -13,9 +13,7 @@
 #include "coord/group_coordinator.h"
 #include "coordinator/group_count.h"
 #include "coordinator/group_driver.h"
-#include "record/compression.h"
 #include "replication/partition_host.h"
-#include "rt/sync.h"
 #include "rt/task.h"
 #include "server/paced_log.h"
 
@@ -29,6 +27,7 @@ class GroupHost final : public CoordinatorHost {
 
   void hold(Partition& partition) override;
   rt::Task<> release(Partition& partition) override;
+  void image_published() override;
   // Null when this loop does not hold the partition.
   [[nodiscard]] GroupDriver* find(const base::TopicIdPartition& id) const;
   // In the order in which their partitions came.
@@ -38,24 +37,17 @@ class GroupHost final : public CoordinatorHost {
 
   // For the drivers.
   [[nodiscard]] const coord::GroupSettings& settings() const { return settings_; }
-  [[nodiscard]] record::Compression compression() const { return compression_; }
-  [[nodiscard]] std::size_t load_bytes() const { return load_bytes_; }
-  [[nodiscard]] PacedLog& notes_log() { return notes_log_; }
+  [[nodiscard]] CoordinatorKind& kind() { return kind_; }
   // Of all loops.
   [[nodiscard]] GroupCount& count() const { return *count_; }
   // For the log, when a group was refused because of count().
   void tell_full();
-  // So many partitions are read at one time.
-  [[nodiscard]] rt::Semaphore& loads() { return loads_; }
 
  private:
   ReplicaManager* replicas_;
   GroupCount* count_;
   coord::GroupSettings settings_;
-  record::Compression compression_;
-  std::size_t load_bytes_;
-  rt::Semaphore loads_;
-  PacedLog notes_log_;
+  CoordinatorKind kind_;
   PacedLog full_log_;  // its own, so that the notes do not hide it
   std::vector<std::unique_ptr<GroupDriver>> drivers_;
 };

@@ -65,10 +65,11 @@ struct MetadataPublisher::ShardWork {
   PartitionHost::Configs configs;
   std::optional<Quotas::LimitsPtr> quotas;
   bool brokers_changed = false;
+  bool tells_coordinators = false;
 
   [[nodiscard]] bool empty() const {
     return updates.empty() && removals.empty() && deleted_topics.empty() && configs.empty() &&
-           !quotas && !brokers_changed;
+           !quotas && !brokers_changed && !tells_coordinators;
   }
 
   // Clients were writing to these when the node went down: they are waiting for them.
@@ -99,6 +100,7 @@ struct MetadataPublisher::ShardWork {
     }
     if (work.brokers_changed) host.brokers_changed();
     if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
+    if (work.tells_coordinators) host.image_published();
     co_return;
   }
 };
@@ -355,6 +357,7 @@ rt::Task<> MetadataPublisher::apply(Step step) {
   } else {
     collect_changes(step, work);
     for (ShardWork& shard : work) shard.brokers_changed = !step.changes.brokers.empty();
+    for (ShardWork& shard : work) shard.tells_coordinators = !step.changes.empty();
     // The controller wants to know of all partitions where they lie.
     if (assigns_directories(*step.image) && !assigns_directories(*step.before)) {
       collect_all(step, work);

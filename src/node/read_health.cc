@@ -32,9 +32,9 @@ void check_replica_health(const Partition& partition, Health& health) {
   } else if (log != nullptr && log->failure() != nullptr) {
     add(HealthKind::kPartitionReadOnly, log->failure()->message);
   }
-  const auto* groups = static_cast<const GroupDriver*>(partition.observer());
-  if (groups != nullptr && !groups->load_error().empty()) {
-    add(HealthKind::kCoordinatorFailed, groups->load_error());
+  const auto* coordinator = static_cast<const CoordinatorRuntime*>(partition.observer());
+  if (coordinator != nullptr && !coordinator->load_error().empty()) {
+    add(HealthKind::kCoordinatorFailed, coordinator->load_error());
   }
 }
 

@@ -45,6 +45,8 @@ class CoordinatorHost {
   // The partition has come to this loop; release() comes before its end.
   virtual void hold(Partition& partition) = 0;
   virtual rt::Task<> release(Partition& partition) = 0;
+  // Topics, settings, brokers or features have changed.
+  virtual void image_published() = 0;
 
  protected:
   ~CoordinatorHost() = default;
@@ -58,6 +60,10 @@ class PartitionHost {
   // Before the first partition comes.
   void set_coordinators(std::string_view topic, CoordinatorHost& host) {
     coordinators_.emplace(topic, &host);
+  }
+
+  void image_published() {
+    for (const auto& [topic, host] : coordinators_) host->image_published();
   }
 
   // Null when this loop does not hold it. One that rests is woken: its log is being opened.

@@ -53,6 +53,8 @@ class ValuesReader {
   std::set<std::string, std::less<>> reported_;
 };
 
+// After the offsets, whose replication factor is the default.
+void read_transactions(ValuesReader& values, BrokerConfig& config);
 // Listeners, advertised listeners, security protocols, the quorum's addresses.
 void read_listeners(ValuesReader& values, BrokerConfig& config);
 void read_quorum(ValuesReader& values, BrokerConfig& config);

@@ -16,7 +16,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coord/internal/record.h"
-#include "coord/internal/timeline.h"
+#include "coord/timeline.h"
 
 namespace moldau::coord {
 

@@ -1,4 +1,5 @@
-#include "coordinator/load_groups.h"
+// The loop that reads batches, and the replay of each.
+#include "coordinator/load_coordinator.h"
 
 #include <cstdint>
 
@@ -23,7 +24,7 @@ std::unexpected<std::string> unreadable(const record::BatchView& batch, const st
 }
 
 Replayed replay_marker(const record::BatchView& batch, base::Offset high_watermark,
-                       coord::GroupCoordinator& core) {
+                       RecordReplay& core) {
   const auto marker = record::read_end_txn(batch.header(), batch.body());
   if (!marker) return unreadable(batch, marker.error().message);
   if (!*marker) return {};
@@ -33,7 +34,7 @@ Replayed replay_marker(const record::BatchView& batch, base::Offset high_waterma
 }
 
 Replayed replay(const record::BatchView& batch, base::Offset from, base::Offset high_watermark,
-                record::CodecContexts& contexts, coord::GroupCoordinator& core) {
+                record::CodecContexts& contexts, RecordReplay& core) {
   if (batch.header().attributes.control()) return replay_marker(batch, high_watermark, core);
   auto reader = record::RecordReader::open(batch, contexts);
   if (!reader) return unreadable(batch, reader.error().message);
@@ -56,17 +57,17 @@ Replayed replay(const record::BatchView& batch, base::Offset from, base::Offset 
 
 }  // namespace
 
-rt::Task<std::expected<base::Offset, std::string>> load_groups(ReplicaManager& replicas,
-                                                               Partition& partition,
-                                                               coord::GroupCoordinator& core,
-                                                               std::size_t bytes_max) {
-  storage::Log& log = *partition.log();
+rt::Task<std::expected<base::Offset, std::string>> load_coordinator(ReplicaManager* replicas,
+                                                                    Partition* partition,
+                                                                    RecordReplay* core,
+                                                                    std::size_t bytes_max) {
+  storage::Log& log = *partition->log();
   const auto prepared = co_await log.prepare();
   if (!prepared) co_return std::unexpected(prepared.error().message);
-  const base::Offset end = partition.replica()->log_end();
+  const base::Offset end = partition->replica()->log_end();
   base::Offset at = log.log_start_offset();
   std::int32_t in_turn = 0;
-  while (at < end && partition.is_leader()) {
+  while (at < end && partition->is_leader()) {
     const auto read = co_await log.read({.from = at, .upto = end, .bytes_max = bytes_max});
     if (!read) co_return std::unexpected(read.error().message);
     record::BatchIterator batches(read->batches.flatten());
@@ -74,12 +75,12 @@ rt::Task<std::expected<base::Offset, std::string>> load_groups(ReplicaManager& r
       const auto batch = batches.next();
       if (!batch) co_return std::unexpected(batch.error().message);
       if (!*batch) break;
-      CO_TRY(replay(**batch, at, partition.replica()->high_watermark(), replicas.codec_contexts(),
-                    core));
+      CO_TRY(replay(**batch, at, partition->replica()->high_watermark(), replicas->codec_contexts(),
+                    *core));
       in_turn += (*batch)->header().record_count;
       if (in_turn < kRecordsInTurnMax) continue;
       in_turn = 0;
-      co_await rt::sleep_for(replicas.loop(), base::Duration(0));
+      co_await rt::sleep_for(replicas->loop(), base::Duration(0));
     }
     if (read->next_offset <= at) {
       co_return std::unexpected("there is nothing at offset " + std::to_string(at.value()));

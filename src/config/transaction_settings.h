@@ -1,0 +1,24 @@
+// The settings of the transaction coordinator and of __transaction_state. Part of BrokerConfig.
+#pragma once
+
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace moldau::config {
+
+struct TransactionSettings {
+  std::int32_t topic_partitions = 0;
+  // When unset, that of __consumer_offsets; the minimum ISR is then at most that.
+  std::int32_t topic_replication_factor = 0;
+  std::int32_t topic_min_isr = 0;
+  std::int32_t topic_segment_bytes = 0;
+  std::int32_t load_bytes = 0;  // read at a time
+  base::Milliseconds64 timeout_max{0};
+  base::Milliseconds64 id_expiration{0};
+  base::Milliseconds64 abort_check_interval{0};
+  base::Milliseconds64 expiration_check_interval{0};
+  std::int64_t bytes_max = 0;  // of the node: transactional ids and their partitions
+};
+
+}  // namespace moldau::config

@@ -1,0 +1,279 @@
+// The life of a coordinator: one task for each term, which loads, leads and resigns.
+#include "coordinator/coordinator_runtime.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "base/result.h"
+#include "record/builder.h"
+#include "record/control.h"
+#include "replication/replica_manager.h"
+
+namespace moldau::broker {
+namespace {
+
+// Each holds a buffer of CoordinatorKind::load_bytes.
+constexpr std::size_t kLoadsMax = 4;
+// Lines in half a minute about what coordinators do: ten thousand may come at once.
+constexpr std::uint32_t kNotesMax = 50;
+// What a record takes in a batch beside its key and value, at most.
+constexpr std::size_t kRecordOverheadMax = 40;
+
+std::size_t size_of(const coord::Append& append) {
+  std::size_t size = 0;
+  for (const coord::RecordBytes& record : append.records) {
+    size += kRecordOverheadMax + record.key.size() + (record.value ? record.value->size() : 0);
+  }
+  return size;
+}
+
+record::Result<void> add(const coord::Append& append, base::Timestamp now,
+                         record::BatchBuilder& builder) {
+  for (const coord::RecordBytes& record : append.records) {
+    record::NewRecord added{.timestamp = now, .key = record.key.span(), .value = {}, .headers = {}};
+    if (record.value) added.value = record.value->span();
+    TRY(builder.add(added));
+  }
+  return {};
+}
+
+bool shares_a_batch(const coord::Append& append) { return !append.producer && !append.marker; }
+
+}  // namespace
+
+CoordinatorKind::CoordinatorKind(rt::Loop& loop, std::string_view state_name,
+                                 record::Compression codec, std::size_t read_bytes)
+    : name(state_name),
+      compression(codec),
+      load_bytes(read_bytes),
+      loads(loop, kLoadsMax),
+      notes(loop, state_name, kNotesMax) {}
+
+CoordinatorRuntime::CoordinatorRuntime(CoordinatorKind& kind, ReplicaManager& replicas,
+                                       Partition& partition)
+    : kind_(&kind), replicas_(&replicas), partition_(&partition), scope_(replicas.loop()) {
+  partition.set_observer(this);
+}
+
+CoordinatorRuntime::~CoordinatorRuntime() { partition_->set_observer(nullptr); }
+
+rt::Task<> CoordinatorRuntime::stop() { co_await scope_.stop_and_join(); }
+
+rt::Loop& CoordinatorRuntime::loop() const { return replicas_->loop(); }
+
+bool CoordinatorRuntime::leads() const {
+  return !scope_.stop_requested() && !lost_lead_ && partition_->is_leader() &&
+         partition_->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
+}
+
+wire::ErrorCode CoordinatorRuntime::refusal_error() const {
+  if (loading_ || partition_->opening()) return wire::ErrorCode::kCoordinatorLoadInProgress;
+  return active_ ? wire::ErrorCode::kNone : wire::ErrorCode::kNotCoordinator;
+}
+
+coord::Moment CoordinatorRuntime::moment() const {
+  return {.now = loop().now(), .wall = loop().wall_now()};
+}
+
+void CoordinatorRuntime::partition_changed() {
+  lost_lead_ = running_ && !leads();
+  if (pause_ != nullptr) pause_->set();
+  if (running_ || !leads()) return;
+  running_ = true;
+  loading_ = true;
+  scope_.spawn(run());
+}
+
+void CoordinatorRuntime::records_lost() {
+  if (loading_) lost_lead_ = running_;  // They may have been read.
+  lost_from_ = partition_->replica()->log_end();
+  if (pause_ != nullptr) pause_->set();
+}
+
+void CoordinatorRuntime::image_published(const ImagePtr& image) {
+  if (active_) image_changed(image);
+}
+
+void CoordinatorRuntime::submit(std::optional<coord::Append> append) {
+  if (append) unwritten_.push_back(std::move(*append));
+  if (pause_ == nullptr || !active_) return;
+  if (!unwritten_.empty() || wake_at() < pause_until_) pause_->set();
+}
+
+// A task of each term; the partition stays as long as it runs.
+rt::Task<> CoordinatorRuntime::run() {
+  const Partition::Use use(*partition_);
+  do {
+    lost_lead_ = false;
+    co_await load();
+    co_await lead();
+    end_term();
+  } while (std::exchange(lost_lead_, false) && leads());
+  loading_ = false;
+  running_ = false;
+}
+
+// Not active afterwards when the log cannot be read, and so until the partition is elected again:
+// with a record missing, clients would go back to older offsets or epochs.
+rt::Task<> CoordinatorRuntime::load() {
+  loading_ = true;
+  begin_load();
+  const bool may_load = co_await kind_->loads.acquire(1, scope_.token());
+  if (!may_load) {
+    abandon_load();
+    co_return;
+  }
+  const auto loaded = co_await load_coordinator(replicas_, partition_, this, kind_->load_bytes);
+  kind_->loads.release(1);
+  loading_ = false;
+  if (leads() && !loaded) {
+    LOG_ERROR(loop().log(), kind_->name,
+              "the {state} of {topic}-{partition} have no coordinator: {error}; once the log is "
+              "well, restart the node",
+              kind_->name, partition_->topic(), partition_->id().partition, loaded.error());
+    load_error_ = loaded.error();
+  }
+  if (!leads() || !loaded) {
+    abandon_load();
+    co_return;
+  }
+  in_flight_.push_back({.batch = coord::kLoadedBatch, .end = *loaded});
+  active_ = true;
+  activate();
+  image_changed(replicas_->image());
+}
+
+rt::Task<> CoordinatorRuntime::lead() {
+  while (leads()) {
+    if (active_) {
+      co_await write();
+      if (!leads()) co_return;
+      settle();
+      if (!leads()) co_return;
+      if (wake_at() <= loop().now()) tick();
+    }
+    pause_until_ = active_ ? wake_at() : base::kNever;
+    // What was decided just now is written on the next turn, with what comes until then.
+    if (!unwritten_.empty()) pause_until_ = loop().now();
+    rt::TimedEvent pause(loop(), pause_until_);
+    pause_ = &pause;
+    co_await pause.wait(scope_.token());
+    pause_ = nullptr;
+  }
+}
+
+void CoordinatorRuntime::end_term() {
+  if (std::exchange(active_, false)) resign();
+  unwritten_.clear();
+  in_flight_.clear();
+  lost_from_.reset();
+  load_error_.clear();
+}
+
+rt::Task<> CoordinatorRuntime::write() {
+  storage::LogStore& store = replicas_->log_store();
+  while (!unwritten_.empty()) {
+    while (!store.has_room()) {
+      co_await store.room(scope_.token());
+      if (!leads()) co_return;
+    }
+    undo_lost();
+    if (!leads()) co_return;
+    if (!unwritten_.empty()) write_batch();
+  }
+}
+
+void CoordinatorRuntime::write_batch() {
+  std::size_t count = 1;
+  const std::optional<coord::TxnMarker>& marker = unwritten_.front().marker;
+  const Written end = marker ? write_marker_batch(*marker) : write_record_batch(count);
+  if (!end) return refuse_unwritten(end.error());
+  in_flight_.push_back({.batch = unwritten_[count - 1].batch, .end = *end});
+  unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+CoordinatorRuntime::Written CoordinatorRuntime::write_marker_batch(const coord::TxnMarker& marker) {
+  return partition_->append_own(
+      record::end_txn_batch({.committed = marker.commit,
+                             .coordinator_epoch = marker.coordinator_epoch,
+                             .producer_id = marker.producer_id,
+                             .producer_epoch = marker.producer_epoch,
+                             .timestamp = loop().wall_now()}));
+}
+
+// As many of the coordinator's appends as fit into one batch of the log.
+CoordinatorRuntime::Written CoordinatorRuntime::write_record_batch(std::size_t& count) {
+  const auto size_max = static_cast<std::size_t>(partition_->config().message_bytes_max);
+  const base::Timestamp now = loop().wall_now();
+  const coord::Append& first = unwritten_.front();
+  const coord::TxnProducer producer = first.producer.value_or(coord::TxnProducer{});
+  // Nobody checks the sequence; Kafka's coordinators write 0, also without a producer id.
+  record::BatchBuilder builder({.compression = kind_->compression,
+                                .producer_id = producer.id,
+                                .producer_epoch = producer.epoch,
+                                .base_sequence = base::Sequence(0),
+                                .transactional = first.producer.has_value(),
+                                .size_max = size_max});
+  record::Result<void> added = add(first, now, builder);
+  while (added && shares_a_batch(first) && count < unwritten_.size() &&
+         shares_a_batch(unwritten_[count]) &&
+         builder.size() + size_of(unwritten_[count]) <= size_max) {
+    added = add(unwritten_[count], now, builder);
+    ++count;
+  }
+  if (!added) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
+  auto batch = builder.finish(replicas_->codec_contexts());
+  if (!batch) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
+  return partition_->append_own(std::move(*batch));
+}
+
+// What comes after the first rests on it.
+void CoordinatorRuntime::refuse_unwritten(wire::ErrorCode error) {
+  if (error == wire::ErrorCode::kMessageTooLarge) {
+    kind_->notes.write(
+        base::LogLevel::kWarn, "a change of {} bytes is refused: max.message.bytes of {} is {}",
+        {size_of(unwritten_.front()), partition_->topic(), partition_->config().message_bytes_max});
+  }
+  const std::uint64_t refused = unwritten_.front().batch;
+  // One producer's error, which may be fatal, is not for the others: they try again.
+  if (!shares_a_batch(unwritten_.front()) && unwritten_.size() > 1) {
+    const std::uint64_t next = unwritten_[1].batch;
+    append_refused(next, wire::ErrorCode::kNotEnoughReplicas);
+  }
+  unwritten_.clear();
+  append_refused(refused, error);
+}
+
+// The coordinator takes back what it decided on them, as if the log had refused them.
+void CoordinatorRuntime::undo_lost() {
+  if (!lost_from_) return;
+  const base::Offset from = *lost_from_;
+  lost_from_.reset();
+  const auto lost = std::ranges::upper_bound(in_flight_, from, {}, &InFlight::end);
+  if (lost == in_flight_.end()) return;
+  if (lost->batch == coord::kLoadedBatch) {
+    lost_lead_ = true;  // Loaded anew.
+    return;
+  }
+  const std::uint64_t before =
+      lost == in_flight_.begin() ? coord::kLoadedBatch : std::prev(lost)->batch;
+  in_flight_.erase(lost, in_flight_.end());
+  unwritten_.clear();
+  append_refused(before + 1, wire::ErrorCode::kKafkaStorageError);
+}
+
+void CoordinatorRuntime::settle() {
+  undo_lost();
+  const base::Offset committed_end = base::planted(base::PlantedBug::kGroupAnswerBeforeSync)
+                                         ? partition_->log()->end_offset()
+                                         : partition_->replica()->high_watermark();
+  std::optional<std::uint64_t> batch;
+  while (!in_flight_.empty() && in_flight_.front().end <= committed_end) {
+    batch = in_flight_.front().batch;
+    in_flight_.pop_front();
+  }
+  if (batch) committed(*batch);
+}
+
+}  // namespace moldau::broker
