@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "apis/txn_verifier.h"
 #include "coordinator/group_host.h"
 #include "replication/replica_manager.h"
 #include "server/authorizer.h"
@@ -36,6 +37,7 @@ class ApiContext : public Processor {
   // Valid once storage is open.
   [[nodiscard]] storage::LogStore& log_store() const { return replicas_->log_store(); }
   [[nodiscard]] GroupHost& groups() { return *groups_; }
+  [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
   // For what admin requests change.
   [[nodiscard]] PacedLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
@@ -47,6 +49,7 @@ class ApiContext : public Processor {
   GroupHost* groups_;
   PacedLog admin_log_;
   PacedLog purge_log_;
+  TxnVerifier txn_verifier_{*this, loop()};
 };
 
 }  // namespace moldau::broker

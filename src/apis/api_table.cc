@@ -6,6 +6,7 @@
 #include "apis/controller.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
 #include "wire/produce_request.h"
 
@@ -94,6 +95,8 @@ constexpr auto kRows = std::to_array<Api>({
               &handle_init_producer_id>(),
     by_broker<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse,
               &handle_offset_for_leader_epoch>(),
+    by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
+              &handle_write_txn_markers>(),
     row<wire::DescribeConfigsRequest>(&serve_describe_configs, &serve_describe_configs),
     row<wire::AlterConfigsRequest>(&serve_alter_configs,
                                    admin<wire::AlterConfigsRequest>().on_controller),

@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
+#include "apis/txn_verifier.h"
 #include "base/endian.h"
 #include "record/batch.h"
 #include "replication/route.h"
@@ -26,6 +27,9 @@ constexpr std::int16_t kProduceByIdVersion = 13;
 constexpr std::int16_t kZstdVersion = 7;
 constexpr std::int16_t kProduceHintVersion = 10;
 constexpr std::int16_t kRecordErrorsVersion = 8;
+constexpr std::int16_t kProduceAbortableVersion = 11;
+// From here on a transactional batch adds its partition to the transaction (KIP-890).
+constexpr std::int16_t kProduceAddsVersion = 12;
 // The one client that may write to internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
 
@@ -34,6 +38,7 @@ struct ProduceItem {
   base::TopicIdPartition id;
   base::SharedBytes records;
   ProduceOutcome outcome;
+  std::unique_ptr<TxnClaim> claim;  // of a transactional batch
 };
 
 // What one loop did for a request.
@@ -49,6 +54,27 @@ rt::Task<> validate_ahead(Partition& partition, base::SharedBytes records, Produ
   ahead.done.set();
 }
 
+// The coordinator's errors would mean something else to a producer. NOT_ENOUGH_REPLICAS makes all
+// clients send the batch again, without asking for metadata first.
+void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition& partition,
+                  ProduceOutcome& outcome) {
+  using wire::ErrorCode;
+  outcome.error = error;
+  if (error == ErrorCode::kNetworkException || error == ErrorCode::kCoordinatorLoadInProgress ||
+      error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kNotCoordinator ||
+      (error == ErrorCode::kConcurrentTransactions && !claim.add)) {
+    outcome.error = ErrorCode::kNotEnoughReplicas;
+    outcome.message = "The transaction's coordinator could not confirm the partition: " +
+                      std::string(name(error));
+  } else if (error == ErrorCode::kInvalidTxnState) {
+    outcome.message = "The partition was not added to the transaction.";
+  }
+  if (const replica::Replica* replica = partition.replica(); replica != nullptr) {
+    outcome.leader = replica->leader();
+    outcome.leader_epoch = replica->leader_epoch();
+  }
+}
+
 // The partitions of one request on one loop, from the tickets to the answers.
 class LoopProduce {
  public:
@@ -59,7 +85,7 @@ class LoopProduce {
         wait_(shard.loop()),
         parked_(items.size()),
         places_(items.size()),
-        validating_(shard.loop()) {
+        aside_(shard.loop()) {
     terms_.arrived = shard.loop().wall_now();
   }
 
@@ -70,6 +96,7 @@ class LoopProduce {
   }
   rt::Task<> finish() {
     if (waits_) co_await produce_the_others();
+    if (aside_.size() > 0) co_await aside_.join();
     if (wait_.parked == 0) co_return;
     const base::Instant appended = shard_.loop().now();
     while (wait_.parked > 0) {
@@ -98,8 +125,33 @@ class LoopProduce {
     }
     parked_[i] = {.wait = &wait_, .outcome = &items_[i].outcome};
     places_[i].use.emplace(*partition);
+    const TxnClaim* claim = items_[i].claim.get();
+    if (claim != nullptr &&
+        (partition->has_line(claim->producer_id) ||
+         !partition->in_transaction(claim->producer_id, claim->producer_epoch))) {
+      aside_.spawn(produce_when_admitted(i, partition, partition->join_line(claim->producer_id)));
+      return;
+    }
     places_[i].partition = partition;
     places_[i].ticket = partition->take_append_ticket();
+  }
+
+  rt::Task<> produce_when_admitted(std::size_t i, Partition* partition, std::uint64_t place) {
+    ProduceItem& item = items_[i];
+    const TxnClaim& claim = *item.claim;
+    co_await partition->wait_in_line(claim.producer_id, place);
+    const TxnAdmission admission = co_await admit_to_transaction(&shard_, claim);
+    if (admission.error == wire::ErrorCode::kNone) {
+      ProduceTerms terms = terms_;
+      terms.arrived = shard_.loop().wall_now();
+      terms.guard = admission.guard;
+      co_await partition->produce(partition->take_append_ticket(),
+                                  {.records = std::move(item.records)}, terms, parked_[i]);
+    } else {
+      refuse_claim(admission.error, claim, *partition, item.outcome);
+    }
+    partition->leave_line(claim.producer_id);
+    places_[i].use.reset();
   }
 
   void leave(Place& place) {
@@ -120,7 +172,7 @@ class LoopProduce {
     }
     if (place.partition->validates_off_loop(records)) {
       place.ahead = std::make_unique<ValidationAhead>(shard_.loop());
-      validating_.spawn(validate_ahead(*place.partition, std::move(records), terms_, *place.ahead));
+      aside_.spawn(validate_ahead(*place.partition, std::move(records), terms_, *place.ahead));
     }
     return false;
   }
@@ -134,7 +186,6 @@ class LoopProduce {
           terms_, parked_[i]);
       leave(place);
     }
-    co_await validating_.join();
   }
 
   ApiContext& shard_;
@@ -145,7 +196,7 @@ class LoopProduce {
   std::vector<Place> places_;
   bool waits_ = false;
   base::Duration committing_{0};
-  rt::Scope validating_;  // last: its frames use the members above
+  rt::Scope aside_;  // validations and verifications; last: its frames use the members above
 };
 
 rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> items,
@@ -162,18 +213,55 @@ rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> item
   co_return Produced{.items = std::move(items), .busy = busy, .committing = produce.committing()};
 }
 
-// Whether a batch says that it is part of a transaction. Appended without one, it would hold back
-// the last stable offset for good.
-bool has_transactional_records(const wire::ProduceRequest& request) {
-  return std::ranges::any_of(request.topic_data, [](const auto& topic) {
-    return std::ranges::any_of(topic.partition_data, [](const auto& data) {
-      if (!data.records || data.records->size() < record::kBatchHeaderBytes) return false;
-      const base::SharedBytes bytes = data.records->flatten();
-      const auto magic = std::to_integer<std::int8_t>(bytes.data()[record::kMagicPosition]);
-      const auto bits = base::load_be<std::uint16_t>(bytes.data() + record::kAttributesPosition);
-      return magic == record::kMagic2 && record::BatchAttributes{bits}.transactional();
-    });
-  });
+// The header of the batch if it says that it is part of a transaction.
+std::optional<record::BatchHeader> transactional_header(const base::SharedBytes& bytes) {
+  if (bytes.size() < record::kBatchHeaderBytes) return std::nullopt;
+  const auto magic = std::to_integer<std::int8_t>(bytes.data()[record::kMagicPosition]);
+  const auto bits = base::load_be<std::uint16_t>(bytes.data() + record::kAttributesPosition);
+  if (magic != record::kMagic2 || !record::BatchAttributes{bits}.transactional()) {
+    return std::nullopt;
+  }
+  const auto header = record::parse_header(bytes.span());
+  return header ? std::optional(*header) : std::nullopt;
+}
+
+// What is wrong with the transactional batches of a request. As in Kafka, it fails all partitions.
+wire::ErrorCode check_transaction(const ApiContext& shard, const RequestContext& context,
+                                  const wire::ProduceRequest& request) {
+  std::optional<std::pair<base::ProducerId, base::ProducerEpoch>> producer;
+  bool several = false;
+  for (const auto& topic : request.topic_data) {
+    for (const auto& data : topic.partition_data) {
+      if (!data.records) continue;
+      const auto header = transactional_header(data.records->flatten());
+      if (!header) continue;
+      const std::pair own(header->producer_id, header->producer_epoch);
+      several = several || producer.value_or(own) != own;
+      producer = own;
+    }
+  }
+  if (!producer) return wire::ErrorCode::kNone;
+  if (!request.transactional_id ||
+      !shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTransactionalId,
+                                    request.transactional_id->view())) {
+    return wire::ErrorCode::kTransactionalIdAuthorizationFailed;
+  }
+  return several ? wire::ErrorCode::kInvalidProducerIdMapping : wire::ErrorCode::kNone;
+}
+
+// Null for a batch that is not part of a transaction.
+std::unique_ptr<TxnClaim> claim_of(const ProduceItem& item, const base::TopicName& topic,
+                                   const base::TransactionalId& id, std::int16_t version) {
+  const auto header = transactional_header(item.records);
+  if (!header || !header->has_producer_id()) return nullptr;
+  return std::make_unique<TxnClaim>(TxnClaim{.transactional_id = id,
+                                             .producer_id = header->producer_id,
+                                             .producer_epoch = header->producer_epoch,
+                                             .id = item.id,
+                                             .topic = topic,
+                                             .add = version >= kProduceAddsVersion,
+                                             .abortable_known = version >= kProduceAbortableVersion,
+                                             .sequence = header->base_sequence});
 }
 
 // The checks that need no log; kNone sends the partition on its way.
@@ -197,9 +285,6 @@ ProduceOutcome check_request(const RequestContext& context, const wire::ProduceR
     outcome.message = "The topic " + std::string(name) + " is internal: clients may not write it.";
   } else if (request.acks < -1 || request.acks > 1) {
     outcome.error = wire::ErrorCode::kInvalidRequiredAcks;
-  } else if (request.transactional_id) {
-    outcome.error = wire::ErrorCode::kInvalidRequest;
-    outcome.message = "This broker does not serve transactions.";
   }
   return outcome;
 }
@@ -213,12 +298,10 @@ class Plan {
     for (const auto& topic : request.topic_data) partitions += topic.partition_data.size();
     outcomes_.reserve(partitions);
     for (auto& items : by_loop_) items.reserve(partitions / by_loop_.size() + 1);
-    // As Kafka, for all of the request.
-    if (!request.transactional_id && has_transactional_records(request)) {
+    if (const auto error = check_transaction(shard, context, request);
+        error != wire::ErrorCode::kNone) {
       outcomes_.resize(partitions);
-      for (ProduceOutcome& outcome : outcomes_) {
-        outcome.error = wire::ErrorCode::kTransactionalIdAuthorizationFailed;
-      }
+      for (ProduceOutcome& outcome : outcomes_) outcome.error = error;
       return;
     }
     for (const auto& topic : request.topic_data) {
@@ -228,7 +311,10 @@ class Plan {
       const ProduceOutcome request_checked = check_request(
           context, request, found.topic == nullptr ? std::string_view() : found.topic->name.view());
       for (const auto& data : topic.partition_data) {
-        add(found.topic, topic_checked, request_checked, data);
+        ProduceItem* item = add(found.topic, topic_checked, request_checked, data);
+        if (item == nullptr || !request.transactional_id) continue;
+        item->claim =
+            claim_of(*item, found.topic->name, *request.transactional_id, context.api_version);
       }
     }
   }
@@ -254,19 +340,20 @@ class Plan {
   }
 
  private:
-  void add(const metadata::Topic* topic, const ProduceOutcome& topic_checked,
-           const ProduceOutcome& request_checked,
-           const wire::ProduceRequest::PartitionProduceData& data) {
+  // Null when the partition is refused.
+  ProduceItem* add(const metadata::Topic* topic, const ProduceOutcome& topic_checked,
+                   const ProduceOutcome& request_checked,
+                   const wire::ProduceRequest::PartitionProduceData& data) {
     ProduceOutcome& outcome = outcomes_.emplace_back(topic_checked);
-    if (outcome.error != wire::ErrorCode::kNone) return;
+    if (outcome.error != wire::ErrorCode::kNone) return nullptr;
     const metadata::Partition* partition = topic->partitions.find(data.index);
     if (partition == nullptr) {
       outcome.error = wire::ErrorCode::kUnknownTopicOrPartition;
-      return;
+      return nullptr;
     }
     if (request_checked.error != wire::ErrorCode::kNone) {
       outcome = request_checked;
-      return;
+      return nullptr;
     }
     const base::TopicIdPartition id{.topic_id = topic->id, .partition = data.index};
     const Route route = route_of(*partition, id, shard_.node_id(), by_loop_.size());
@@ -275,13 +362,15 @@ class Plan {
       outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
       outcome.leader = partition->leader;
       outcome.leader_epoch = partition->leader_epoch;
-      return;
+      return nullptr;
     }
     by_loop_[here->loop].push_back(
         {.position = outcomes_.size() - 1,
          .id = id,
          .records = data.records ? data.records->flatten() : base::SharedBytes{},
-         .outcome = {}});
+         .outcome = {},
+         .claim = nullptr});
+    return &by_loop_[here->loop].back();
   }
 
   ApiContext& shard_;

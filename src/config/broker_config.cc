@@ -229,6 +229,8 @@ void read_replication(ValuesReader& values, ReplicationSettings& replication,
   replication.rack_aware_reads = values.maybe_text("replica.selector.class") ==
                                  "org.apache.kafka.common.replica.RackAwareReplicaSelector";
   replication.controlled_shutdown = values.boolean("controlled.shutdown.enable");
+  replication.txn_add_backoff = values.milliseconds("add.partitions.to.txn.retry.backoff.ms");
+  replication.txn_add_patience = values.milliseconds("add.partitions.to.txn.retry.backoff.max.ms");
   fetch.bytes_max = values.int32("fetch.max.bytes");
   fetch.session_slots_max = values.int32("max.incremental.fetch.session.cache.slots");
   fetch.partitions_in_request_max = values.int32("max.request.partition.size.limit");
@@ -423,6 +425,10 @@ CleanerSettings resolve_cleaner(const Layers& layers) {
   cleaner.io_bytes_per_second = real("log.cleaner.io.max.bytes.per.second");
   cleaner.backoff = Milliseconds64(whole("log.cleaner.backoff.ms"));
   return cleaner;
+}
+
+bool resolve_txn_verification(const Layers& layers) {
+  return value_in_force<bool>(layers, "transaction.partition.verification.enable", true);
 }
 
 std::int64_t resolve_move_rate(const Layers& layers) {

@@ -195,6 +195,9 @@ struct ReplicationSettings {
   std::int32_t fetch_response_bytes_max = 0;
   bool rack_aware_reads = false;  // replica.selector.class
   bool controlled_shutdown = true;
+  // When a partition cannot be added to a transaction because the previous one is still ending.
+  Milliseconds64 txn_add_backoff{0};
+  Milliseconds64 txn_add_patience{0};
 };
 
 struct FetchSettings {
@@ -304,6 +307,8 @@ struct LoadedConfig {
 // value that does not parse counts as not set.
 [[nodiscard]] ConnectionLimits resolve_connections(const Layers& layers);
 [[nodiscard]] Milliseconds64 resolve_slow_request_time(const Layers& layers);
+// The same for transaction.partition.verification.enable.
+[[nodiscard]] bool resolve_txn_verification(const Layers& layers);
 // The same for compaction.
 [[nodiscard]] CleanerSettings resolve_cleaner(const Layers& layers);
 // Bytes a second that moves of replicas between data directories may write.

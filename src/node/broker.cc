@@ -80,6 +80,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
     Shard& shard =
         *shards_.emplace_back(std::make_unique<Shard>(*this, *loop, network, group_count_));
     shard.slow_requests().set_threshold(config_.slow_request_time);
+    shard.txn_verifier().set_enabled(config::resolve_txn_verification(config_.layers));
     processors_.push_back(&shard);
     shards.push_back(shard.listeners());
     quotas.push_back(&shard.quotas());
@@ -468,6 +469,8 @@ void Broker::follow_configs(const config::Layers& layers) {
   throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
   const auto slow = config::resolve_slow_request_time(layers);
   for (const auto& shard : shards_) shard->slow_requests().set_threshold(slow);
+  const bool verifies = config::resolve_txn_verification(layers);
+  for (const auto& shard : shards_) shard->txn_verifier().set_enabled(verifies);
   if (storage_ != nullptr) {
     storage_->set_cleaner(cleaner_options(layers));
     storage_->set_move_rate(config::resolve_move_rate(layers));

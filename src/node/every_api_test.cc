@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "apis/handlers.h"
+#include "apis/txn_markers.h"
 #include "node/node_test.h"
 #include "raft/wire_voters.h"
 #include "wire/envelope_request.h"
@@ -39,6 +40,7 @@ constexpr std::string_view kAdvertised =
     "21 DeleteRecords 0-2 broker\n"
     "22 InitProducerId 0-5 broker\n"
     "23 OffsetForLeaderEpoch 2-4 broker\n"
+    "27 WriteTxnMarkers 1-2 broker\n"
     "32 DescribeConfigs 1-4 broker controller\n"
     "33 AlterConfigs 0-2 broker controller\n"
     "34 AlterReplicaLogDirs 1-2 broker\n"
@@ -351,6 +353,7 @@ void ask_each(Test& test) {
   test.template each<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>();
   test.template each<wire::InitProducerIdRequest, wire::InitProducerIdResponse>();
   test.template each<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>();
+  test.template each<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>();
   test.template each<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>();
   test.template each<wire::AlterConfigsRequest, wire::AlterConfigsResponse>();
   test.template each<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>();

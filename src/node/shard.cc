@@ -11,7 +11,9 @@ Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& networ
       group_host_(replica_manager_, broker.config(), groups) {}
 
 rt::Task<> Shard::stop() {
+  txn_verifier().shut();
   co_await replica_manager_.stop();
+  co_await txn_verifier().stop();
   co_await group_host_.stop();
 }
 

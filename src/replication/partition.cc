@@ -204,6 +204,7 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
+  if (output.role_changed && transactions_ != nullptr) transactions_->verifications.clear();
   if (output.isr_changed && is_leader()) {
     const auto before =
         std::exchange(isr_size_, static_cast<std::uint16_t>(replica_->isr().size()));
@@ -457,8 +458,15 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     return;
   }
   if (!may_append(terms, outcome)) return;
+  const bool verified = is_verified(validation->batch.header, terms.guard);
+  if (verified && overtakes_unverified(validation->batch.header)) {
+    outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;
+    outcome.message = "an earlier batch of the transaction has not been appended";
+    outcome.log_start_offset = log_->log_start_offset();
+    return;
+  }
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
-                                           logstate::AppendOrigin::kClient);
+                                           logstate::AppendOrigin::kClient, verified);
   if (!info) {
     outcome.error = to_wire(info.error().code);
     outcome.message = info.error().message;
@@ -495,12 +503,10 @@ void Partition::park(const storage::AppendInfo& info, const ProduceTerms& terms,
                        now()));
 }
 
-std::expected<base::Offset, wire::ErrorCode> Partition::append_own(record::StoredBatch batch) {
-  ProduceOutcome outcome;
-  if (!may_append({}, outcome)) return std::unexpected(outcome.error);
-  const auto info = log_->append_as_leader(std::move(batch), replica_->leader_epoch(),
-                                           logstate::AppendOrigin::kCoordinator);
-  if (!info) return std::unexpected(to_wire(info.error().code));
+std::expected<base::Offset, wire::ErrorCode> Partition::append_own(record::StoredBatch batch,
+                                                                   const OwnTerms& terms) {
+  const auto info = append_for_coordinator(std::move(batch), terms);
+  if (!info) return std::unexpected(info.error());
   apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
   notify_followers(true);
   return info->last_offset + 1;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "config/topic_config.h"
+#include "logstate/verifications.h"
 #include "metadata/image.h"
 #include "record/compression.h"
 #include "record/validate.h"
@@ -57,6 +59,13 @@ struct ProduceTerms {
   // The wall clock when the tickets were taken: append times follow the order of the tickets,
   // however long a batch is validated.
   base::Timestamp arrived{0};
+  std::uint64_t guard = logstate::kNoGuard;  // for a batch that opens a transaction
+};
+
+// Of a batch that a coordinator appends.
+struct OwnTerms {
+  std::uint64_t guard = logstate::kNoGuard;  // for a batch that opens a transaction
+  std::int16_t transaction_version = 0;      // for a marker
 };
 
 using Validation = std::expected<record::Validated, record::Refusal>;
@@ -232,7 +241,24 @@ class Partition final : public storage::LogListener {
 
   // Appends what this broker itself has decided, at once: all of it is committed when the high
   // watermark has reached the offset that comes back. Only when the log is prepared and has room.
-  [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append_own(record::StoredBatch batch);
+  [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append_own(record::StoredBatch batch,
+                                                                        const OwnTerms& terms = {});
+
+  // --- As the leader, for transactions
+  // Whether the producer's batches continue a transaction that is open here.
+  [[nodiscard]] bool in_transaction(base::ProducerId producer, base::ProducerEpoch epoch) const;
+  // The guard to take before the coordinator is asked. Only when the log is prepared.
+  [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
+      const logstate::TxnOpening& opening);
+  // A batch that waits for its coordinator holds no ticket, or all producers would wait with it.
+  // It keeps its order in a line of its producer, which the producer's later batches have to join.
+  [[nodiscard]] bool has_line(base::ProducerId producer) const;
+  [[nodiscard]] std::uint64_t join_line(base::ProducerId producer);
+  rt::Task<> wait_in_line(base::ProducerId producer, std::uint64_t place);
+  void leave_line(base::ProducerId producer);
+  // As produce() with acks=all. The marker gets this broker's time.
+  rt::Task<> write_marker(record::EndTxnMarker marker, std::int16_t transaction_version,
+                          base::Instant deadline, ParkedProduce* parked);
 
   // Who coordinates the groups of a partition of __consumer_offsets; null for all others.
   [[nodiscard]] PartitionObserver* observer() const { return observer_; }
@@ -295,6 +321,14 @@ class Partition final : public storage::LogListener {
   friend class FetchWatch;
   friend class FollowerWatch;
   struct Ticker;
+  struct Transactions {
+    struct Line {
+      std::uint64_t next = 0;
+      std::uint64_t serving = 0;
+    };
+    logstate::Verifications verifications;
+    std::map<base::ProducerId, Line> lines;
+  };
 
   // Only while the log is open.
   [[nodiscard]] replica::Replica& core() { return replica_.value(); }
@@ -305,6 +339,13 @@ class Partition final : public storage::LogListener {
   void change_fetcher();
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
+
+  // partition_transactions.cc
+  [[nodiscard]] Transactions& transactions();
+  [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
+  [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
+  [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
+      record::StoredBatch batch, const OwnTerms& terms);
 
   // partition_repair.cc
   // Whether the controller can be told that this one replica is offline.
@@ -375,6 +416,7 @@ class Partition final : public storage::LogListener {
   PartitionObserver* observer_ = nullptr;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
+  std::unique_ptr<Transactions> transactions_;  // null until a transaction comes
 };
 
 }  // namespace moldau::broker

@@ -20,6 +20,25 @@ rt::Task<> tell_on_loop0(ReplicationServices* node, base::TopicIdPartition id,
   co_return;
 }
 
+std::optional<rt::Endpoint> inter_broker_endpoint(const ReplicationServices& node,
+                                                  base::BrokerId id) {
+  const ImagePtr image = node.image();
+  const metadata::BrokerRegistration* broker = image->broker(id);
+  if (broker == nullptr || broker->fenced) return std::nullopt;
+  const metadata::Endpoint* found = broker->endpoint(node.config().network.inter_broker_listener);
+  if (found == nullptr) return std::nullopt;
+  return rt::Endpoint{.host = found->host, .port = found->port};
+}
+
+client::ChannelOptions inter_broker_options(const ReplicationServices& node) {
+  const config::BrokerConfig& config = node.config();
+  client::ChannelOptions options;
+  options.client_id = "broker-" + std::to_string(config.node_id.value()) + "-transactions";
+  options.connect_timeout = config.network.connection_setup_timeout;
+  options.request_timeout = config.replication.socket_timeout;
+  return options;
+}
+
 }  // namespace
 
 ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffic& traffic)
@@ -32,6 +51,9 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
           base::Rng(loop.rng().next()),
           static_cast<std::size_t>(node.config().network.answer_bytes_max) / kSessionsPart),
       follower_sessions_(loop.index(), node.loops().size(), base::Rng(loop.rng().next())),
+      brokers_(
+          loop, [this](base::BrokerId id) { return inter_broker_endpoint(*node_, id); },
+          [this] { return inter_broker_options(*node_); }),
       partitions_(*this),
       follower_reads_(*this),
       fetchers_(*this),
@@ -147,6 +169,7 @@ void ReplicaManager::tell_directory(const base::TopicIdPartition& id,
 }
 
 rt::Task<> ReplicaManager::stop() {
+  co_await brokers_.stop();
   co_await partitions_.stop();
   co_await fetchers_.stop();
   co_await alter_partitions_.stop();

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
+#include "peers/broker_channels.h"
 #include "record/compression.h"
 #include "replica/replica.h"
 #include "replication/alter_partition_sender.h"
@@ -38,6 +39,7 @@ class ReplicaManager {
   [[nodiscard]] FollowerSessions& follower_sessions() { return follower_sessions_; }
   [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
   [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
+  [[nodiscard]] BrokerChannels& brokers() { return brokers_; }
   // Whether consumers are sent to a replica in their rack (replica.selector.class).
   [[nodiscard]] bool serves_from_followers() const { return serves_from_followers_; }
   // stop() waits for the task.
@@ -89,6 +91,7 @@ class ReplicaManager {
   FollowerSessions follower_sessions_;
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
+  BrokerChannels brokers_;
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;

@@ -115,11 +115,11 @@ void Log::let_go() {
 void Log::prefetch() const { state_->prefetch(); }
 
 Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::LeaderEpoch leader_epoch,
-                                         logstate::AppendOrigin origin) {
+                                         logstate::AppendOrigin origin, bool verified) {
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
   batch.assign(log.end, leader_epoch);
-  const auto known = log.producer_state().check(batch.header, origin);
+  const auto known = log.producer_state().check(batch.header, origin, verified);
   if (!known) return error(static_cast<ErrorCode>(known.error().code), known.error().message);
   if (known->has_value()) {
     const logstate::BatchMetadata& earlier = **known;

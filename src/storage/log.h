@@ -137,10 +137,12 @@ class Log {
   // A hint that an append follows.
   void prefetch() const;
   // As leader: assigns offsets from end_offset() on and the epoch, checks the producer's sequence
-  // (validation by record::validate comes first). Takes effect at once or not at all.
+  // (validation by record::validate comes first). Takes effect at once or not at all. `verified`:
+  // the batch may open a transaction, or is a marker that has been checked.
   [[nodiscard]] Result<AppendInfo> append_as_leader(record::StoredBatch batch,
                                                     base::LeaderEpoch leader_epoch,
-                                                    logstate::AppendOrigin origin);
+                                                    logstate::AppendOrigin origin,
+                                                    bool verified = false);
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or
   // after end_offset() and grow. The caller has checked the checksums.
   [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches);
