@@ -65,6 +65,8 @@ struct DiskOptions {
   std::optional<std::uint64_t> capacity_bytes;
   // The file system takes direct writes; else they go through the page cache and are synced.
   bool direct_writes = true;
+  // Off by default: here damage shows at once, also in what a real page cache would have kept.
+  bool maps_cached = false;
   // A read or write finishes within the call this often, in percent (as the page cache allows).
   std::uint32_t immediate_percent = 50;
   Delay write{std::chrono::microseconds(2), std::chrono::microseconds(50), 200,

@@ -17,8 +17,11 @@ Block* Block::allocate(std::size_t capacity) {
   return block;
 }
 
+static Mapping*& mapping_of(Block& block) { return *reinterpret_cast<Mapping**>(block.data()); }
+
 void Block::release() {
   if (references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+  if (mapped) delete mapping_of(*this);
   this->~Block();
   std::free(this);
 }
@@ -29,6 +32,19 @@ SharedBytes SharedBytes::copy_of(Bytes bytes) {
   ByteBuffer buffer(bytes.size());
   buffer.append(bytes);
   return buffer.freeze();
+}
+
+SharedBytes SharedBytes::of_mapping(std::unique_ptr<Mapping> mapping) {
+  const Bytes bytes = mapping->bytes();
+  auto* block = internal::Block::allocate(sizeof(void*));
+  block->mapped = true;
+  block->capacity = bytes.size();
+  internal::mapping_of(*block) = mapping.release();
+  return {block, bytes.data(), bytes.size()};
+}
+
+const Mapping* SharedBytes::mapping() const {
+  return block_ != nullptr && block_->mapped ? internal::mapping_of(*block_) : nullptr;
 }
 
 SharedBytes SharedBytes::compacted() const {

@@ -28,11 +28,19 @@ using MutableBytes = std::span<std::byte>;
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
+// Memory that is not on the heap, such as pages of a file. It ends with its last slice.
+class Mapping {
+ public:
+  virtual ~Mapping() = default;
+  [[nodiscard]] virtual Bytes bytes() const = 0;
+};
+
 namespace internal {
 
 // Header of a heap block; the bytes follow it.
 struct Block {
   std::atomic<std::uint32_t> references{1};
+  bool mapped = false;  // a pointer to the Mapping that it owns follows in place of the bytes
   std::size_t capacity = 0;
 
   [[nodiscard]] std::byte* data() { return reinterpret_cast<std::byte*>(this + 1); }
@@ -68,6 +76,9 @@ class SharedBytes {
   [[nodiscard]] static SharedBytes copy_of(std::string_view text) {
     return copy_of(as_bytes(text));
   }
+  [[nodiscard]] static SharedBytes of_mapping(std::unique_ptr<Mapping> mapping);
+  // Null for bytes on the heap.
+  [[nodiscard]] const Mapping* mapping() const;
 
   [[nodiscard]] Bytes span() const [[clang::lifetimebound]] { return {data_, size_}; }
   [[nodiscard]] std::string_view text() const [[clang::lifetimebound]] { return as_text(span()); }

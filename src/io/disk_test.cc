@@ -120,6 +120,22 @@ rt::Task<> gather(Runtime& runtime, std::string folder) {
 }
 TEST_P(DiskBackends, ManySlicesAreOneWrite) { run(1, gather); }
 
+rt::Task<> map_what_is_cached(Runtime& runtime, std::string folder) {
+  rt::Disk& disk = runtime.loop(0).disk();
+  const rt::FileRef file = co_await open(runtime.loop(0), folder + "/f");
+  CO_ASSERT(file != nullptr);
+  const std::vector<std::byte> all = pattern(100'000);
+  EXPECT_TRUE((co_await disk.write_at(file, 0, base::Bytes(all))).has_value());
+  const base::SharedBytes mapped = disk.map_cached({file, 5'001, 90'000});
+  CO_ASSERT(mapped.mapping() != nullptr);
+  EXPECT_TRUE(std::ranges::equal(mapped.span(), base::Bytes(all).subspan(5'001, 90'000)));
+  const base::SharedBytes part = mapped.slice(10, 20);
+  EXPECT_EQ(static_cast<const rt::FileMapping*>(part.mapping())->range_of(part.span()).position,
+            5'011U);
+  EXPECT_TRUE(disk.map_cached({file, 90'000, 90'000}).empty()) << "no pages lie behind the end";
+}
+TEST_P(DiskBackends, WhatIsCachedIsMapped) { run(1, map_what_is_cached); }
+
 // In order, at any length; and once where something else stands already.
 rt::Task<> write_directly(Runtime& runtime, std::string folder) {
   rt::Loop& loop = runtime.loop(0);

@@ -532,7 +532,8 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
   return storage::ReadRequest{.from = terms.position.fetch_offset,
                               .upto = outcome.decision.upto,
                               .bytes_max = terms.bytes_max,
-                              .at_least_one_batch = terms.at_least_one_batch};
+                              .at_least_one_batch = terms.at_least_one_batch,
+                              .mapped_upto = outcome.decision.high_watermark};
 }
 
 void Partition::count_refused_append() {

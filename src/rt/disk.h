@@ -77,6 +77,21 @@ struct FileRange {
   std::uint64_t position = 0;
   std::uint64_t length = 0;
 };
+// Part of a file in the page cache: every base::Mapping is one of these.
+class FileMapping : public base::Mapping {
+ public:
+  FileMapping(FileRef file, std::uint64_t position) : file_(std::move(file)), position_(position) {}
+  // Where a slice of this mapping lies.
+  [[nodiscard]] FileRange range_of(base::Bytes slice) const {
+    return {.file = file_,
+            .position = position_ + static_cast<std::uint64_t>(slice.data() - bytes().data()),
+            .length = slice.size()};
+  }
+
+ private:
+  FileRef file_;
+  std::uint64_t position_;
+};
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;  // for this process
@@ -173,6 +188,9 @@ class Disk {
   DiskAwait read_at(FileRef file, std::uint64_t position, base::MutableBytes into) {
     return {*this, std::move(file), position, into};
   }
+  // The range without a copy, if the page cache has all of it; else empty. It is meant for
+  // Connection::send_file(): to read it in this process is fatal once the file was cut short.
+  [[nodiscard]] virtual base::SharedBytes map_cached(const FileRange& range) = 0;
   // Writes all bytes or fails; the file grows as needed.
   DiskAwait write_at(FileRef file, std::uint64_t position, base::Bytes bytes) {
     return {*this, std::move(file), position, bytes};

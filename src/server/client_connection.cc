@@ -263,6 +263,7 @@ rt::Task<> ClientConnection::write_answers() {
 rt::Task<bool> ClientConnection::send_ready() {
   std::array<FrameSize, kAnswersPerSendMax> sizes;
   std::vector<base::Bytes> slices;
+  std::vector<MappedSlice> mapped;
   std::size_t count = 0;
   std::size_t total = 0;
   bool hang_up = false;
@@ -273,13 +274,20 @@ rt::Task<bool> ClientConnection::send_ready() {
     if (slot.answer.frame) {
       base::store_be(sizes[count].data(), static_cast<std::int32_t>(slot.answer.frame->size()));
       slices.emplace_back(sizes[count]);
-      for (const auto& part : slot.answer.frame->parts()) slices.push_back(part.span());
+      for (const auto& part : slot.answer.frame->parts()) {
+        if (const auto* mapping = static_cast<const rt::FileMapping*>(part.mapping())) {
+          mapped.push_back({.index = slices.size(), .range = mapping->range_of(part.span())});
+        }
+        slices.push_back(part.span());
+      }
       total += sizes[count].size() + slot.answer.frame->size();
     }
     ++count;
   }
   sending_ = true;
-  if (total > piece_bytes(processor_->answer_budget())) {
+  if (!mapped.empty()) {
+    if (!co_await send_with_files(slices, std::move(mapped))) co_return false;
+  } else if (total > piece_bytes(processor_->answer_budget())) {
     if (!co_await send_in_pieces(slices)) co_return false;
   } else if (!slices.empty()) {
     if (!co_await connection_->send(slices)) co_return false;
@@ -297,6 +305,23 @@ rt::Task<bool> ClientConnection::send_ready() {
   }
   changed_.notify_all();
   co_return !hang_up;
+}
+
+rt::Task<bool> ClientConnection::send_with_files(std::span<const base::Bytes> slices,
+                                                 std::vector<MappedSlice> mapped) {
+  std::size_t next = 0;
+  for (auto& [index, range] : mapped) {
+    if (!co_await send_in_pieces(slices.subspan(next, index - next))) co_return false;
+    next = index + 1;
+    while (range.length > 0) {
+      const std::size_t piece = std::min(range.length, piece_bytes(processor_->answer_budget()));
+      if (!co_await connection_->send_file(range.file, range.position, piece)) co_return false;
+      sent_bytes_ += piece;
+      range.position += piece;
+      range.length -= piece;
+    }
+  }
+  co_return co_await send_in_pieces(slices.subspan(next));
 }
 
 rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> slices) {

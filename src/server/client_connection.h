@@ -14,6 +14,7 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "base/time.h"
 #include "rt/net.h"
@@ -86,6 +87,13 @@ class ClientConnection {
   [[nodiscard]] bool is_full() const;
   rt::Task<> wait_for_room();
   rt::Task<bool> send_ready();
+  // One of the slices of a send, which goes from its file to the socket.
+  struct MappedSlice {
+    std::size_t index = 0;
+    rt::FileRange range;
+  };
+  rt::Task<bool> send_with_files(std::span<const base::Bytes> slices,
+                                 std::vector<MappedSlice> mapped);
   rt::Task<bool> send_in_pieces(std::span<const base::Bytes> slices);
   void refuse(std::string_view why, std::int64_t detail);
 

@@ -74,6 +74,9 @@ struct ReadRequest {
   std::size_t bytes_max = 0;
   // The first batch is returned whole even when it is larger than bytes_max.
   bool at_least_one_batch = true;
+  // Batches below this may come as a mapping of their file (rt::Disk::map_cached), for a caller who
+  // only sends them. A truncation would change such bytes, so it is the high watermark at most.
+  base::Offset mapped_upto{0};
 };
 struct ReadResult {
   base::ByteChain batches;      // whole batches; the first may begin before `from`

@@ -326,6 +326,21 @@ rt::Task<rt::IoResult<void>> SimDisk::truncate(rt::FileRef file, std::uint64_t s
 }
 
 // The page cache has everything here.
+base::SharedBytes SimDisk::map_cached(const rt::FileRange& range) {
+  struct Copy final : rt::FileMapping {
+    using FileMapping::FileMapping;
+    [[nodiscard]] base::Bytes bytes() const override { return copied; }
+    std::vector<std::byte> copied;
+  };
+  if (!loop_->node().disk_options().maps_cached) return {};
+  auto copy = std::make_unique<Copy>(range.file, range.position);
+  copy->copied.resize(range.length);
+  if (as_sim(range.file).inode().content.read(range.position, copy->copied) < range.length) {
+    return {};
+  }
+  return base::SharedBytes::of_mapping(std::move(copy));
+}
+
 rt::Task<rt::IoResult<void>> SimDisk::rewrite_cached(rt::FileRef file, std::uint64_t position,
                                                      std::uint64_t length) {
   co_await pause(loop_->node().disk_options().metadata);

@@ -20,6 +20,7 @@
 #include "rt/scope.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
+#include "storage/internal/log/checked_spans.h"
 #include "storage/internal/log/committer.h"
 #include "storage/internal/log/log_state.h"
 #include "storage/internal/log/page_window.h"
@@ -121,6 +122,7 @@ struct StoreState {
   TailCache metadata_tail_cache;
   OpenFiles open_files;
   PageWindow page_window;
+  CheckedSpans checked_spans;
   bool forgetting = false;  // a task gives pages back
   std::deque<std::weak_ptr<Segment>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;

@@ -51,7 +51,7 @@ void exchange(LogState& log, const std::vector<SegmentRef>& old, const SegmentRe
     segment->deleted = true;
     log.store->open_files.close(*segment);
   }
-  log.cursors.clear();
+  log.forget_positions();
   ++log.replacements;
 }
 

@@ -161,7 +161,7 @@ void forget_from(LogState& log, base::Offset offset) {
   log.tail_cache().drop_from(log, offset);
   log.next_to_write = log.tail().end_number();
   log.lower_end(offset);
-  log.cursors.clear();
+  log.forget_positions();
   if (log.epochs.truncate_from_end(offset)) ++log.epochs_version;
 }
 
@@ -217,7 +217,7 @@ rt::Task<Result<void>> restart_files(LogState& log, base::Offset offset) {
   log.next_to_write = log.tail().end_number();
   log.log_start = offset;
   log.restart_offsets(offset);
-  log.cursors.clear();
+  log.forget_positions();
   log.epochs.clear();
   ++log.epochs_version;
   log.producer_state().clear(offset);

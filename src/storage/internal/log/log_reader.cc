@@ -27,6 +27,8 @@ constexpr std::size_t kIndexSlackBytes = 16384;
 constexpr std::size_t kHeadersBytes = 4096;
 // What is checked on the loop; more would keep others waiting.
 constexpr std::size_t kCheckedAtOnceBytes = std::size_t{2} << 20;
+// Less is cheaper to copy than to map.
+constexpr std::size_t kMappedBytesMin = std::size_t{64} << 10;
 
 Error out_of_range(const LogState& log, base::Offset offset) {
   return error(ErrorCode::kOffsetOutOfRange, "offset " + std::to_string(offset.value()) + " of " +
@@ -66,6 +68,7 @@ struct Slice {
   base::Offset passed{0};    // where the batch before that position ends
   std::size_t wanted = 0;    // size of the first batch, when it is not whole in what was read
   bool reached_end = false;  // every batch that was read lies before the wanted offset
+  std::vector<CheckedSpan> spans;  // of `batches`
 };
 
 struct SliceFault {
@@ -134,6 +137,7 @@ class SliceCut {
       done_ = found_;
       return found_ ? std::string() : whole.error().message;
     }
+    add_to_spans(header, at);
     if (!found_) from_ = at;
     found_ = true;
     upto_ = batches_.position();
@@ -141,6 +145,18 @@ class SliceCut {
     slice_.passed = slice_.next_offset;
     slice_.next_position = start_.position + upto_;
     return {};
+  }
+
+  void add_to_spans(const record::BatchHeader& header, std::size_t at) {
+    const bool begins = !found_ || slice_.spans.back().bytes >= CheckedSpans::kSpanBytes;
+    if (begins) {
+      slice_.spans.push_back({.from = std::min(slice_.next_offset, header.base_offset),
+                              .position = start_.position + at});
+    }
+    CheckedSpan& span = slice_.spans.back();
+    span.upto = header.next_offset();
+    span.bytes += batches_.position() - at;
+    span.single = begins;
   }
 
   // Of a batch that is not whole in what was read the offset may be, which the one before must fit.
@@ -230,6 +246,63 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   }
 }
 
+// The answer from batches that were checked before; nothing when the file has to be read.
+std::optional<ReadResult> read_checked(LogState& log, Segment& segment, const CheckedSpan& first,
+                                       const ReadRequest& request) {
+  const base::Offset upto = std::min(request.upto, request.mapped_upto);
+  if (first.from != request.from || first.upto > upto || segment.file == nullptr) {
+    return std::nullopt;
+  }
+  if (first.bytes > request.bytes_max) {
+    if (!first.single) return std::nullopt;
+    if (!request.at_least_one_batch) return ReadResult{.next_offset = request.from};
+  }
+  const CheckedSpan all = log.store->checked_spans.extended(
+      segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
+  if (all.bytes < kMappedBytesMin) return std::nullopt;
+  base::SharedBytes mapped =
+      disk_of(log).map_cached({.file = segment.file, .position = all.position, .length = all.bytes});
+  if (mapped.empty()) {
+    // The kernel reads ahead, so other spans will come from the disk unchecked too.
+    CheckedSpans::forget(segment);
+    return std::nullopt;
+  }
+  log.store->open_files.touch(segment);
+  return ReadResult{.batches = base::ByteChain(std::move(mapped)), .next_offset = all.upto};
+}
+
+// The same, if a span begins at the offset. Else the request is changed to end where the next span
+// begins, so that the reader's next request finds it.
+std::optional<ReadResult> try_checked(LogState& log, Segment& segment, ReadRequest& request) {
+  if (request.from >= request.mapped_upto) return std::nullopt;
+  CheckedSpans& spans = log.store->checked_spans;
+  spans.expire(log.store->loop->now());
+  const auto next = spans.first_from(segment, request.from);
+  if (!next) return std::nullopt;
+  if (next->from > request.from && log.dense() && request.bytes_max >= CheckedSpans::kSpanBytes) {
+    request.upto = std::min(request.upto, next->from);
+  }
+  return read_checked(log, segment, *next, request);
+}
+
+// What was just read and checked: as a mapping where that is allowed, which saves the copy into the
+// socket.
+ReadResult result_of(LogState& log, Segment& segment, const Slice& slice,
+                     const ReadRequest& request) {
+  log.store->stats.bytes_checked += slice.batches.size();
+  base::SharedBytes batches;
+  if (slice.batches.size() >= kMappedBytesMin && slice.next_offset <= request.mapped_upto) {
+    log.store->checked_spans.add(segment, slice.spans, log.store->loop->now());
+    if (segment.file != nullptr) {
+      batches = disk_of(log).map_cached({.file = segment.file,
+                                         .position = slice.spans.front().position,
+                                         .length = slice.batches.size()});
+    }
+  }
+  return {.batches = base::ByteChain(batches.empty() ? slice.batches : batches),
+          .next_offset = slice.next_offset};
+}
+
 using FoundHeader = std::optional<record::BatchHeader>;
 
 // Nothing when the segment has no batch that ends at or after `offset`. Means nothing as above.
@@ -290,8 +363,14 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       co_return std::move(*cached);
     SegmentRef segment = log.segment_for(request.from);
     if (segment == nullptr) segment = log.segments.front();
+    ReadRequest part = request;
+    if (auto checked = try_checked(log, *segment, part)) {
+      ++log.store->stats.reads_disk;
+      log.last_disk_read = log.store->loop->now();
+      co_return std::move(*checked);
+    }
     const std::uint64_t truncations = log.truncations;
-    const auto slice = co_await read_segment(log, segment, request);
+    const auto slice = co_await read_segment(log, segment, part);
     if (truncations != log.truncations || segment->deleted) continue;  // Look again.
     if (!slice) {
       if (co_await mending.helps(slice.error().code)) continue;
@@ -321,9 +400,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .segment_base = segment->base_offset,
                          .position = slice->next_position,
                          .passed = slice->passed});
-    ReadResult result{.next_offset = slice->next_offset};
-    result.batches.append(slice->batches);
-    co_return std::move(result);
+    co_return result_of(log, *segment, *slice, request);
   }
 }
 

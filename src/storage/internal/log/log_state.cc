@@ -215,6 +215,11 @@ void LogState::unload() {
   prepared = false;
 }
 
+void LogState::forget_positions() {
+  cursors.clear();
+  for (const SegmentRef& segment : segments) CheckedSpans::forget(*segment);
+}
+
 void LogState::remember_cursor(const ReadCursor& cursor) {
   if (cursors.size() < kCursorsMax) {
     cursors.push_back(cursor);

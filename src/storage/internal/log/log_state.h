@@ -117,6 +117,8 @@ struct LogState : TailOwner {
   void drop_failed_tail();
   void wake() { changed.notify_all(); }
   void remember_cursor(const ReadCursor& cursor);
+  // The files change: what readers have learned of the places of batches holds no more.
+  void forget_positions();
   // Every offset is in the log, since no compaction has made gaps.
   [[nodiscard]] bool dense() const {
     return !is_metadata && !has_gaps && cleaned_upto < base::Offset(0) && !options->cleanup_compact;

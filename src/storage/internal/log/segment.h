@@ -53,6 +53,7 @@ struct Segment {
   bool index_loaded = false;              // `index` is what the files say, and goes on from there
   bool index_dirty = false;  // the index files are behind `index`, or lack its last time entry
   std::optional<base::Instant> found_whole;  // when all of its file was checked last
+  std::uint64_t checked_as = 0;              // its number in CheckedSpans; 0: it has none there
   std::size_t offsets_saved = 0;
   std::size_t times_saved = 0;
   SegmentIndex index;

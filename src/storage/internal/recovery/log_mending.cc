@@ -119,6 +119,7 @@ rt::Task<Result<void>> load_mended(LogState& log, FoundPartition found, bool cle
 std::unexpected<Error> note_damage(LogState& log, const SegmentRef& segment, std::uint64_t position,
                                    std::string_view fault) {
   log.damaged = segment;
+  CheckedSpans::forget(*segment);
   log.store->loop->mark("damaged segment");
   return damage_error(log.file_path(segment->base_offset, kLogSuffix), position, fault);
 }
@@ -170,7 +171,7 @@ rt::Task<Result<void>> mend_finished(LogState& log, SegmentRef segment) {
   if (segment->has_txn_index && !co_await read_txn_index(log, segment)) {
     CO_TRY(co_await rebuild_txn_index(log, segment));
   }
-  log.cursors.clear();
+  log.forget_positions();
   segment->found_whole = log.store->loop->now();
   co_return Result<void>();
 }
