@@ -1,6 +1,7 @@
 // Fetch by consumers: one call to each loop that holds some of the partitions, all at the same time
 // (fetch_poll.h). The first loop to return ends the poll; the others are then told to return what
-// they have. On a loop, partitions are read in the order of the request or session.
+// they have. On a loop, partitions are read in the order of the request or session. The
+// quiet partitions of a session are left out; when one of them changes, the fetch begins again.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -36,6 +37,8 @@ struct FetchAnswer {
   base::TopicName topic;
   base::TopicId topic_id;
   PartitionData data;
+  // Of a partition that a loop has read to its end.
+  std::optional<std::pair<base::TopicIdPartition, std::size_t>> at_end_on;
 };
 
 // The partitions of one loop.
@@ -54,7 +57,7 @@ rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
 class FetchOperation {
  public:
   FetchOperation(ApiContext& shard, const RequestContext& context,
-                 const wire::FetchRequest& request, FetchPlan plan)
+                 const wire::FetchRequest& request, FetchPlan plan, base::Instant began)
       : shard_(shard), token_(context.peer_gone), plan_(std::move(plan)), first_(shard.loop()) {
     const auto max_of_config = static_cast<std::size_t>(shard.broker().config().fetch.bytes_max);
     bytes_max_ = std::min(static_cast<std::size_t>(std::max(request.max_bytes, 0)), max_of_config);
@@ -69,9 +72,10 @@ class FetchOperation {
     for (const FetchTarget& target : plan_.targets) {
       failed = !resolve(*image, context, target) || failed;
     }
+    for (const auto& [loop, partitions] : plan_.quiet) group_of(loop);
     const auto wait = std::max(request.max_wait_ms, base::Milliseconds32(0));
     const bool waits = !failed && !shard.parks_too_many();
-    deadline_ = waits ? shard.loop().now() + wait : shard.loop().now();
+    deadline_ = waits ? began + wait : shard.loop().now();
     if (!failed && !waits) wait_refused_ = wait;
   }
 
@@ -80,7 +84,8 @@ class FetchOperation {
     auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
-      keep(co_await fetch_here(shard_, std::move(group.items), terms_of(group), poll, token_));
+      keep(group,
+           co_await fetch_here(shard_, std::move(group.items), terms_of(group), poll, token_));
       co_return settle(*poll);
     }
     rt::Scope scope(shard_.loop());
@@ -92,6 +97,22 @@ class FetchOperation {
     co_await scope.join();
     settle(*poll);
     keep_within(bytes_max_);
+  }
+
+  // Tells the session which of its quiet partitions have changed. Returns the plan of another try
+  // when there is nothing to respond with without them.
+  [[nodiscard]] std::optional<FetchPlan> wake_changed() {
+    FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
+    if (session == nullptr || changed_.empty()) return std::nullopt;
+    for (const SessionPlace& place : changed_) session->wake(place);
+    const bool has_response = std::ranges::any_of(items_, [](const FetchAnswer& item) {
+      return item.data.error_code != wire::ErrorCode::kNone ||
+             (item.data.records && !item.data.records->empty());
+    });
+    if (has_response) return std::nullopt;
+    FetchPlan again = std::move(plan_);
+    again.targets = session->targets();
+    return again;
   }
 
   [[nodiscard]] const FetchPlan& plan() const { return plan_; }
@@ -136,9 +157,13 @@ class FetchOperation {
     return refuse(wire::ErrorCode::kNotLeaderOrFollower);
   }
 
+  Group* group_of(std::size_t loop) {
+    const auto group = std::ranges::find(groups_, loop, &Group::loop);
+    return group != groups_.end() ? &*group : &groups_.emplace_back(Group{.loop = loop});
+  }
+
   void add_to_group(std::size_t loop, const FetchTarget& target, const base::TopicIdPartition& id) {
-    auto group = std::ranges::find(groups_, loop, &Group::loop);
-    if (group == groups_.end()) group = groups_.insert(group, {.loop = loop});
+    Group* group = group_of(loop);
     const auto asked = static_cast<std::size_t>(std::max(target.bytes_max, 0));
     group->bytes_asked += asked;
     bytes_asked_ += asked;
@@ -152,26 +177,31 @@ class FetchOperation {
 
   // All loops read at the same time. When the limit of the whole answer is less than what the
   // partitions may bring together, each loop gets its part of it.
-  [[nodiscard]] FetchTerms terms_of(const Group& group) const {
+  [[nodiscard]] FetchTerms terms_of(const Group& group) {
     std::size_t bytes_max = bytes_max_;
     if (bytes_asked_ > bytes_max_) {
       const double part =
           static_cast<double>(group.bytes_asked) / static_cast<double>(bytes_asked_);
       bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_max_) * part);
     }
-    return {.deadline = deadline_,
-            .bytes_max = bytes_max,
-            .committed = committed_,
-            .from_followers = from_followers_,
-            .rack = rack_};
+    FetchTerms terms{.deadline = deadline_,
+                     .bytes_max = bytes_max,
+                     .committed = committed_,
+                     .from_followers = from_followers_,
+                     .rack = rack_};
+    if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
+      terms.lease = plan_.lease;
+      terms.newly_quiet.swap(quiet->second);
+    }
+    return terms;
   }
 
   rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
     ApiContext& target = shard_.broker().shard(group.loop);
     const rt::StopToken token = &target == &shard_ ? token_ : rt::StopToken{};
-    keep(co_await rt::call(
-        shard_.loop(), target.loop(),
-        fetch_here(target, std::move(group.items), terms_of(group), std::move(poll), token)));
+    keep(group, co_await rt::call(shard_.loop(), target.loop(),
+                                  fetch_here(target, std::move(group.items), terms_of(group),
+                                             std::move(poll), token)));
     group.answered = true;
     first_.set();
   }
@@ -201,6 +231,7 @@ class FetchOperation {
       const FetchPoll::Place& place = poll.place(group.loop);
       waited_ = std::max(waited_, place.waited);
       complete = complete || place.complete;
+      changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
     }
     if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
     if (complete || wait_refused_.count() == 0) return;
@@ -208,8 +239,10 @@ class FetchOperation {
     shard_.tell_parks_too_many();
   }
 
-  void keep(std::vector<FetchItem> items) {
+  void keep(const Group& group, std::vector<FetchItem> items) {
     for (FetchItem& item : items) {
+      const bool read_nothing = !item.data.records || item.data.records->empty();
+      if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
       item.data.partition_index = item.id.partition;
       items_[item.position].data = std::move(item.data);
     }
@@ -227,7 +260,8 @@ class FetchOperation {
   std::string rack_;
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items
-  rt::Event first_;            // a loop has answered
+  std::vector<SessionPlace> changed_;
+  rt::Event first_;  // a loop has answered
   base::Duration waited_{0};
   base::Milliseconds32 wait_refused_{0};
   base::Milliseconds32 pause_{0};
@@ -259,7 +293,11 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
     if (context.api_version < kFetchHintVersion) item.data.current_leader = {};
     hints.add(item.data.current_leader.leader_id);
     const bool news = session == nullptr || session->is_news(item.topic, item.topic_id, item.data);
-    if (news) add_to(response, item, std::move(item.data));
+    if (news) {
+      add_to(response, item, std::move(item.data));
+    } else if (item.at_end_on) {
+      session->let_rest(item.topic, item.topic_id, item.at_end_on->first, item.at_end_on->second);
+    }
   }
   response.session_id = incremental;
   if (operation.plan().wants_session) {
@@ -298,9 +336,13 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
   const std::optional<std::int32_t> allowed =
       quotas.enabled() ? quotas.fetch_bytes_max(context) : std::nullopt;
   if (allowed) request.max_bytes = std::min(request.max_bytes, *allowed);
-  FetchOperation operation(shard, context, request, std::move(*plan));
-  co_await operation.run();
-  if (waited != nullptr) *waited += operation.waited();
+  const base::Instant began = shard.loop().now();
+  std::optional<FetchOperation> last;
+  for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
+    co_await last.emplace(shard, context, request, std::move(*next), began).run();
+    if (waited != nullptr) *waited += last->waited();
+  }
+  FetchOperation& operation = *last;
   if (quotas.enabled()) {
     const std::size_t bytes = allowed ? response_bytes(shard, context, operation) : 0;
     response.throttle_time_ms = co_await quotas.pause_after_fetch(context, bytes);

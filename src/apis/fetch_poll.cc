@@ -60,7 +60,27 @@ class LoopReads {
     return true;
   }
 
+  // The quiet partitions of the session; null when it has none on this loop.
+  [[nodiscard]] QuietSlice* watch_quiet() const {
+    if (terms_.lease == nullptr) return nullptr;
+    QuietSlice& slice = shard_.replicas().quiet_partitions().slice_of(terms_.lease);
+    for (const QuietPartition& quiet : terms_.newly_quiet) {
+      Partition* partition = shard_.partitions().find(quiet.id);
+      slice.watch(quiet.place,
+                  partition != nullptr && is_as_told(*partition, quiet) ? partition : nullptr);
+    }
+    return &slice;
+  }
+
  private:
+  [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {
+    return partition.check_read(quiet.current_leader_epoch, leader_only(partition)) ==
+               wire::ErrorCode::kNone &&
+           partition.readable_end(terms_.committed) <= quiet.fetch_offset &&
+           partition.readable_end(false) == quiet.high_watermark &&
+           partition.replica()->log_start() == quiet.log_start_offset;
+  }
+
   [[nodiscard]] bool leader_only(const Partition& partition) const {
     return !terms_.from_followers || !partition.serves_as_follower();
   }
@@ -151,23 +171,27 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
                                             rt::StopToken token) {
   LoopReads reads(shard, items, terms);
   FetchPoll::Place& place = poll->place(shard.loop().index());
+  QuietSlice* quiet = reads.watch_quiet();
   shard.log_store().reader_came();
   for (;;) {
     const std::size_t found = co_await reads.read();
     place.complete = poll->add(found) || reads.urgent();
-    if (place.complete || place.ended) break;
+    if (place.complete || place.ended || (quiet != nullptr && quiet->has_changed())) break;
     if (shard.loop().now() >= terms.deadline) break;
     rt::TimedEvent event(shard.loop(), terms.deadline);
     std::deque<FetchWatch> watches;
     if (!reads.watch(event, watches)) continue;
     place.parked = &event;
     const base::Instant parked_at = shard.loop().now();
+    if (quiet != nullptr) quiet->wait_with(event);
     const bool woken = co_await event.wait(token);
+    if (quiet != nullptr) quiet->stop_waiting(event);
     place.waited += shard.loop().now() - parked_at;
     place.parked = nullptr;
     if (!woken || !event.happened()) break;
   }
   shard.log_store().reader_left();
+  if (quiet != nullptr) place.changed = quiet->take_changed();
   co_return items;
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "replication/fetch_session.h"
 #include "rt/stop.h"
 #include "rt/task.h"
 #include "rt/timed_event.h"
@@ -45,6 +46,9 @@ struct FetchTerms {
   // The consumer may be sent to, and read from, a follower in its rack.
   bool from_followers = false;
   std::string rack;
+  // Of a session with quiet partitions on this loop; a change of one of them ends the wait.
+  QuietLease lease;
+  std::vector<QuietPartition> newly_quiet;
 };
 
 class FetchPoll {
@@ -60,8 +64,9 @@ class FetchPoll {
   struct Place {
     rt::TimedEvent* parked = nullptr;
     bool ended = false;
-    bool complete = false;     // the answer could not wait for more
-    base::Duration waited{0};  // for more
+    bool complete = false;              // the answer could not wait for more
+    base::Duration waited{0};           // for more
+    std::vector<SessionPlace> changed;  // of the session's quiet partitions
   };
   [[nodiscard]] Place& place(std::size_t loop) { return places_[loop]; }
   // On the loop concerned: it shall wait no longer.

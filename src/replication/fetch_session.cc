@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "base/heap_bytes.h"
 
@@ -51,7 +52,8 @@ std::vector<FetchTarget> FetchSession::targets() const {
 std::size_t FetchSession::bytes_of(const base::TopicName& topic) {
   constexpr std::size_t kPartitionBytes =
       base::list_entry_bytes<Entries>() + base::map_entry_bytes<std::map<Key, Entries::iterator>>();
-  return kPartitionBytes + 2 * topic.view().size();  // The entry and its key have the name.
+  // The entry and its key have the name.
+  return kPartitionBytes + 2 * topic.view().size();
 }
 
 FetchSession::Key FetchSession::key_of(const base::TopicName& topic, const base::TopicId& topic_id,
@@ -64,6 +66,7 @@ void FetchSession::put(FetchTarget target) {
   const Key key = key_of(target.topic, target.topic_id, target.partition);
   if (const auto found = by_key_.find(key); found != by_key_.end()) {
     found->second->target = std::move(target);
+    activate(found->second);
     return;
   }
   bytes_ += bytes_of(key.topic);
@@ -76,11 +79,47 @@ void FetchSession::forget(const wire::FetchRequest& request) {
     for (const auto partition : topic.partitions) {
       const auto found = by_key_.find(key_of(topic.topic, topic.topic_id, partition));
       if (found == by_key_.end()) continue;
+      // A loop may still watch it, and would do so for as long as the lease lasts.
+      if (found->second->watched) wake_all();
       bytes_ -= bytes_of(found->first.topic);
       entries_.erase(found->second);
       by_key_.erase(found);
     }
   }
+}
+
+void FetchSession::let_rest(const base::TopicName& topic, const base::TopicId& topic_id,
+                            const base::TopicIdPartition& id, std::size_t loop) {
+  const auto found = by_key_.find(key_of(topic, topic_id, id.partition));
+  if (lease_ == nullptr || found == by_key_.end() || found->second->quiet) return;
+  Entry& entry = *found->second;
+  entry.quiet = true;
+  entry.watched = true;
+  quiet_.splice(quiet_.end(), entries_, found->second);
+  watched_[loop].push_back({.place = found->first,
+                            .id = id,
+                            .current_leader_epoch = entry.target.current_leader_epoch,
+                            .fetch_offset = entry.target.fetch_offset,
+                            .high_watermark = entry.high_watermark,
+                            .log_start_offset = entry.log_start_offset});
+}
+
+void FetchSession::wake(const SessionPlace& place) {
+  const auto found = by_key_.find(place);
+  if (found == by_key_.end()) return;
+  found->second->watched = false;
+  activate(found->second);
+}
+
+void FetchSession::activate(Entries::iterator entry) {
+  if (std::exchange(entry->quiet, false)) entries_.splice(entries_.end(), quiet_, entry);
+}
+
+void FetchSession::wake_all() {
+  entries_.splice(entries_.end(), quiet_);
+  for (Entry& entry : entries_) entry.quiet = entry.watched = false;
+  lease_.reset();
+  watched_.clear();
 }
 
 bool FetchSession::is_news(const base::TopicName& topic, const base::TopicId& topic_id,
@@ -93,6 +132,7 @@ bool FetchSession::is_news(const base::TopicName& topic, const base::TopicId& to
   entry.high_watermark = failed_or_diverged(data) ? base::kNoOffset : data.high_watermark;
   entry.log_start_offset = data.log_start_offset;
   if (data.records && !data.records->empty()) {
+    activate(found->second);  // Another fetch of the session may have let it rest meanwhile.
     entries_.splice(entries_.end(), entries_, found->second);
   }
   return news;
@@ -132,12 +172,22 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
     erase(request.session_id);
     return std::unexpected(wire::ErrorCode::kFetchSessionIdNotFound);
   }
-  if (session->entries_.empty()) {
+  if (session->by_key_.empty()) {
     erase(request.session_id);
     return FetchPlan{};
   }
   session->next_epoch_ = next_session_epoch(session->next_epoch_);
-  return FetchPlan{.targets = session->targets(), .incremental = session->id()};
+  // To gather min_bytes, a fetch has to count what each partition gets while it waits.
+  const bool may_rest = request.min_bytes <= 1 && session->size() >= kQuietSessionPartitionsMin;
+  const bool committed = request.isolation_level != 0;
+  if (session->lease_ != nullptr && (!may_rest || *session->lease_ != committed)) {
+    session->wake_all();
+  }
+  if (may_rest && session->lease_ == nullptr) session->lease_ = std::make_shared<bool>(committed);
+  FetchPlan plan{
+      .targets = session->targets(), .incremental = session->id(), .lease = session->lease_};
+  for (auto& [loop, partitions] : session->watched_) plan.quiet[loop].swap(partitions);
+  return plan;
 }
 
 std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchResponse& response,

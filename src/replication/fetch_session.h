@@ -12,6 +12,7 @@
 #include <expected>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -45,6 +46,33 @@ struct FetchTarget {
   base::Offset known_high_watermark{0x7FFFFFFFFFFFFFFF};  // KIP-1166; the maximum: not told
 };
 
+// A partition as its session knows it.
+struct SessionPlace {
+  base::TopicName topic;  // empty when the session uses ids
+  base::TopicId topic_id;
+  base::PartitionIndex partition;
+  friend auto operator<=>(const SessionPlace&, const SessionPlace&) = default;
+};
+
+// In a smaller session a look at every partition costs less than having them watched.
+inline constexpr std::size_t kQuietSessionPartitionsMin = 16;
+
+// While a session holds its lease, the loops watch its quiet partitions (quiet_partitions.h). The
+// value tells whether they are watched for a reader of committed records.
+using QuietLease = std::shared_ptr<const bool>;
+
+// A partition that had nothing new, and what the client knows of it.
+struct QuietPartition {
+  SessionPlace place;
+  base::TopicIdPartition id;
+  base::LeaderEpoch current_leader_epoch{-1};
+  base::Offset fetch_offset;
+  base::Offset high_watermark;
+  base::Offset log_start_offset;
+};
+// Has each loop that watches for the session, with the partitions that it has yet to hear of.
+using QuietByLoop = std::map<std::size_t, std::vector<QuietPartition>>;
+
 class FetchSession {
  public:
   // A partition of the session and what the client last heard of it.
@@ -52,11 +80,14 @@ class FetchSession {
     FetchTarget target;
     base::Offset high_watermark{-1};
     base::Offset log_start_offset{-1};
+    bool quiet = false;
+    bool watched = false;  // by its loop; a request that names it ends only `quiet`
   };
   using Entries = std::list<Entry>;
 
   [[nodiscard]] std::int32_t id() const { return id_; }
-  [[nodiscard]] std::size_t size() const { return entries_.size(); }
+  [[nodiscard]] std::size_t size() const { return by_key_.size(); }
+  // Of the partitions that are not quiet.
   [[nodiscard]] std::vector<FetchTarget> targets() const;
   // Estimated by the number of its partitions and the length of their names.
   [[nodiscard]] std::size_t memory_bytes() const { return bytes_; }
@@ -69,15 +100,17 @@ class FetchSession {
   [[nodiscard]] bool would_be_news(const base::TopicName& topic, const base::TopicId& topic_id,
                                    const wire::FetchResponse::PartitionData& data) const;
 
+  // The partition, which that loop holds, had nothing new: fetches leave it out until wake().
+  void let_rest(const base::TopicName& topic, const base::TopicId& topic_id,
+                const base::TopicIdPartition& id, std::size_t loop);
+  void wake(const SessionPlace& place);
+
  private:
   friend class FetchSessionCache;
-  struct Key {
-    base::TopicName topic;  // empty when the session uses ids
-    base::TopicId topic_id;
-    base::PartitionIndex partition;
-    friend auto operator<=>(const Key&, const Key&) = default;
-  };
+  using Key = SessionPlace;
 
+  void activate(Entries::iterator entry);
+  void wake_all();
   [[nodiscard]] Key key_of(const base::TopicName& topic, const base::TopicId& topic_id,
                            base::PartitionIndex partition) const;
   [[nodiscard]] static std::size_t bytes_of(const base::TopicName& topic);
@@ -90,6 +123,9 @@ class FetchSession {
   base::Instant last_used_;
   std::size_t bytes_ = 0;
   Entries entries_;
+  Entries quiet_;
+  QuietLease lease_;  // null while no partition may be quiet
+  QuietByLoop watched_;
   std::map<Key, Entries::iterator> by_key_;
 };
 
@@ -101,6 +137,9 @@ struct FetchPlan {
   std::int32_t incremental = 0;
   // A full fetch that asks for a session.
   bool wants_session = false;
+  // With a lease, `targets` lacks the quiet partitions.
+  QuietLease lease;
+  QuietByLoop quiet;
 };
 
 class FetchSessionCache {

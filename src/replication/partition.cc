@@ -258,7 +258,7 @@ void Partition::wake_watches() {
   while (watches_ != nullptr) {
     FetchWatch& watch = *watches_;
     watch.leave();
-    watch.event_->set();
+    watch.woken();
   }
 }
 

@@ -94,12 +94,18 @@ class FetchWatch {
   explicit FetchWatch(rt::TimedEvent& event) : event_(&event) {}
   FetchWatch(const FetchWatch&) = delete;
   FetchWatch& operator=(const FetchWatch&) = delete;
-  ~FetchWatch() { leave(); }
+  virtual ~FetchWatch() { leave(); }
   void leave();
+
+ protected:
+  FetchWatch() = default;
 
  private:
   friend class Partition;
-  rt::TimedEvent* event_;
+  // Called in the middle of the partition's step, after the watch has left.
+  virtual void woken() { event_->set(); }
+
+  rt::TimedEvent* event_ = nullptr;
   Partition* partition_ = nullptr;
   FetchWatch* before_ = nullptr;
   FetchWatch* after_ = nullptr;

@@ -16,6 +16,7 @@
 #include "replication/follower_reads.h"
 #include "replication/follower_sessions.h"
 #include "replication/partition_host.h"
+#include "replication/quiet_partitions.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replication_services.h"
 #include "rt/loop.h"
@@ -37,6 +38,7 @@ class ReplicaManager {
   [[nodiscard]] PartitionHost& partitions() { return partitions_; }
   [[nodiscard]] FetchSessionCache& fetch_sessions() { return fetch_sessions_; }
   [[nodiscard]] FollowerSessions& follower_sessions() { return follower_sessions_; }
+  [[nodiscard]] QuietPartitions& quiet_partitions() { return quiet_partitions_; }
   [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
   [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
   [[nodiscard]] BrokerChannels& brokers() { return brokers_; }
@@ -95,6 +97,7 @@ class ReplicaManager {
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;
+  QuietPartitions quiet_partitions_;
   ReplicaFetchers fetchers_;
   AlterPartitionSender alter_partitions_;
   rt::Scope background_;  // last: its frames use the members above

@@ -65,9 +65,9 @@ struct Slice {
   base::SharedBytes batches;
   base::Offset next_offset{0};
   std::uint64_t next_position = 0;
-  base::Offset passed{0};    // where the batch before that position ends
-  std::size_t wanted = 0;    // size of the first batch, when it is not whole in what was read
-  bool reached_end = false;  // every batch that was read lies before the wanted offset
+  base::Offset passed{0};          // where the batch before that position ends
+  std::size_t wanted = 0;          // size of the first batch, when it is not whole in what was read
+  bool reached_end = false;        // every batch that was read lies before the wanted offset
   std::vector<CheckedSpan> spans;  // of `batches`
 };
 
@@ -260,8 +260,8 @@ std::optional<ReadResult> read_checked(LogState& log, Segment& segment, const Ch
   const CheckedSpan all = log.store->checked_spans.extended(
       segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
   if (all.bytes < kMappedBytesMin) return std::nullopt;
-  base::SharedBytes mapped =
-      disk_of(log).map_cached({.file = segment.file, .position = all.position, .length = all.bytes});
+  base::SharedBytes mapped = disk_of(log).map_cached(
+      {.file = segment.file, .position = all.position, .length = all.bytes});
   if (mapped.empty()) {
     // The kernel reads ahead, so other spans will come from the disk unchecked too.
     CheckedSpans::forget(segment);

@@ -1,8 +1,8 @@
 // Reading batches back: from the tail cache at once, or from a segment file. Only whole batches
 // below the caller's bound are returned, and of those from the disk the checksums were checked,
-// now or lately (checked_spans.h): what is damaged is taken out of the log (log_mending.h), and the read goes on behind it. A read
-// that waited for the disk looks again when the log was truncated or its segment replaced
-// meanwhile.
+// now or lately (checked_spans.h): what is damaged is taken out of the log (log_mending.h), and the
+// read goes on behind it. A read that waited for the disk looks again when the log was truncated or
+// its segment replaced meanwhile.
 #pragma once
 
 #include <optional>
