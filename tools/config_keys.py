@@ -16,6 +16,7 @@ import sys
 # Keys that are read in another way than "field = values.type(key)": what their use looks like.
 READ_OTHERWISE = {
     "advertised.listeners": r"advertised_broker_listeners",
+    "authorizer.class.name": r"access\.acls",
     "broker.id": r"node_id",
     "config.providers": r"resolve_references",
     "controller.listener.names": r"controller_listener_names",
@@ -31,6 +32,7 @@ READ_OTHERWISE = {
     "log.dir": r"log\.dirs",
     "max.compaction.lag.ms": r"segment_time_max",
     "max.connections.per.ip.overrides": r"per_address_overrides",
+    "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
     "moldau.memory.bytes": r"apply_memory_budget",
     "process.roles": r"is_controller",
@@ -38,7 +40,7 @@ READ_OTHERWISE = {
 }
 # What the structs of settings are called where they are used.
 OWNERS = (r"(?:config|config_|config\(\)|network|quorum|metadata_log|log|topics|replication|fetch"
-          r"|controller|groups|offsets|quotas|topic|limits_?|settings|timing|cleaner)")
+          r"|access|controller|groups|offsets|quotas|topic|limits_?|settings|timing|cleaner)")
 ROW = re.compile(r'\{"([a-z0-9.]+)",\s*Type::')
 ASSIGNED = re.compile(r"(?:\w+\.)+(\w+)\s*=\s*[^;]*?\"([a-z0-9.]+)\"")
 READ_INTO = re.compile(r"values\.read(?:_of_broker)?\(\"([a-z0-9.]+)\",\s*topic\.(\w+)\)")

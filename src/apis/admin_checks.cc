@@ -15,7 +15,7 @@ using Type = ResourceType;
 constexpr std::string_view kDenied = "Authorization failed.";
 
 bool may_all(const ApiContext& shard, const RequestContext& context, Operation operation) {
-  return shard.authorizer().authorize(context, operation, Type::kCluster, kClusterResource);
+  return shard.authorizer().allows(context, operation, Type::kCluster, kClusterResource);
 }
 
 // How often each name is in the request, however the request names topics.
@@ -36,11 +36,11 @@ Names names_of(const Request& request) {
 }
 
 void deny(wire::DeleteTopicsResponse& refused, std::optional<base::TopicName> name,
-          const base::TopicId& id) {
+          const base::TopicId& id, ErrorCode error = ErrorCode::kTopicAuthorizationFailed) {
   auto& entry = refused.responses.emplace_back();
   entry.name = std::move(name);
   entry.topic_id = id;
-  entry.error_code = ErrorCode::kTopicAuthorizationFailed;
+  entry.error_code = error;
 }
 
 }  // namespace
@@ -67,7 +67,9 @@ void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::CreateTopicsResponse& response, wire::CreateTopicsResponse refused) {
   for (auto& topic : response.topics) {
     if (topic.error_code != ErrorCode::kNone) continue;
-    if (may(shard, context, Operation::kDescribeConfigs, topic.name)) continue;
+    const std::string_view name = topic.name.view();
+    if (shard.authorizer().allows(context, Operation::kDescribeConfigs, Type::kTopic, name))
+      continue;
     topic.topic_config_error_code = ErrorCode::kTopicAuthorizationFailed;
     topic.num_partitions = -1;
     topic.replication_factor = -1;
@@ -76,7 +78,7 @@ void add_refused(const ApiContext& shard, const RequestContext& context,
   append(response.topics, std::move(refused.topics));
 }
 
-// A topic that may be seen and does not exist is left to the core, which says so.
+// The core gets only what may be deleted: it may know a topic that this image does not have yet.
 wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
                                         wire::DeleteTopicsRequest& request) {
   wire::DeleteTopicsResponse refused;
@@ -87,22 +89,30 @@ wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestCo
   for (const auto& topic : request.topics) {
     if (topic.name && topic.topic_id.is_zero()) names.add(*topic.name);
   }
-  const auto denied = [&](const base::TopicName& name) {
-    if (!may(shard, context, Operation::kDescribe, name)) return true;
-    return image->topic(name.view()) != nullptr && !may(shard, context, Operation::kDelete, name);
-  };
   const auto deny_name = [&](const base::TopicName& name) {
-    if (!names.once(name) || !denied(name)) return false;
-    deny(refused, name, {});
+    if (!names.once(name)) return false;
+    const bool visible = may(shard, context, Operation::kDescribe, name);
+    if (visible && image->topic(name.view()) == nullptr) {
+      deny(refused, name, {}, ErrorCode::kUnknownTopicOrPartition);
+    } else if (visible && may(shard, context, Operation::kDelete, name)) {
+      return false;
+    } else {
+      deny(refused, name, {});
+    }
     return true;
   };
   std::erase_if(request.topic_names, deny_name);
   std::erase_if(request.topics, [&](const auto& topic) {
     if (topic.name) return topic.topic_id.is_zero() && deny_name(*topic.name);
     const metadata::Topic* found = image->topic(topic.topic_id);
-    if (found == nullptr || may(shard, context, Operation::kDelete, found->name)) return false;
+    if (topic.topic_id.is_zero()) return false;  // The core refuses an entry that names nothing.
+    if (found == nullptr) {
+      deny(refused, std::nullopt, topic.topic_id, ErrorCode::kUnknownTopicId);
+      return true;
+    }
+    if (may(shard, context, Operation::kDelete, found->name)) return false;
     // Only who may see the topic learns the name behind the id.
-    const bool visible = may(shard, context, Operation::kDescribe, found->name);
+    const bool visible = may_see(shard, context, found->name);
     deny(refused, visible ? std::optional(found->name) : std::nullopt, topic.topic_id);
     return true;
   });

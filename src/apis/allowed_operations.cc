@@ -10,7 +10,7 @@ std::int32_t allowed_operations(const ApiContext& shard, const RequestContext& c
   for (int operation = 0; operation < 31; ++operation) {
     const std::int32_t bit = 1 << operation;
     if ((all & bit) == 0) continue;
-    if (shard.authorizer().authorize(context, static_cast<Operation>(operation), type, name)) {
+    if (shard.authorizer().allows(context, static_cast<Operation>(operation), type, name)) {
       allowed |= bit;
     }
   }

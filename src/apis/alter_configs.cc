@@ -143,8 +143,13 @@ rt::Task<Verdict> judge_logger(ApiContext& shard, RequestContext context, Increm
                       .refusal = ConfigRefusal{.code = wire::ErrorCode::kClusterAuthorizationFailed,
                                                .message = std::nullopt}};
   }
-  co_return Verdict{.answered = true,
-                    .refusal = co_await alter_log_level(shard, std::move(resource), validate_only)};
+  auto refusal = co_await alter_log_level(shard, resource, validate_only);
+  if (!refusal && !validate_only && !resource.configs.empty()) {
+    shard.audit().change(AuditKind::kChange, context,
+                         "set the log level of node " + resource.resource_name + " to " +
+                             resource.configs.front().value.value_or(""));
+  }
+  co_return Verdict{.answered = true, .refusal = std::move(refusal)};
 }
 
 template <class Resource>

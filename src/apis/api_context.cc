@@ -1,7 +1,10 @@
 #include "apis/api_context.h"
 
+#include <algorithm>
+
 #include "apis/api.h"
 #include "apis/broker_services.h"
+#include "rt/sleep.h"
 
 namespace moldau::broker {
 namespace {
@@ -10,6 +13,20 @@ namespace {
 constexpr std::uint32_t kAdminLinesMax = 100;
 // Of these, about deleted records.
 constexpr std::uint32_t kPurgeLinesMax = 10;
+constexpr base::Duration kAclsWaitMax = std::chrono::seconds(5);
+constexpr base::Duration kAclsLook = std::chrono::milliseconds(10);
+
+// Nodes have to form a quorum before anybody has the ACLs.
+bool is_served_early(const RequestContext& context, const StandardAuthorizer& acls,
+                     const config::AccessSettings& access) {
+  const wire::ApiKey key = context.api_key;
+  if (key == wire::ApiKey::kApiVersions || key == wire::ApiKey::kSaslHandshake ||
+      key == wire::ApiKey::kSaslAuthenticate) {
+    return true;
+  }
+  return acls.is_super_user(context.principal) &&
+         std::ranges::count(access.early_listeners, context.listener->name) > 0;
+}
 
 }  // namespace
 
@@ -19,10 +36,14 @@ ApiContext::ApiContext(BrokerServices& broker, rt::Loop& loop, const SharedNetwo
       broker_(&broker),
       replicas_(replicas),
       groups_(groups),
-      admin_log_(loop, "admin", kAdminLinesMax),
-      purge_log_(loop, "admin", kPurgeLinesMax) {}
+      admin_log_{{loop, "admin", kAdminLinesMax}, &audit(), AuditKind::kChange},
+      purge_log_{{loop, "admin", kPurgeLinesMax}, &audit(), AuditKind::kDeletion} {
+  if (network.config->access.acls) acls_.emplace(broker, loop, audit());
+}
 
-const Authorizer& ApiContext::authorizer() const { return broker_->authorizer(); }
+const Authorizer& ApiContext::authorizer() const {
+  return acls_ ? *acls_ : broker_->authorizer_without_acls();
+}
 
 std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind listener) const {
   const Api* api = find_api(key, listener);
@@ -34,9 +55,31 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
 }
 
 [[clang::coro_wrapper]] rt::Task<Answer> ApiContext::serve_request(Request request) {
+  if (acls_ && !broker_->acls_loaded() &&
+      !is_served_early(request.context, *acls_, broker_->config().access)) [[unlikely]] {
+    return serve_with_acls(std::move(request));
+  }
   const ListenerKind listener = request.context.listener->kind;
   const Api* api = find_api(static_cast<std::int16_t>(request.context.api_key), listener);
   return api->on(listener)(*this, std::move(request));
+}
+
+// A denial would be final for the client, and an Apache Kafka node would exit on it.
+rt::Task<Answer> ApiContext::serve_with_acls(Request request) {
+  const RequestContext& context = request.context;
+  const base::Instant deadline = loop().now() + kAclsWaitMax;
+  while (!broker_->acls_loaded()) {
+    if (loop().now() < deadline && co_await rt::sleep_for(loop(), kAclsLook, context.peer_gone)) {
+      continue;
+    }
+    peer_log().write(base::LogLevel::kWarn,
+                     "closing the connection from {peer}: until the metadata quorum has delivered "
+                     "the ACLs, only super.users are served, and only on early.start.listeners; "
+                     "if {principal} is a node of this cluster, add it to super.users",
+                     {context.peer.to_string(), context.principal.to_string()});
+    co_return Answer{.frame = std::nullopt, .close = true};
+  }
+  co_return co_await serve_request(std::move(request));
 }
 
 }  // namespace moldau::broker

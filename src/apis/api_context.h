@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "apis/standard_authorizer.h"
 #include "apis/txn_verifier.h"
 #include "coordinator/group_host.h"
 #include "replication/replica_manager.h"
@@ -39,17 +40,21 @@ class ApiContext : public Processor {
   [[nodiscard]] GroupHost& groups() { return *groups_; }
   [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
   // For what admin requests change.
-  [[nodiscard]] PacedLog& admin_log() { return admin_log_; }
+  [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
-  [[nodiscard]] PacedLog& purge_log() { return purge_log_; }
+  [[nodiscard]] AdminLog& purge_log() { return purge_log_; }
 
  private:
+  // Holds a request until the ACLs are loaded.
+  rt::Task<Answer> serve_with_acls(Request request);
+
   BrokerServices* broker_;
   ReplicaManager* replicas_;
   GroupHost* groups_;
-  PacedLog admin_log_;
-  PacedLog purge_log_;
   TxnVerifier txn_verifier_{*this, loop()};
+  AdminLog admin_log_;
+  AdminLog purge_log_;
+  std::optional<StandardAuthorizer> acls_;
 };
 
 }  // namespace moldau::broker

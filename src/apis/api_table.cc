@@ -2,12 +2,14 @@
 #include <algorithm>
 #include <array>
 
+#include "apis/acls.h"
 #include "apis/admin_checks.h"
 #include "apis/controller.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
 #include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
+#include "wire/describe_acls_request.h"
 #include "wire/produce_request.h"
 
 namespace moldau::broker {
@@ -97,6 +99,9 @@ constexpr auto kRows = std::to_array<Api>({
               &handle_offset_for_leader_epoch>(),
     by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
               &handle_write_txn_markers>(),
+    row<wire::DescribeAclsRequest>(&serve_describe_acls, &serve_describe_acls),
+    row<wire::CreateAclsRequest>(&forward<wire::CreateAclsRequest>, &serve_create_acls),
+    row<wire::DeleteAclsRequest>(&forward<wire::DeleteAclsRequest>, &serve_delete_acls),
     row<wire::DescribeConfigsRequest>(&serve_describe_configs, &serve_describe_configs),
     row<wire::AlterConfigsRequest>(&serve_alter_configs,
                                    admin<wire::AlterConfigsRequest>().on_controller),

@@ -24,7 +24,10 @@ class BrokerServices : public ReplicationServices {
   // Any loop.
   [[nodiscard]] std::size_t shard_count() const { return loops().size(); }
   [[nodiscard]] virtual ApiContext& shard(std::size_t index) const = 0;
-  [[nodiscard]] virtual const Authorizer& authorizer() const = 0;
+  // Handlers ask ApiContext::authorizer().
+  [[nodiscard]] virtual const Authorizer& authorizer_without_acls() const = 0;
+  // The image has what the cluster had committed when this node started.
+  [[nodiscard]] virtual bool acls_loaded() const = 0;
   [[nodiscard]] virtual const std::string& cluster_id() const = 0;
   [[nodiscard]] virtual base::Offset image_offset() const = 0;
   [[nodiscard]] virtual std::int16_t kraft_level() const = 0;

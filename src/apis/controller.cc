@@ -78,6 +78,10 @@ rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
     co_return envelope_answer(shard, outer, wire::ErrorCode::kClusterAuthorizationFailed,
                               std::nullopt);
   }
+  // Only a node that is not the active controller yet can be without them.
+  if (shard.broker().config().access.acls && !shard.broker().acls_loaded()) {
+    co_return envelope_answer(shard, outer, wire::ErrorCode::kNotController, std::nullopt);
+  }
   const auto principal = decode_principal(envelope.request_principal);
   if (!principal) {
     co_return envelope_answer(shard, outer, wire::ErrorCode::kPrincipalDeserializationFailure,

@@ -112,7 +112,7 @@ rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
       if (!allowed) {
         error = wire::ErrorCode::kTopicAuthorizationFailed;
       } else if (error != wire::ErrorCode::kUnknownTopicOrPartition &&
-                 is_internal_topic(name.view())) {
+                 (is_internal_topic(name.view()) || name.view() == kAuditTopic)) {
         error = wire::ErrorCode::kInvalidTopicException;
       }
       answered.partitions.push_back(deleted_none(index, error));

@@ -163,7 +163,9 @@ class FollowerFetchOperation {
 
 bool is_from_broker(const ApiContext& shard, const RequestContext& context,
                     const wire::FetchRequest& request) {
-  return shard.image()->broker(follower_of(request)) != nullptr && may_replicate(shard, context);
+  return shard.image()->broker(follower_of(request)) != nullptr &&
+         shard.authorizer().allows(context, Operation::kClusterAction, ResourceType::kCluster,
+                                   kClusterResource);
 }
 
 rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestContext context,

@@ -97,10 +97,10 @@ rt::Task<wire::ListGroupsResponse> handle_list_groups(ApiContext& shard, Request
     append(all.groups, std::move(listed.groups));
   }
   if (all.error_code != ErrorCode::kNone) all.groups.clear();
-  const bool sees_all = shard.authorizer().authorize(context, Operation::kDescribe,
-                                                     ResourceType::kCluster, kClusterResource);
+  const bool sees_all = shard.authorizer().allows(context, Operation::kDescribe,
+                                                  ResourceType::kCluster, kClusterResource);
   std::erase_if(all.groups, [&](const auto& group) {
-    return !sees_all && !may(shard, context, Operation::kDescribe, group.group_id);
+    return !sees_all && !may_see(shard, context, group.group_id);
   });
   co_return all;
 }

@@ -131,7 +131,7 @@ std::vector<FetchedTopic> visible(const ApiContext& shard, const RequestContext&
   std::vector<FetchedTopic> seen;
   const ImagePtr image = shard.image();
   for (FetchedTopic& topic : topics) {
-    if (!may(shard, context, Operation::kDescribe, topic.name)) continue;
+    if (!may_see(shard, context, topic.name)) continue;
     const metadata::Topic* found = image->topic(topic.name.view());
     if (topic.topic_id.is_zero() && found != nullptr) topic.topic_id = found->id;
     if (context.api_version >= kOffsetsByIdVersion && topic.topic_id.is_zero()) continue;

@@ -17,4 +17,16 @@ namespace moldau::broker {
   return shard.authorizer().authorize(context, operation, ResourceType::kTopic, topic.view());
 }
 
+// For the filters of lists, which refuse nobody.
+[[nodiscard]] inline bool may_see(const ApiContext& shard, const RequestContext& context,
+                                  const base::GroupId& group) {
+  return shard.authorizer().allows(context, Operation::kDescribe, ResourceType::kGroup,
+                                   group.view());
+}
+[[nodiscard]] inline bool may_see(const ApiContext& shard, const RequestContext& context,
+                                  const base::TopicName& topic) {
+  return shard.authorizer().allows(context, Operation::kDescribe, ResourceType::kTopic,
+                                   topic.view());
+}
+
 }  // namespace moldau::broker

@@ -22,11 +22,15 @@ constexpr std::int16_t kListenerNotFoundVersion = 6;
 constexpr std::int16_t kNamesOnlyUntil = 11;
 
 std::int32_t cluster_operations(const ApiContext& shard, const RequestContext& context) {
-  const bool may_see = shard.authorizer().authorize(context, Operation::kDescribe,
-                                                    ResourceType::kCluster, kClusterResource);
-  return may_see ? allowed_operations(shard, context, ResourceType::kCluster, kClusterResource,
-                                      kClusterOperations)
-                 : 0;
+  const bool describes = shard.authorizer().allows(context, Operation::kDescribe,
+                                                   ResourceType::kCluster, kClusterResource);
+  return describes ? allowed_operations(shard, context, ResourceType::kCluster, kClusterResource,
+                                        kClusterOperations)
+                   : 0;
+}
+
+bool is_shown_as_internal(std::string_view name) {
+  return is_internal_topic(name) || name == kAuditTopic;
 }
 
 bool is_online(const metadata::Image& image, base::BrokerId id) {
@@ -99,7 +103,7 @@ class MetadataAnswer {
       const metadata::Topic* topic =
           by_id ? image_->topic(asked.topic_id) : image_->topic(asked.name->view());
       if (topic != nullptr) {
-        add(*topic);
+        add(*topic, by_id);
       } else if (by_id) {
         auto& entry = response_.topics.emplace_back();
         entry.error_code = wire::ErrorCode::kUnknownTopicId;
@@ -124,7 +128,7 @@ class MetadataAnswer {
       entry.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
       return;
     }
-    entry.is_internal = is_internal_topic(name.view());
+    entry.is_internal = is_shown_as_internal(name.view());
     set_operations(entry, name.view());
     if (controller::topic_name_problem(name.view())) {
       entry.error_code = wire::ErrorCode::kInvalidTopicException;
@@ -134,18 +138,24 @@ class MetadataAnswer {
     missing.insert(name);
   }
 
-  void add(const metadata::Topic& topic) {
-    if (!may(Operation::kDescribe, topic.name.view())) {
-      if (!request_.topics) return;  // A list of all shows what may be seen.
+  void add(const metadata::Topic& topic, bool by_id = false) {
+    if (!request_.topics) {  // A list of all shows what may be seen.
+      if (!shard_.authorizer().allows(context_, Operation::kDescribe, ResourceType::kTopic,
+                                      topic.name.view())) {
+        return;
+      }
+    } else if (!may(Operation::kDescribe, topic.name.view())) {
       auto& entry = response_.topics.emplace_back();
-      entry.name = topic.name;
+      // The client gets back what it has sent: neither the name of an id nor the id of a name.
+      entry.name = by_id ? std::nullopt : std::optional(topic.name);
+      entry.topic_id = by_id ? topic.id : base::TopicId();
       entry.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
       return;
     }
     auto& entry = response_.topics.emplace_back();
     entry.name = topic.name;
     entry.topic_id = topic.id;
-    entry.is_internal = is_internal_topic(topic.name.view());
+    entry.is_internal = is_shown_as_internal(topic.name.view());
     entry.partitions.reserve(topic.partitions.size());
     for (const auto& [index, partition] : topic.partitions) {
       auto& described = entry.partitions.emplace_back();
@@ -223,14 +233,14 @@ std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContex
   std::set<base::TopicName> names;
   const Authorizer& authorizer = shard.authorizer();
   const bool may_create_all =
-      authorizer.authorize(context, Operation::kCreate, ResourceType::kCluster, kClusterResource);
+      authorizer.allows(context, Operation::kCreate, ResourceType::kCluster, kClusterResource);
   for (const base::TopicName& name : missing) {
     const bool may_create =
         may_create_all ||
         authorizer.authorize(context, Operation::kCreate, ResourceType::kTopic, name.view());
     if (!may_create) {
       failed.emplace(name, wire::ErrorCode::kTopicAuthorizationFailed);
-    } else if (is_internal_topic(name.view())) {
+    } else if (is_shown_as_internal(name.view())) {
       failed.emplace(name, wire::ErrorCode::kUnknownTopicOrPartition);
     } else {
       names.insert(name);
@@ -282,7 +292,7 @@ std::vector<base::TopicName> topics_from_cursor(
   std::set<base::TopicName> names;
   if (request.topics.empty()) {
     for (const auto& [name, id] : image.topic_names()) {
-      if (shard.authorizer().authorize(context, Operation::kDescribe, ResourceType::kTopic, name)) {
+      if (shard.authorizer().allows(context, Operation::kDescribe, ResourceType::kTopic, name)) {
         names.emplace(name);
       }
     }
@@ -329,7 +339,7 @@ rt::Task<wire::DescribeTopicPartitionsResponse> handle_describe_topic_partitions
     }
     DescribedTopic& entry = response.topics.emplace_back();
     entry.name = name;
-    entry.is_internal = is_internal_topic(name.view());
+    entry.is_internal = is_shown_as_internal(name.view());
     const bool allowed = shard.authorizer().authorize(context, Operation::kDescribe,
                                                       ResourceType::kTopic, name.view());
     const metadata::Topic* topic = image->topic(name.view());
@@ -392,6 +402,11 @@ rt::Task<wire::DescribeClusterResponse> handle_describe_cluster(
   wire::DescribeClusterResponse response;
   const bool for_controllers = context.listener->kind == ListenerKind::kController;
   const std::int8_t here = for_controllers ? kControllerEndpoints : kBrokerEndpoints;
+  if (for_controllers && !shard.authorizer().authorize(context, Operation::kAlter,
+                                                       ResourceType::kCluster, kClusterResource)) {
+    response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+    co_return response;
+  }
   if (request.endpoint_type != here) {
     const bool known =
         request.endpoint_type == kBrokerEndpoints || request.endpoint_type == kControllerEndpoints;

@@ -191,8 +191,8 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
     ApiContext& shard, RequestContext context, wire::OffsetForLeaderEpochRequest request) {
   wire::OffsetForLeaderEpochResponse response;
   // Followers ask for all topics.
-  const bool for_brokers = shard.authorizer().authorize(context, Operation::kClusterAction,
-                                                        ResourceType::kCluster, kClusterResource);
+  const bool for_brokers = shard.authorizer().allows(context, Operation::kClusterAction,
+                                                     ResourceType::kCluster, kClusterResource);
   const ImagePtr image = shard.image();
   std::vector<PartitionQuestion<EpochEnd, EpochTerms>> questions;
   for (const auto& topic : request.topics) {

@@ -280,7 +280,7 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
 ProduceOutcome check_request(const RequestContext& context, const wire::ProduceRequest& request,
                              std::string_view name) {
   ProduceOutcome outcome;
-  if (is_internal_topic(name) && context.client_id != kAdminClientId) {
+  if (name == kAuditTopic || (is_internal_topic(name) && context.client_id != kAdminClientId)) {
     outcome.error = wire::ErrorCode::kInvalidTopicException;
     outcome.message = "The topic " + std::string(name) + " is internal: clients may not write it.";
   } else if (request.acks < -1 || request.acks > 1) {

@@ -56,8 +56,8 @@ rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(
     co_return response;
   }
   const bool allowed =
-      shard.authorizer().authorize(context, Operation::kIdempotentWrite, ResourceType::kCluster,
-                                   kClusterResource) ||
+      shard.authorizer().allows(context, Operation::kIdempotentWrite, ResourceType::kCluster,
+                                kClusterResource) ||
       shard.authorizer().authorize_any(context, Operation::kWrite, ResourceType::kTopic);
   if (!allowed) {
     response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;

@@ -54,7 +54,13 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request, Operatio
     outcome.message = "The node is only a broker. Start it with controller in process.roles.";
   } else {
     if (adds) add_registered_listeners(*shard->image(), change.voter);
+    const std::string voter = std::to_string(change.voter.key.id.value());
     outcome = co_await ask_quorum(shard, std::move(change));
+    // A voter updates its own addresses at each start.
+    if (outcome.error == wire::ErrorCode::kNone && operation == Operation::kAlter) {
+      shard->audit().change(AuditKind::kChange, context,
+                            (adds ? "added voter " : "removed voter ") + voter);
+    }
   }
   Answer answered = answer(*shard, context,
                            raft::voter_change_response<Response>(outcome, context.listener->name));
@@ -83,6 +89,9 @@ rt::Task<wire::UpdateFeaturesResponse> update_features_and_quorum(
                                              : wire::ErrorCode::kInvalidUpdateVersion);
       refused.error_message = raised.message;
       co_return refused;
+    }
+    if (!request.validate_only) {
+      shard->audit().change(AuditKind::kChange, context, "raised feature kraft.version");
     }
   }
   co_return co_await handle_by_controller<Features, Operation::kAlter>(*shard, std::move(context),

@@ -342,6 +342,7 @@ LoadedConfig load(const Properties& properties) {
   read_topics(values, config.topics);
   read_replication(values, config.replication, config.fetch);
   read_quotas(values, config.quotas);
+  internal::read_access(values, config);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
   internal::read_transactions(values, config);

@@ -18,6 +18,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "config/access_settings.h"
 #include "config/layers.h"
 #include "config/properties.h"
 #include "config/topic_config.h"
@@ -267,6 +268,7 @@ struct BrokerConfig {
   ReplicationSettings replication;
   FetchSettings fetch;
   QuotaSettings quotas;
+  AccessSettings access;
   ControllerSettings controller;
   GroupSettings groups;
   OffsetsSettings offsets;

@@ -34,6 +34,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
       .idle_interval_max = config.metadata_log.idle_interval_max,
       .voters = {},
       .kraft_version = config.quorum.voters.empty() ? std::int16_t{1} : std::int16_t{0}};
+  settings.acls_max = config.access.acls_max;
   for (const auto& voter : config.quorum.voters) settings.voters.push_back(voter.id);
   return settings;
 }
@@ -188,6 +189,16 @@ Decision<wire::AlterConfigsResponse> Controller::decide(
     const Context& context, const wire::AlterConfigsRequest& request) const {
   ASSERT(active_);
   return alter_configs(view(), context, request);
+}
+Decision<wire::CreateAclsResponse> Controller::decide(
+    const Context& context, const wire::CreateAclsRequest& request) const {
+  ASSERT(active_);
+  return create_acls(view(), context, request);
+}
+Decision<wire::DeleteAclsResponse> Controller::decide(
+    const Context&, const wire::DeleteAclsRequest& request) const {
+  ASSERT(active_);
+  return delete_acls(view(), request);
 }
 Decision<wire::AlterPartitionResponse> Controller::decide(
     const Context&, const wire::AlterPartitionRequest& request) const {

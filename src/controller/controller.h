@@ -54,10 +54,14 @@
 #include "wire/broker_registration_response.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
+#include "wire/create_acls_request.h"
+#include "wire/create_acls_response.h"
 #include "wire/create_partitions_request.h"
 #include "wire/create_partitions_response.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
+#include "wire/delete_acls_request.h"
+#include "wire/delete_acls_response.h"
 #include "wire/delete_topics_request.h"
 #include "wire/delete_topics_response.h"
 #include "wire/elect_leaders_request.h"
@@ -103,6 +107,7 @@ struct Settings {
   // feature.
   std::vector<base::BrokerId> voters;
   std::int16_t kraft_version = 0;
+  std::int32_t acls_max = 100'000;
 };
 [[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id);
 
@@ -209,6 +214,10 @@ class Controller {
       const Context& context, const wire::IncrementalAlterConfigsRequest& request) const;
   [[nodiscard]] Decision<wire::AlterConfigsResponse> decide(
       const Context& context, const wire::AlterConfigsRequest& request) const;
+  [[nodiscard]] Decision<wire::CreateAclsResponse> decide(
+      const Context& context, const wire::CreateAclsRequest& request) const;
+  [[nodiscard]] Decision<wire::DeleteAclsResponse> decide(
+      const Context& context, const wire::DeleteAclsRequest& request) const;
   [[nodiscard]] Decision<wire::AlterPartitionResponse> decide(
       const Context& context, const wire::AlterPartitionRequest& request) const;
   [[nodiscard]] Decision<wire::AssignReplicasToDirsResponse> decide(

@@ -89,6 +89,12 @@ class ChangeReader {
     add("changed the quotas of " + owner_of(record),
         new_value(record.key, record.remove ? nullptr : &value));
   }
+  void read(const wire::AccessControlEntryRecord& record) {
+    add("added the ACL: " + to_text(metadata::acl_of(record)));
+  }
+  void read(const wire::RemoveAccessControlEntryRecord& record) {
+    add("removed the ACL: " + to_text(metadata::acl_of(*before_->acls().find(record.id))));
+  }
   void read(const wire::FeatureLevelRecord& record) {
     add("set feature " + record.name + " to level " + std::to_string(record.feature_level));
   }
@@ -122,11 +128,7 @@ class ChangeReader {
 }  // namespace
 
 void AdminChanges::add(std::string change) {
-  if (told.size() < kToldMax) {
-    told.push_back(std::move(change));
-  } else {
-    ++others;
-  }
+  (told.size() < kToldMax ? told : others).push_back(std::move(change));
 }
 
 AdminChanges changes_of(std::span<const metadata::Record> records, const metadata::Image& before,
@@ -175,15 +177,18 @@ AdminChanges changes_of(const wire::AlterPartitionReassignmentsRequest& request,
   return changes;
 }
 
-void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes) {
+void tell(AdminLog& log, const RequestContext& context, const AdminChanges& changes) {
   for (const std::string& change : changes.told) {
-    log.write(base::LogLevel::kInfo, "client \"{client}\" at {peer} {change}",
-              {context.client_id, context.peer.host, change});
+    log.audit->change(log.kind, context, change);
+    log.lines.write(base::LogLevel::kInfo, "client \"{client}\" at {peer} {change}",
+                    {context.client_id, context.peer.host, change});
   }
-  if (changes.others == 0) return;
-  log.write(base::LogLevel::kInfo,
-            "client \"{client}\" at {peer} changed {changes} more things with the same request",
-            {context.client_id, context.peer.host, changes.others});
+  if (changes.others.empty()) return;
+  for (const std::string& change : changes.others) log.audit->change(log.kind, context, change);
+  log.lines.write(
+      base::LogLevel::kInfo,
+      "client \"{client}\" at {peer} changed {changes} more things with the same request",
+      {context.client_id, context.peer.host, changes.others.size()});
 }
 
 }  // namespace moldau::broker

@@ -1,7 +1,7 @@
 // What an admin request has changed, for the log: "created topic orders with 3 partitions". The
 // lines are written where the request was executed, and nowhere when the metadata log is read. Of a
-// request with many changes the first ones are told, and how many there were besides. Pure, but for
-// tell(); any loop.
+// request with many changes the log has the first ones, and how many there were besides; the audit
+// trail has all. Pure, but for tell(); any loop.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 #include "metadata/image.h"
 #include "metadata/record.h"
-#include "server/paced_log.h"
+#include "server/audit_log.h"
 #include "server/request_context.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
@@ -26,7 +26,7 @@ struct AdminChanges {
   void add(std::string change);
 
   std::vector<std::string> told;
-  std::size_t others = 0;
+  std::vector<std::string> others;
 };
 
 // By records that led from one image to the other. Values that may be secrets are left out. What
@@ -41,6 +41,6 @@ struct AdminChanges {
                                       const wire::AlterPartitionReassignmentsResponse& response);
 
 // One line a change, with who asked for it.
-void tell(PacedLog& log, const RequestContext& context, const AdminChanges& changes);
+void tell(AdminLog& log, const RequestContext& context, const AdminChanges& changes);
 
 }  // namespace moldau::broker

@@ -33,6 +33,12 @@ bool says_not_controller(const wire::DeleteTopicsResponse& response) {
 bool says_not_controller(const wire::CreatePartitionsResponse& response) {
   return any_has(response.results, wire::ErrorCode::kNotController);
 }
+bool says_not_controller(const wire::CreateAclsResponse& response) {
+  return any_has(response.results, wire::ErrorCode::kNotController);
+}
+bool says_not_controller(const wire::DeleteAclsResponse& response) {
+  return any_has(response.filter_results, wire::ErrorCode::kNotController);
+}
 bool says_not_controller(const wire::AlterConfigsResponse& response) {
   return any_has(response.responses, wire::ErrorCode::kNotController);
 }
@@ -91,6 +97,26 @@ wire::CreatePartitionsResponse refuse_all(const wire::CreatePartitionsRequest& r
     auto& result = response.results.emplace_back();
     result.name = topic.name;
     result.error_code = error;
+  }
+  return response;
+}
+
+wire::CreateAclsResponse refuse_all(const wire::CreateAclsRequest& request, wire::ErrorCode error) {
+  wire::CreateAclsResponse response;
+  response.results.resize(request.creations.size());
+  for (auto& result : response.results) {
+    result.error_code = error;
+    result.error_message = std::nullopt;
+  }
+  return response;
+}
+
+wire::DeleteAclsResponse refuse_all(const wire::DeleteAclsRequest& request, wire::ErrorCode error) {
+  wire::DeleteAclsResponse response;
+  response.filter_results.resize(request.filters.size());
+  for (auto& result : response.filter_results) {
+    result.error_code = error;
+    result.error_message = std::nullopt;
   }
   return response;
 }

@@ -61,8 +61,10 @@ MOLDAU_RESPONSE(AssignReplicasToDirs);
 MOLDAU_RESPONSE(BrokerHeartbeat);
 MOLDAU_RESPONSE(BrokerRegistration);
 MOLDAU_RESPONSE(ControllerRegistration);
+MOLDAU_RESPONSE(CreateAcls);
 MOLDAU_RESPONSE(CreatePartitions);
 MOLDAU_RESPONSE(CreateTopics);
+MOLDAU_RESPONSE(DeleteAcls);
 MOLDAU_RESPONSE(DeleteTopics);
 MOLDAU_RESPONSE(DescribeQuorum);
 MOLDAU_RESPONSE(ElectLeaders);
@@ -85,6 +87,8 @@ wire::DeleteTopicsResponse refuse_all(const wire::DeleteTopicsRequest& request,
                                       wire::ErrorCode error);
 wire::CreatePartitionsResponse refuse_all(const wire::CreatePartitionsRequest& request,
                                           wire::ErrorCode error);
+wire::CreateAclsResponse refuse_all(const wire::CreateAclsRequest& request, wire::ErrorCode error);
+wire::DeleteAclsResponse refuse_all(const wire::DeleteAclsRequest& request, wire::ErrorCode error);
 wire::AlterConfigsResponse refuse_all(const wire::AlterConfigsRequest& request,
                                       wire::ErrorCode error);
 wire::IncrementalAlterConfigsResponse refuse_all(
@@ -108,6 +112,8 @@ template <class Response>
 [[nodiscard]] bool says_not_controller(const wire::CreateTopicsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::DeleteTopicsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::CreatePartitionsResponse& response);
+[[nodiscard]] bool says_not_controller(const wire::CreateAclsResponse& response);
+[[nodiscard]] bool says_not_controller(const wire::DeleteAclsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::AlterConfigsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::IncrementalAlterConfigsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::AlterClientQuotasResponse& response);

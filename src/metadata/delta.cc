@@ -469,16 +469,20 @@ Applied Delta::apply_one(const wire::ClientQuotaRecord& record) {
 
 template <>
 Applied Delta::apply_one(const wire::AccessControlEntryRecord& record) {
+  if (const auto* old = image_.acls_.find(record.id))
+    image_.acl_set_.remove(acl_of(*old), record.id);
   image_.acls_.set(record.id, record);
+  image_.acl_set_.add(acl_of(record), record.id);
   changes_.acls = true;
   return {};
 }
 
 template <>
 Applied Delta::apply_one(const wire::RemoveAccessControlEntryRecord& record) {
-  if (!image_.acls_.erase(record.id)) {
-    return fail("ACL " + record.id.to_string() + " does not exist");
-  }
+  const auto* acl = image_.acls_.find(record.id);
+  if (acl == nullptr) return fail("ACL " + record.id.to_string() + " does not exist");
+  image_.acl_set_.remove(acl_of(*acl), record.id);
+  image_.acls_.erase(record.id);
   changes_.acls = true;
   return {};
 }

@@ -95,7 +95,7 @@ std::size_t Image::memory_bytes() const {
          topics_.size() * kTopicBytes + topics_.memory_bytes() + topic_names_.memory_bytes() +
          configs_.size() * kConfigBytes + configs_.memory_bytes() + brokers_.memory_bytes() +
          controllers_.memory_bytes() + quotas_.memory_bytes() + acls_.memory_bytes() +
-         scram_.memory_bytes() + tokens_.memory_bytes();
+         acl_set_.memory_bytes(acls_.size()) + scram_.memory_bytes() + tokens_.memory_bytes();
 }
 
 bool operator==(const Image& a, const Image& b) {

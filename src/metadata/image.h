@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "base/uuid.h"
+#include "metadata/acl_set.h"
 #include "metadata/metadata_version.h"
 #include "metadata/persistent_map.h"
 #include "metadata/shared.h"
@@ -222,6 +223,8 @@ class Image {
       [[clang::lifetimebound]] {
     return acls_;
   }
+  // The same, for decisions.
+  [[nodiscard]] const AclSet& acl_set() const [[clang::lifetimebound]] { return acl_set_; }
   [[nodiscard]] const PersistentMap<ScramKey, wire::UserScramCredentialRecord>& scram() const
       [[clang::lifetimebound]] {
     return scram_;
@@ -250,6 +253,7 @@ class Image {
   ProducerIds producer_ids_;
   PersistentMap<QuotaEntity, Quotas> quotas_;
   PersistentMap<base::Uuid, wire::AccessControlEntryRecord> acls_;
+  AclSet acl_set_;
   PersistentMap<ScramKey, wire::UserScramCredentialRecord> scram_;
   PersistentMap<std::string, wire::DelegationTokenRecord> tokens_;
 };

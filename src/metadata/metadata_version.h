@@ -43,6 +43,7 @@ class MetadataVersion {
   [[nodiscard]] constexpr bool elr() const { return level_ >= 23; }
   [[nodiscard]] constexpr bool elr_by_default() const { return level_ >= 26; }
   [[nodiscard]] constexpr bool cordoned_log_dirs() const { return level_ >= 30; }
+  [[nodiscard]] constexpr bool acl_networks() const { return level_ >= 32; }
   [[nodiscard]] constexpr bool controller_unregistration() const { return level_ >= 33; }
 
   // Whether records that the higher of the two levels may have written are lost at the lower one.

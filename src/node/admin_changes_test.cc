@@ -59,7 +59,7 @@ class AdminChangesTest : public ::testing::Test {
       EXPECT_TRUE(delta.apply(record).has_value());
     }
     const AdminChanges changes = changes_of(records_, image_, delta.image());
-    EXPECT_EQ(changes.others, 0U);
+    EXPECT_TRUE(changes.others.empty());
     image_ = delta.take_image();
     records_.clear();
     return changes.told;

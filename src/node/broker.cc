@@ -6,6 +6,7 @@
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
 #include "node/foreign_transactions.h"
+#include "node/load_acls.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "quorum/open_quorum.h"
@@ -132,6 +133,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   stage_ = "recovering the metadata log, and the journal of what was not in the segments";
   CO_TRY(co_await open_quorum());
   start_quorum();
+  if (config_.access.acls) scope_.spawn(load_acls(this, &acls_loaded_, scope_.token()));
   co_await listeners_.serve(ListenerKind::kController);
   stage_ = "waiting for the metadata quorum";
   if (config_.is_controller) CO_TRY(co_await register_controller());

@@ -43,7 +43,7 @@ namespace moldau::broker {
 template <class T>
 using StartResult = std::expected<T, std::string>;
 
-// Who may do what. Outlives the broker; called from all loops.
+// Who may do what on a node without ACLs. Outlives the broker; called from all loops.
 struct Guards {
   const Authorizer* authorizer = nullptr;  // null: every client may do everything
 };
@@ -70,7 +70,12 @@ class Broker final : public BrokerServices {
   [[nodiscard]] const config::BrokerConfig& config() const override { return config_; }
   [[nodiscard]] rt::Loops loops() const override { return loops_; }
   [[nodiscard]] Shard& shard(std::size_t index) const override { return *shards_[index]; }
-  [[nodiscard]] const Authorizer& authorizer() const override { return *guards_.authorizer; }
+  [[nodiscard]] const Authorizer& authorizer_without_acls() const override {
+    return *guards_.authorizer;
+  }
+  [[nodiscard]] bool acls_loaded() const override {
+    return acls_loaded_.load(std::memory_order_acquire);
+  }
   // Constant once storage is open.
   [[nodiscard]] const std::string& cluster_id() const override { return cluster_id_; }
 
@@ -191,6 +196,7 @@ class Broker final : public BrokerServices {
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
   bool changing_listeners_ = false;
   std::atomic<bool> serving_ = false;
+  std::atomic<bool> acls_loaded_ = false;
   std::atomic<std::int16_t> kraft_level_ = 0;
   bool storage_usable_ = false;  // recovered: may be closed with a clean marker
   bool left_unclean_ = false;

@@ -10,6 +10,8 @@
 #include "apis/txn_markers.h"
 #include "node/node_test.h"
 #include "raft/wire_voters.h"
+#include "wire/describe_acls_request.h"
+#include "wire/describe_acls_response.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
 #include "wire/produce_request.h"
@@ -41,6 +43,9 @@ constexpr std::string_view kAdvertised =
     "22 InitProducerId 0-5 broker\n"
     "23 OffsetForLeaderEpoch 2-4 broker\n"
     "27 WriteTxnMarkers 1-2 broker\n"
+    "29 DescribeAcls 1-3 broker controller\n"
+    "30 CreateAcls 1-3 broker controller\n"
+    "31 DeleteAcls 1-3 broker controller\n"
     "32 DescribeConfigs 1-4 broker controller\n"
     "33 AlterConfigs 0-2 broker controller\n"
     "34 AlterReplicaLogDirs 1-2 broker\n"
@@ -354,6 +359,9 @@ void ask_each(Test& test) {
   test.template each<wire::InitProducerIdRequest, wire::InitProducerIdResponse>();
   test.template each<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>();
   test.template each<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>();
+  test.template each<wire::DescribeAclsRequest, wire::DescribeAclsResponse>();
+  test.template each<wire::CreateAclsRequest, wire::CreateAclsResponse>();
+  test.template each<wire::DeleteAclsRequest, wire::DeleteAclsResponse>();
   test.template each<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>();
   test.template each<wire::AlterConfigsRequest, wire::AlterConfigsResponse>();
   test.template each<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>();
@@ -474,6 +482,9 @@ constexpr std::string_view kRightsAsked =
     "DeleteTopics: 6 of 4 kafka-cluster, 8 of 2 unknown\n"
     "InitProducerId: 12 of 4 kafka-cluster, 4 of 2 any\n"
     "OffsetForLeaderEpoch: 8 of 2 topic, 9 of 4 kafka-cluster\n"
+    "DescribeAcls: 8 of 4 kafka-cluster\n"
+    "CreateAcls: 7 of 4 kafka-cluster\n"
+    "DeleteAcls: 7 of 4 kafka-cluster\n"
     "DescribeConfigs: 10 of 2 topic\n"
     "AlterConfigs: 11 of 2 topic\n"
     "ListConfigResources: 10 of 4 kafka-cluster\n"

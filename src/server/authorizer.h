@@ -1,43 +1,33 @@
 // Authorizer answers whether a principal may do an operation on a resource. Every handler asks, in
-// Kafka's order of checks. Until ACLs are served, a cluster without an authorizer allows
-// everything, as Kafka does without authorizer.class.name. Called on the connection's loop. Source:
-// clients/.../acl/AclOperation.java, resource/ResourceType.java (frozen numbers).
+// Kafka's order of checks, and before it looks whether the resource exists. A cluster without
+// authorizer.class.name allows everything, as Kafka does. Each loop has its own, and asks only
+// that.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
+#include "metadata/acl.h"
 #include "server/request_context.h"
 
 namespace moldau::broker {
 
-enum class ResourceType : std::int8_t {
-  kTopic = 2,
-  kGroup = 3,
-  kCluster = 4,
-  kTransactionalId = 5,
-};
+using ResourceType = metadata::AclResource;
+using Operation = metadata::AclOperation;
 
-enum class Operation : std::int8_t {
-  kRead = 3,
-  kWrite = 4,
-  kCreate = 5,
-  kDelete = 6,
-  kAlter = 7,
-  kDescribe = 8,
-  kClusterAction = 9,
-  kDescribeConfigs = 10,
-  kAlterConfigs = 11,
-  kIdempotentWrite = 12,
-};
-
-inline constexpr std::string_view kClusterResource = "kafka-cluster";
+inline constexpr std::string_view kClusterResource = metadata::kAclCluster;
 
 class Authorizer {
  public:
   virtual ~Authorizer() = default;
+  // For what a request asks for: a denial goes to the log and to the audit trail.
   [[nodiscard]] virtual bool authorize(const RequestContext& context, Operation operation,
                                        ResourceType type, std::string_view name) const = 0;
+  // The same without a trace, for what nobody is refused: filters of lists, authorized operations,
+  // and a right that another one can replace.
+  [[nodiscard]] virtual bool allows(const RequestContext& context, Operation operation,
+                                    ResourceType type, std::string_view name) const {
+    return authorize(context, operation, type, name);
+  }
   // Whether there is some resource of the type on which the principal may do it.
   [[nodiscard]] virtual bool authorize_any(const RequestContext& context, Operation operation,
                                            ResourceType type) const = 0;

@@ -47,6 +47,7 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       long_answers_(loop),
       peer_log_(loop, "network", kPeerLinesMax),
       parked_log_(loop, "network", 1),
+      audit_(loop, *shared.config),
       slow_requests_(loop),
       quotas_(loop, windows_of(shared.config->quotas)) {}
 

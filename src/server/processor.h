@@ -13,6 +13,7 @@
 #include "rt/sync.h"
 #include "server/admissions.h"
 #include "server/answer_budget.h"
+#include "server/audit_log.h"
 #include "server/frame_budget.h"
 #include "server/paced_log.h"
 #include "server/quotas.h"
@@ -94,6 +95,7 @@ class Processor {
   [[nodiscard]] const RequestStats& stats() const { return stats_; }
   // For what peers do wrong.
   [[nodiscard]] PacedLog& peer_log() { return peer_log_; }
+  [[nodiscard]] AuditLog& audit() { return audit_; }
 
  private:
   rt::Loop* loop_;
@@ -105,6 +107,7 @@ class Processor {
   RequestStats stats_;
   PacedLog peer_log_;
   PacedLog parked_log_;
+  AuditLog audit_;
   SlowRequests slow_requests_;
   std::size_t requests_running_ = 0;
   std::size_t requests_parked_ = 0;  // of these

@@ -45,7 +45,9 @@ constexpr Key kTransactionRows[] = {
     {"add.partitions.to.txn.retry.backoff.max.ms", Type::kInt, "100", at_least(0),
      Importance::kHigh, Update::kReadOnly, kHonoured, "How long it keeps asking."},
     {"authorizer.class.name", Type::kString, "", any(), Importance::kLow, Update::kReadOnly,
-     kNoAuthorizer, "The class that decides who may do what."},
+     kHonoured,
+     "org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on; another class stops "
+     "the start."},
     {"principal.builder.class", Type::kClass,
      "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", any(),
      Importance::kMedium, Update::kPerBroker, kNoJava,

@@ -21,7 +21,6 @@ inline constexpr std::string_view kNoStreamsGroups = "streams groups are not ser
 inline constexpr std::string_view kNoTiers = "tiered storage is not served yet";
 inline constexpr std::string_view kNoSecurity = "TLS and SASL are not served yet";
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";
-inline constexpr std::string_view kNoAuthorizer = "every client may do everything, as yet";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not served yet";
 inline constexpr std::string_view kSystemBuffers =
     "the system sizes the buffers of such connections";
@@ -34,7 +33,6 @@ inline constexpr std::string_view kOwnBatching =
 inline constexpr std::string_view kNoStartLimit = "a start is not limited in time";
 inline constexpr std::string_view kFixed = "the value is fixed";
 inline constexpr std::string_view kNoUnstable = "nothing that is under development is served";
-inline constexpr std::string_view kNoEarlyStart = "controller listeners open first in any case";
 inline constexpr std::string_view kNoSampling = "the controller's events are not sampled";
 inline constexpr std::string_view kNoDirFailure =
     "the controller is this node, and hears of it in any case";

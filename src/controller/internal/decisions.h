@@ -105,6 +105,12 @@ Decision<wire::AlterConfigsResponse> alter_configs(const View& view, const Conte
 ApiError check_topic_configs(const config::Layers& layers, const config::Values& overrides,
                              const config::Values& before);
 
+// --- acls.cc ---
+Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& context,
+                                               const wire::CreateAclsRequest& request);
+Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
+                                               const wire::DeleteAclsRequest& request);
+
 // --- client_quotas.cc, reassignments.cc ---
 Decision<wire::AlterClientQuotasResponse> alter_client_quotas(
     const View& view, const wire::AlterClientQuotasRequest& request);

@@ -1,0 +1,33 @@
+// Who may do what on a node, and what is written down about it: the authorizer, the audit trail,
+// and what HTTP gives away. Values; any loop.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace moldau::config {
+
+inline constexpr std::string_view kStandardAuthorizer =
+    "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+struct AccessSettings {
+  bool acls = false;  // the authorizer is on
+  std::vector<std::string> super_users;
+  bool open_without_acls = false;
+  // They serve super users before the ACLs are loaded. Upper case.
+  std::vector<std::string> early_listeners;
+  std::int32_t acls_max = 0;
+
+  bool audit = false;
+  std::string audit_file;       // empty: none
+  std::int32_t audit_rate = 0;  // entries a second, of each kind on each core
+
+  bool http_data = false;
+};
+
+// The principals of a value of super.users.
+[[nodiscard]] std::vector<std::string> parse_super_users(std::string_view text);
+
+}  // namespace moldau::config

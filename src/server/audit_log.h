@@ -1,0 +1,99 @@
+// AuditLog is where one loop notes logins, denials and admin changes, each as a line of JSON, until
+// the node's AuditTrail takes them. Each kind has its own rate, so that a flood of one hides none
+// of the others; what is over the rate or the memory is dropped and counted. Callers pass no
+// secrets. One loop, but for has_news() and the counts.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/time.h"
+#include "config/broker_config.h"
+#include "rt/loop.h"
+#include "server/paced_log.h"
+#include "server/request_context.h"
+
+namespace moldau::broker {
+
+// Clients read it like any topic; nobody can produce to it.
+inline constexpr std::string_view kAuditTopic = "__moldau_audit";
+// The listener in entries about HTTP requests.
+inline constexpr std::string_view kHttpListener = "HTTP";
+
+// Streams delete records all the time, so that is a kind of its own.
+enum class AuditKind : std::uint8_t { kLogin, kFailedLogin, kDenial, kDeletion, kChange };
+inline constexpr std::array<std::string_view, 5> kAuditKindNames = {
+    "login", "failed-login", "denial", "records-deleted", "change"};
+
+// A kind may use its rate for so many seconds at once: one request makes up to 10,000 changes.
+inline constexpr double kAuditBurstSeconds = 100;
+// Entries that wait on one loop. All but changes stop at half of it.
+inline constexpr std::size_t kAuditLoopBytesMax = std::size_t{8} << 20;
+// Of one text in an entry; the rest is cut.
+inline constexpr std::size_t kAuditTextBytesMax = 2048;
+
+struct AuditEntry {
+  AuditKind kind = AuditKind::kChange;
+  base::Timestamp time{0};
+  std::string json;
+};
+
+using AuditField = std::pair<std::string_view, std::string_view>;
+
+// A text as a JSON string. Control characters are escaped, and what is not UTF-8 is replaced.
+void append_json_text(std::string& out, std::string_view text);
+// One object: time, node, and the fields that are not empty.
+[[nodiscard]] std::string audit_json(base::Timestamp time, base::BrokerId node,
+                                     const std::vector<AuditField>& fields);
+
+class AuditLog {
+ public:
+  AuditLog(rt::Loop& loop, const config::BrokerConfig& config);
+
+  // `failure` is empty when the login has succeeded; else the principal is the one it claimed.
+  void login(const RequestContext& context, std::string_view mechanism, std::string_view failure);
+  void denial(const RequestContext& context, std::string_view operation, std::string_view resource,
+              std::string_view why);
+  void change(AuditKind kind, const RequestContext& context, std::string_view what);
+
+  [[nodiscard]] bool has_news() const { return has_news_.load(std::memory_order_acquire); }
+  [[nodiscard]] std::vector<AuditEntry> take();
+  [[nodiscard]] std::uint64_t noted(AuditKind kind) const { return of(kind).noted.load(); }
+  [[nodiscard]] std::uint64_t dropped(AuditKind kind) const { return of(kind).dropped.load(); }
+
+ private:
+  struct Kind {
+    double spent = 0;  // of the burst
+    base::Instant at;
+    std::atomic<std::uint64_t> noted{0};
+    std::atomic<std::uint64_t> dropped{0};
+  };
+
+  [[nodiscard]] const Kind& of(AuditKind kind) const {
+    return kinds_[static_cast<std::size_t>(kind)];
+  }
+  void note(AuditKind kind, const RequestContext& context, std::initializer_list<AuditField> more);
+
+  rt::Loop* loop_;
+  const config::BrokerConfig* config_;
+  std::array<Kind, kAuditKindNames.size()> kinds_;
+  std::vector<AuditEntry> entries_;
+  std::size_t bytes_ = 0;
+  std::atomic<bool> has_news_ = false;
+};
+
+// Where admin changes are told: the first ones in the node's log, and all in the audit trail.
+struct AdminLog {
+  PacedLog lines;
+  AuditLog* audit;
+  AuditKind kind;
+};
+
+}  // namespace moldau::broker
