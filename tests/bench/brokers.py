@@ -52,6 +52,10 @@ class Broker:
         """Before the first start: the keys that make it one node of several."""
         raise NotImplementedError
 
+    def configure(self, settings):
+        """Before the first start, and before join(): more keys. The last value of a key counts."""
+        raise NotImplementedError
+
     def offsets(self, topic, partitions, seconds_max):
         try:
             return wire.wait_for_offsets(self.port, topic, partitions, seconds_max,
@@ -156,7 +160,10 @@ class Kafka(Broker):
         self.settings = []
 
     def join(self, settings):
-        self.settings = settings
+        self.configure(settings)
+
+    def configure(self, settings):
+        self.settings += settings
 
     def launch(self):
         """start.sh formats before it looks at its clock; what it prints is our start time."""
@@ -188,9 +195,12 @@ class Moldau(Broker):
             self.command += ["--override", override]
         self.process = None
 
-    def join(self, settings):
+    def configure(self, settings):
         for setting in settings:
             self.command += ["--override", setting]
+
+    def join(self, settings):
+        self.configure(settings)
         subprocess.run([self.command[0], "storage", "format", "-t", CLUSTER_ID, *self.command[2:]],
                        stdout=subprocess.DEVNULL, check=True)
 

@@ -3,7 +3,8 @@
 
 usage: smoke.py MOLDAU LOG_FOLDER [--quick]     closes with `N passed, N failed`
 
-The rows' code is the same for both. With --quick Apache Kafka runs only a few of them.
+The rows' code is the same for both. With --quick Apache Kafka runs only a few of them, and neither
+runs the rows of rows_*.py.
 """
 
 import json
@@ -13,6 +14,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import feature_row  # noqa: E402
 import table  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -37,6 +39,9 @@ EXPECTED = {
     table.AFTER_KILL: [table.LEADER, table.CONTROLLER],
     table.AFTER_STOP: [table.LEADER, table.CONTROLLER],
 }
+FEATURES = feature_row.all_rows()
+QUICK_OF_MOLDAU = ("start,1k-1,1k-16,1k-256,100b-16,e2e,lines-in,lines-out,restart,large,many,idle,"
+                   "replicas,failover-kill,failover-stop")
 # Name -> key for --rows.
 QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end": "e2e",
                   "restart after kill -9": "restart"}
@@ -51,8 +56,9 @@ def start(moldau, logs, system, quick):
                "0", "--pause", "0", "--rate", "2000", "--file-mb", "100", "--many", "300",
                "--together", "--brief-java", "--moldau", moldau,
                "--folder", logs / f"data-{system}", "--json", figures_file(logs, system)]
-    if quick and system == "Kafka":
-        command += ["--rows", ",".join(QUICK_OF_KAFKA.values())]
+    if quick:
+        command += ["--rows",
+                    ",".join(QUICK_OF_KAFKA.values()) if system == "Kafka" else QUICK_OF_MOLDAU]
     figures_file(logs, system).unlink(missing_ok=True)
     return subprocess.Popen(command, stdin=subprocess.DEVNULL)
 
@@ -105,6 +111,14 @@ def main():
             print(f"FAIL {row}: nothing measures the promise about {metric}")
         failed += not measured
         passed += measured
+    for row in () if quick else FEATURES:
+        for target in row.targets:
+            measured = all((row.name, target.figure, system) in found
+                           for system in (table.SYSTEMS if target.by_kafka else ["Moldau"]))
+            if not measured:
+                print(f"FAIL {row.name}: nothing measures the target about {target.figure}")
+            failed += not measured
+            passed += measured
     for system in running:
         wrong = list(implausible(found, system, rows[system]))
         for what in wrong:

@@ -202,3 +202,15 @@ def targets(figures):
             check(f"{row}: p99 by Kafka's, below 1", figures.ratio(row, metric),
                   lambda figure: figure < 1)
     return found
+
+
+def feature_targets(figures, rows):
+    """The same for rows that bring their own targets (feature_row.py)."""
+    found = []
+    for row in rows:
+        for target in row.targets:
+            figure = (figures.ratio(row.name, target.figure) if target.by_kafka
+                      else figures.median(row.name, target.figure, "Moldau"))
+            if figure is not None:
+                found.append((f"{row.name}: {target.text()}", figure, target.is_met(figure)))
+    return found
