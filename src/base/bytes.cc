@@ -21,7 +21,7 @@ static Mapping*& mapping_of(Block& block) { return *reinterpret_cast<Mapping**>(
 
 void Block::release() {
   if (references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
-  if (mapped) delete mapping_of(*this);
+  if (mapped) std::default_delete<Mapping>()(mapping_of(*this));
   this->~Block();
   std::free(this);
 }

@@ -161,6 +161,7 @@ TEST_F(QuietSession, AForgottenPartitionWakesNobody) {
 TEST_F(QuietSession, ADeletedTopicEndsThePoll) {
   const auto response = long_poll(next({}), [&] {
     wire::DeleteTopicsRequest request;
+    request.timeout_ms = 10s;
     request.topics.emplace_back().name = base::TopicName("t");
     EXPECT_TRUE(
         node.run(node.broker->controller_channel().call<wire::DeleteTopicsResponse>(request))
