@@ -85,8 +85,10 @@ class Key:
         self.default = values["default"]
         self.check = values["check"]
         self.update = values["update"][1].removeprefix("Update::k")
-        reason = values["no_effect"][1]
-        self.no_effect = None if reason == "kHonoured" else reasons[reason]
+        kind, reason = values["no_effect"]
+        if kind == "word" and reason != "kHonoured" and reason not in reasons:
+            raise TableError(f"{self.name}: rows.h has no reason {reason}")
+        self.no_effect = reason if kind == "text" else reasons.get(reason)
         self.doc = values["doc"][1]
 
     def default_text(self):

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "apis/api.h"
+#include "apis/audit_trail.h"
 #include "apis/broker_services.h"
 #include "rt/sleep.h"
 
@@ -59,6 +60,8 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
       !is_served_early(request.context, *acls_, broker_->config().access)) [[unlikely]] {
     return serve_with_acls(std::move(request));
   }
+  if (is_audit_fetch(request.context)) [[unlikely]]
+    return serve_audit_fetch(this, std::move(request));
   const ListenerKind listener = request.context.listener->kind;
   const Api* api = find_api(static_cast<std::int16_t>(request.context.api_key), listener);
   return api->on(listener)(*this, std::move(request));

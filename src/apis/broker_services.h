@@ -19,6 +19,8 @@
 
 namespace moldau::broker {
 
+class AuditTrail;
+
 class BrokerServices : public ReplicationServices {
  public:
   // Any loop.
@@ -41,6 +43,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
   [[nodiscard]] virtual OffsetsTopic& offsets_topic() = 0;
+  [[nodiscard]] virtual AuditTrail& audit_trail() const = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
 
  protected:

@@ -24,7 +24,8 @@ struct AccessSettings {
   std::string audit_file;       // empty: none
   std::int32_t audit_rate = 0;  // entries a second, of each kind on each core
 
-  bool http_data = false;
+  bool http_data = false;           // /v1 without logins, to other machines too
+  bool http_metrics_login = false;  // /metrics needs Describe on the cluster
 };
 
 // The principals of a value of super.users.

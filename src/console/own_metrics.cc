@@ -425,6 +425,23 @@ void group_part(MetricsText& text, const broker::GroupLags& groups) {
               static_cast<double>(groups.left_out));
 }
 
+void audit_part(MetricsText& text, const broker::AuditSnapshot& audit) {
+  text.describe("moldau_audit_entries_total", "counter", "Audit entries that this node has noted.");
+  for (const broker::AuditKindSnapshot& of : audit.kinds) {
+    text.value("moldau_audit_entries_total", {{"kind", of.kind}}, static_cast<double>(of.noted));
+  }
+  text.describe("moldau_audit_dropped_total", "counter",
+                "Audit entries that will not reach the topic: over the rate, or too many waited.");
+  for (const broker::AuditKindSnapshot& of : audit.kinds) {
+    text.value("moldau_audit_dropped_total", {{"kind", of.kind}}, static_cast<double>(of.dropped));
+  }
+  text.single("moldau_audit_waiting", "gauge", "Audit entries that are not in the topic yet.",
+              static_cast<double>(audit.waiting));
+  text.single("moldau_audit_not_in_file_total", "counter",
+              "Audit entries that could not be written to moldau.audit.file.",
+              static_cast<double>(audit.not_in_file));
+}
+
 }  // namespace
 
 void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
@@ -440,6 +457,7 @@ void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMe
   replica_part(text, metrics.topics);
   topic_part(text, metrics.topics);
   group_part(text, metrics.groups);
+  audit_part(text, metrics.node.audit);
 }
 
 }  // namespace moldau::console

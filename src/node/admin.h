@@ -67,6 +67,19 @@ struct ShardSnapshot {
   std::vector<LimitUse> limits;
 };
 
+// Audit entries of one kind, since the start.
+struct AuditKindSnapshot {
+  std::string_view kind;
+  std::uint64_t noted = 0;
+  std::uint64_t dropped = 0;
+};
+
+struct AuditSnapshot {
+  std::vector<AuditKindSnapshot> kinds;
+  std::uint64_t not_in_file = 0;
+  std::size_t waiting = 0;
+};
+
 struct NodeSnapshot {
   base::BrokerId node_id{-1};
   std::string cluster_id;
@@ -83,6 +96,7 @@ struct NodeSnapshot {
   std::vector<storage::DirectorySpace> directories;
   std::vector<ShardSnapshot> shards;
   std::vector<LimitUse> limits;  // of the node and of the cluster
+  AuditSnapshot audit;
 };
 
 struct PartitionSnapshot {

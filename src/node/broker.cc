@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "apis/audit_collector.h"
 #include "base/result.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
@@ -87,6 +88,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
     quotas.push_back(&shard.quotas());
   }
   for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
+  audit_trail_ = std::make_unique<AuditTrail>(*this);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),
       MetadataPublisher::Options{
@@ -123,6 +125,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   incarnation_ = random_uuid(loop0());
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());
+  CO_TRY(co_await audit_trail_->start());
   CO_TRY(co_await refuse_open_transactions(loop0(), *storage_));
   const config::NetworkConfig& network = config_.network;
   CO_TRY(co_await listeners_.open(network.controller_listeners,
@@ -382,6 +385,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   co_await listeners_.serve(ListenerKind::kBroker);
   serving_.store(true, std::memory_order_release);
   follow_listeners();
+  if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
   co_return {};
 }
 
@@ -433,6 +437,8 @@ rt::Task<> Broker::hand_over() {
 rt::Task<> Broker::stop() {
   scope_.stop();
   serving_.store(false, std::memory_order_release);
+  if (!failed()) co_await audit_trail_->flush();
+  if (audit_collector_ != nullptr) audit_collector_->stop();
   // Without its metadata log or its records a node has nothing to hand over.
   if (lifecycle_ != nullptr && config_.replication.controlled_shutdown && !failed()) {
     co_await hand_over();
@@ -445,6 +451,7 @@ rt::Task<> Broker::stop() {
   co_await listeners_.stop(ListenerKind::kBroker);
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (channels_ != nullptr) channels_->shut();
+  if (audit_collector_ != nullptr) co_await audit_collector_->join();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
   if (channels_ != nullptr) co_await channels_->close();
   // First the quorum: a leader names its successors before they find its port closed.
@@ -452,6 +459,7 @@ rt::Task<> Broker::stop() {
   if (quorum_connections_ != nullptr) co_await quorum_connections_->close();
   co_await listeners_.stop(ListenerKind::kController);
   if (controller_ != nullptr) co_await controller_->stop();
+  co_await audit_trail_->stop();
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
         lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());

@@ -40,6 +40,8 @@
 
 namespace moldau::broker {
 
+class AuditCollector;
+
 template <class T>
 using StartResult = std::expected<T, std::string>;
 
@@ -122,6 +124,7 @@ class Broker final : public BrokerServices {
     replica_directories_->tell(id, directory);
   }
   [[nodiscard]] OffsetsTopic& offsets_topic() override { return *offsets_topic_; }
+  [[nodiscard]] AuditTrail& audit_trail() const override { return *audit_trail_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
   // Groups whose offsets this start could not move to their coordinators (move_groups.h).
@@ -191,6 +194,8 @@ class Broker final : public BrokerServices {
   std::unique_ptr<ReplicaDirectories> replica_directories_;
   std::unique_ptr<OffsetsTopic> offsets_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
+  std::unique_ptr<AuditTrail> audit_trail_;
+  std::unique_ptr<AuditCollector> audit_collector_;
   std::vector<base::GroupId> misplaced_groups_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others

@@ -3,6 +3,7 @@
 #include <limits>
 #include <optional>
 
+#include "apis/audit_trail.h"
 #include "node/read_topics.h"
 #include "rt/call_all.h"
 #include "wire/registry.h"
@@ -97,8 +98,21 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
                                   {.name = "moldau.groups.bytes",
                                    .used = broker.group_count().bytes(),
                                    .max = broker.group_count().bytes_max()}};
+  if (broker.config().access.acls) {
+    limits.push_back({.name = "moldau.acls.max",
+                      .used = broker.image()->acls().size(),
+                      .max = size(broker.config().access.acls_max)});
+  }
   if (const auto use = use_by_address(broker.admissions())) limits.push_back(*use);
   return limits;
+}
+
+AuditSnapshot audit_of(const AuditCounts& counts) {
+  AuditSnapshot audit{.kinds = {}, .not_in_file = counts.not_in_file, .waiting = counts.waiting};
+  for (std::size_t kind = 0; kind < kAuditKindNames.size(); ++kind) {
+    audit.kinds.push_back({kAuditKindNames[kind], counts.noted[kind], counts.dropped[kind]});
+  }
+  return audit;
 }
 
 }  // namespace
@@ -131,6 +145,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   }
   node.shards = co_await calls;
   node.limits = limits_of(*broker_, node);
+  node.audit = audit_of(broker_->audit_trail().counts());
   co_return node;
 }
 

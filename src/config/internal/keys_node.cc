@@ -191,6 +191,9 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Whether a node without logins serves the /v1 routes on an HTTP listener that other machines "
      "can reach."},
+    {"moldau.http.metrics.login", Type::kBoolean, "false", any(), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Whether /metrics, which names topics and groups, needs a login and Describe on the cluster."},
     {"leader.replication.throttled.rate", Type::kLong, "9223372036854775807", at_least(0),
      Importance::kMedium, Update::kClusterWide, kHonoured,
      "Bytes a second that leaders send for throttled replicas.", true},

@@ -1,0 +1,228 @@
+// The way of audit entries from the loops to the file, and to the collector's fetch.
+#include "apis/audit_trail.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+
+#include "apis/api.h"
+#include "apis/broker_services.h"
+#include "record/builder.h"
+#include "rt/call.h"
+#include "rt/disk.h"
+#include "rt/sleep.h"
+#include "wire/fetch_request.h"
+#include "wire/fetch_response.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr base::Duration kAuditGatherPeriod = std::chrono::milliseconds(200);
+constexpr base::Duration kAuditReportPeriod = std::chrono::seconds(10);
+constexpr base::Duration kAuditFlushTimeMax = std::chrono::seconds(2);
+constexpr base::Duration kAuditPatience = std::chrono::minutes(1);
+constexpr std::size_t kAuditBatchBytes = std::size_t{256} << 10;
+
+rt::Task<std::vector<AuditEntry>> take_audit_entries(AuditLog* log) { co_return log->take(); }
+
+rt::Task<AuditBatch> next_audit_batch(AuditTrail* trail, base::Offset stored) {
+  co_return trail->next_batch(stored);
+}
+
+}  // namespace
+
+AuditTrail::AuditTrail(BrokerServices& broker)
+    : broker_(&broker),
+      loop_(&broker.loop0()),
+      log_(*loop_, "audit", 1),
+      gathering_(*loop_),
+      scope_(*loop_) {}
+
+rt::Task<std::expected<void, std::string>> AuditTrail::start() {
+  if (!broker_->config().access.audit) co_return {};
+  if (const auto written = co_await append_to_file(""); !written) {
+    co_return std::unexpected(written.error() + "; choose another moldau.audit.file");
+  }
+  // What a collector has stored of an earlier process must not count for this one.
+  std::uint64_t chance = 0;
+  loop_->fill_random(std::as_writable_bytes(std::span(&chance, 1)));
+  first_ = base::Offset(static_cast<std::int64_t>(chance >> 2));
+  progress_ = loop_->now();
+  started_ = true;
+  scope_.spawn(run());
+  co_return {};
+}
+
+rt::Task<> AuditTrail::run() {
+  while (co_await rt::sleep_for(*loop_, kAuditGatherPeriod, scope_.token())) {
+    if (waiting_.empty()) progress_ = loop_->now();
+    co_await gather();
+    if (loop_->now() - progress_ < kAuditPatience) continue;
+    progress_ = loop_->now();
+    LOG_WARN(loop_->log(), "audit",
+             "{entries} audit entries wait for the topic {topic}: it needs a leader that has the "
+             "audit trail enabled, reaches this node, and has ClusterAction",
+             waiting_.size(), kAuditTopic);
+  }
+}
+
+rt::Task<> AuditTrail::flush() {
+  if (!started_) co_return;
+  co_await gather();
+  const base::Instant deadline = std::min(loop_->now(), asked_) + kAuditFlushTimeMax;
+  while (!waiting_.empty() && loop_->now() < deadline) {
+    co_await rt::sleep_for(*loop_, std::chrono::milliseconds(10));
+  }
+}
+
+rt::Task<> AuditTrail::stop() {
+  if (!started_) co_return;
+  co_await scope_.stop_and_join();
+  next_report_ = {};
+  co_await gather();
+  if (waiting_.empty()) co_return;
+  LOG_WARN(loop_->log(), "audit",
+           "the node stops, and {entries} audit entries have not reached {topic}", waiting_.size(),
+           kAuditTopic);
+}
+
+rt::Task<> AuditTrail::gather() {
+  const auto turn = co_await gathering_.lock();
+  std::vector<AuditEntry> entries;
+  for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
+    ApiContext& shard = broker_->shard(i);
+    if (!shard.audit().has_news()) continue;
+    auto noted = co_await rt::call(*loop_, shard.loop(), take_audit_entries(&shard.audit()));
+    std::vector<AuditEntry> both;
+    std::ranges::merge(entries, noted, std::back_inserter(both), {}, &AuditEntry::time,
+                       &AuditEntry::time);
+    entries = std::move(both);
+  }
+  add_report_of_drops(entries);
+  if (entries.empty()) co_return;
+  const bool has_file = !broker_->config().access.audit_file.empty();
+  std::string lines;
+  for (AuditEntry& entry : entries) {
+    if (has_file) lines += entry.json + "\n";
+    if (waiting_bytes_ >= kAuditWaitingBytesMax / (entry.kind == AuditKind::kChange ? 1 : 2)) {
+      ++lost_.dropped[static_cast<std::size_t>(entry.kind)];
+      continue;
+    }
+    waiting_bytes_ += entry.json.size();
+    waiting_.push_back(std::move(entry));
+  }
+  if (const auto written = co_await append_to_file(std::move(lines)); !written) {
+    lost_.not_in_file += entries.size();
+    log_.write(base::LogLevel::kError, "{error}", {written.error()});
+  }
+}
+
+// The trail itself says where it has gaps.
+void AuditTrail::add_report_of_drops(std::vector<AuditEntry>& entries) {
+  if (loop_->now() < next_report_) return;
+  const AuditCounts now = counts();
+  std::string detail;
+  for (std::size_t kind = 0; kind < kAuditKindNames.size(); ++kind) {
+    const std::uint64_t dropped = now.dropped[kind] - reported_.dropped[kind];
+    if (dropped == 0) continue;
+    detail += (detail.empty() ? "" : ", ") + std::to_string(dropped) + " " +
+              std::string(kAuditKindNames[kind]);
+  }
+  if (detail.empty()) return;
+  reported_ = now;
+  next_report_ = loop_->now() + kAuditReportPeriod;
+  const base::Timestamp time = loop_->wall_now();
+  entries.push_back({.kind = AuditKind::kChange,
+                     .time = time,
+                     .json = audit_json(time, broker_->config().node_id,
+                                        {{"event", "dropped"}, {"detail", detail}})});
+}
+
+// Opened each time, so that the file may be moved away while the node runs.
+rt::Task<std::expected<void, std::string>> AuditTrail::append_to_file(std::string text) {
+  const std::string& path = broker_->config().access.audit_file;
+  if (path.empty()) co_return {};
+  const auto failure = [&path](const rt::IoError& error) {
+    return std::unexpected("cannot write the audit file " + path + ": " + error.to_string());
+  };
+  rt::Disk& disk = loop_->disk();
+  const auto file = co_await disk.open(path, rt::OpenMode::kCreate);
+  if (!file) co_return failure(file.error());
+  const auto size = co_await disk.size(*file);
+  if (!size) co_return failure(size.error());
+  if (text.empty()) co_return {};
+  const std::array slices{base::as_bytes(text)};
+  const auto written = co_await disk.write_and_sync(*file, *size, slices);
+  if (!written) {
+    static_cast<void>(co_await disk.truncate(*file, *size));  // half a line spoils the next one
+    co_return failure(written.error());
+  }
+  if (*size + text.size() < kAuditFileBytesMax) co_return {};
+  if (const auto moved = co_await disk.rename(path, path + ".1"); !moved) {
+    log_.write(base::LogLevel::kError, "cannot rename the audit file {path}: {error}",
+               {path, moved.error().to_string()});
+  }
+  co_return {};
+}
+
+AuditBatch AuditTrail::next_batch(base::Offset stored) {
+  asked_ = loop_->now();
+  if (stored <= first_ + static_cast<std::int64_t>(waiting_.size())) {
+    for (; first_ < stored; first_ += 1) {
+      waiting_bytes_ -= waiting_.front().json.size();
+      waiting_.pop_front();
+      progress_ = asked_;
+    }
+  }
+  if (waiting_.empty()) return {.records = {}, .end = first_};
+  record::BatchBuilder builder({});
+  for (const AuditEntry& entry : waiting_) {
+    if (builder.size() >= kAuditBatchBytes) break;
+    const auto added = builder.add({.timestamp = entry.time, .value = base::as_bytes(entry.json)});
+    ASSERT(added.has_value());
+  }
+  const base::Offset end = first_ + builder.count();
+  const auto batch = builder.finish(broker_->shard(0).replicas().codec_contexts());
+  ASSERT(batch.has_value());
+  return {.records = batch->flatten(), .end = end};
+}
+
+AuditCounts AuditTrail::counts() const {
+  AuditCounts counts = lost_;
+  counts.waiting = waiting_.size();
+  for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
+    const AuditLog& log = broker_->shard(i).audit();
+    for (std::size_t kind = 0; kind < kAuditKindNames.size(); ++kind) {
+      counts.noted[kind] += log.noted(static_cast<AuditKind>(kind));
+      counts.dropped[kind] += log.dropped(static_cast<AuditKind>(kind));
+    }
+  }
+  return counts;
+}
+
+rt::Task<Answer> serve_audit_fetch(ApiContext* shard, Request request) {
+  wire::FetchRequest message;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  if (request.context.api_version != kAuditFetchVersion)
+    co_return Answer{.frame = std::nullopt, .close = true};
+  wire::FetchResponse response;
+  if (!shard->authorizer().authorize(request.context, Operation::kClusterAction,
+                                     ResourceType::kCluster, kClusterResource)) {
+    response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+  } else if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) {
+    response.error_code = wire::ErrorCode::kInvalidRequest;
+  } else {
+    BrokerServices& broker = shard->broker();
+    AuditBatch batch = co_await rt::call(
+        shard->loop(), broker.loop0(),
+        next_audit_batch(&broker.audit_trail(), message.topics[0].partitions[0].fetch_offset));
+    auto& topic = response.responses.emplace_back();
+    topic.topic = message.topics[0].topic;
+    auto& partition = topic.partitions.emplace_back();
+    partition.high_watermark = batch.end;
+    partition.records = base::ByteChain(std::move(batch.records));
+  }
+  co_return answer(*shard, request.context, response);
+}
+
+}  // namespace moldau::broker
