@@ -24,6 +24,7 @@ READ_OTHERWISE = {
     "controller.quorum.voters": r"quorum\.voters",
     "follower.replication.throttled.rate": r"resolve_follower_throttle",
     "leader.replication.throttled.rate": r"resolve_leader_throttle",
+    "group.consumer.migration.policy": r"groups\.downgrades",
     "inter.broker.listener.name": r"inter_broker_listener",
     "security.inter.broker.protocol": r"inter_broker_listener",
     "internal.metadata.log.segment.bytes": r"options\.segment_bytes = .*log\.segment_bytes",

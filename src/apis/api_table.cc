@@ -4,6 +4,7 @@
 
 #include "apis/acls.h"
 #include "apis/admin_checks.h"
+#include "apis/consumer_groups.h"
 #include "apis/controller.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
@@ -99,6 +100,8 @@ constexpr auto kRows = std::to_array<Api>({
               &handle_offset_for_leader_epoch>(),
     by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
               &handle_write_txn_markers>(),
+    by_broker<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse,
+              &handle_txn_offset_commit>(),
     row<wire::DescribeAclsRequest>(&serve_describe_acls, &serve_describe_acls),
     row<wire::CreateAclsRequest>(&forward<wire::CreateAclsRequest>, &serve_create_acls),
     row<wire::DeleteAclsRequest>(&forward<wire::DeleteAclsRequest>, &serve_delete_acls),
@@ -161,6 +164,10 @@ constexpr auto kRows = std::to_array<Api>({
     forwarded<wire::UnregisterBrokerRequest, Operation::kAlter>(),
     controller_only<wire::AllocateProducerIdsRequest>(
         by_controller<wire::AllocateProducerIdsRequest, Operation::kClusterAction>()),
+    by_broker<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse,
+              &handle_consumer_group_heartbeat>(),
+    by_broker<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse,
+              &handle_consumer_group_describe>(),
     controller_only<wire::ControllerRegistrationRequest>(
         by_controller<wire::ControllerRegistrationRequest, Operation::kClusterAction>()),
     controller_only<wire::AssignReplicasToDirsRequest>(

@@ -1,5 +1,5 @@
-// ListGroups, DescribeGroups and DeleteGroups: all coordinators of this broker, or those of the
-// groups named. Order of checks as in KafkaApis.scala (4.4).
+// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups: all coordinators of this
+// broker, or those of the groups named. Order of checks as in KafkaApis.scala (4.4).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -10,9 +10,11 @@
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
+#include "apis/consumer_groups.h"
 #include "apis/handlers.h"
 #include "controller_server/admin_changes.h"
 #include "rt/call_all.h"
+#include "wire/last_rebalance.h"
 
 namespace moldau::broker {
 namespace {
@@ -34,9 +36,9 @@ rt::Task<wire::ListGroupsResponse> list_here(ApiContext& shard, wire::ListGroups
   co_return all;
 }
 
-rt::Task<wire::DescribeGroupsResponse> describe_here(ApiContext& shard, base::TopicIdPartition id,
-                                                     std::int16_t version,
-                                                     wire::DescribeGroupsRequest request) {
+template <class Request>
+rt::Task<GroupResponse<Request>> describe_here(ApiContext& shard, base::TopicIdPartition id,
+                                               std::int16_t version, Request request) {
   const GroupDriver* driver = shard.groups().find(id);
   co_return driver == nullptr ? coord::refusal(request, version, ErrorCode::kNotCoordinator)
                               : driver->describe(request, version);
@@ -70,10 +72,40 @@ std::map<base::TopicIdPartition, Part> by_partition(ApiContext& shard,
   return parts;
 }
 
-wire::DescribeGroupsRequest describe_of(std::vector<base::GroupId> groups) {
+wire::DescribeGroupsRequest describe_of(std::vector<base::GroupId> groups,
+                                        wire::UnknownTags tags = {}) {
   wire::DescribeGroupsRequest request;
   request.groups = std::move(groups);
+  request.unknown_tags = std::move(tags);
   return request;
+}
+
+// Of a request's tagged fields, the one that the coordinators know.
+wire::UnknownTags describe_tags(const wire::UnknownTags& tags) {
+  if (!wire::asks_for_last_rebalance(tags)) return {};
+  return {wire::last_rebalance_wish()};
+}
+
+using ConsumersDescription = wire::ConsumerGroupDescribeResponse::DescribedGroup;
+
+ConsumersDescription refused_description(base::GroupId group, ErrorCode error) {
+  ConsumersDescription refused;
+  refused.group_id = std::move(group);
+  refused.error_code = error;
+  return refused;
+}
+
+bool names_hidden_topic(const ApiContext& shard, const RequestContext& context,
+                        const ConsumersDescription& group) {
+  std::set<base::TopicName> topics;
+  for (const auto& member : group.members) {
+    for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+      for (const auto& topic : assignment->topic_partitions) topics.insert(topic.topic_name);
+    }
+  }
+  return std::ranges::any_of(topics, [&](const base::TopicName& topic) {
+    return !may(shard, context, Operation::kDescribe, topic);
+  });
 }
 
 wire::DeleteGroupsRequest delete_of(std::vector<base::GroupId> groups) {
@@ -120,13 +152,53 @@ rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(ApiContext& shard,
   for (auto& [id, part] :
        by_partition(shard, context, Operation::kDescribe, request.groups, refuse)) {
     calls.add(part.shard->loop(), describe_here(*part.shard, id, context.api_version,
-                                                describe_of(std::move(part.groups))));
+                                                describe_of(std::move(part.groups),
+                                                            describe_tags(request.unknown_tags))));
   }
   for (auto& described : co_await calls) append(response.groups, std::move(described.groups));
   for (auto& group : response.groups) {
     if (!request.include_authorized_operations || group.error_code != ErrorCode::kNone) continue;
     group.authorized_operations = allowed_operations(shard, context, ResourceType::kGroup,
                                                      group.group_id.view(), kGroupOperations);
+  }
+  co_return response;
+}
+
+rt::Task<wire::ConsumerGroupDescribeResponse> handle_consumer_group_describe(
+    ApiContext& shard, RequestContext context, wire::ConsumerGroupDescribeRequest request) {
+  if (!why_no_consumer_protocol(shard).empty()) {
+    co_return coord::refusal(request, context.api_version, ErrorCode::kUnsupportedVersion);
+  }
+  wire::ConsumerGroupDescribeResponse response;
+  const auto refuse = [&](const base::GroupId& group, ErrorCode error) {
+    response.groups.push_back(refused_description(group, error));
+  };
+  std::set<base::GroupId> named;
+  std::erase_if(request.group_ids, [&](const auto& group) { return !named.insert(group).second; });
+  if (const base::GroupId none; std::erase(request.group_ids, none) > 0) {
+    const bool allowed = may(shard, context, Operation::kDescribe, none);
+    refuse(none, allowed ? ErrorCode::kInvalidGroupId : ErrorCode::kGroupAuthorizationFailed);
+  }
+  rt::CallAll<wire::ConsumerGroupDescribeResponse> calls(shard.loop());
+  for (auto& [id, part] :
+       by_partition(shard, context, Operation::kDescribe, request.group_ids, refuse)) {
+    wire::ConsumerGroupDescribeRequest asked;
+    asked.group_ids = std::move(part.groups);
+    asked.unknown_tags = describe_tags(request.unknown_tags);
+    calls.add(part.shard->loop(),
+              describe_here(*part.shard, id, context.api_version, std::move(asked)));
+  }
+  for (auto& described : co_await calls) append(response.groups, std::move(described.groups));
+  for (auto& group : response.groups) {
+    if (group.error_code != ErrorCode::kNone) continue;
+    if (names_hidden_topic(shard, context, group)) {
+      group = refused_description(group.group_id, ErrorCode::kTopicAuthorizationFailed);
+      group.error_message =
+          "The group has described topic(s) that the client is not authorized to describe.";
+    } else if (request.include_authorized_operations) {
+      group.authorized_operations = allowed_operations(shard, context, ResourceType::kGroup,
+                                                       group.group_id.view(), kGroupOperations);
+    }
   }
   co_return response;
 }

@@ -1,5 +1,6 @@
-// OffsetCommit, OffsetFetch and OffsetDelete: topics that do not exist or may not be used are
-// answered here, the coordinator hears of the others. Order of checks as in KafkaApis.scala (4.4).
+// OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete: topics that do not exist or may not
+// be used are answered here, the coordinator hears of the others. Order of checks as in
+// KafkaApis.scala (4.4).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
+#include "apis/consumer_groups.h"
 #include "apis/handlers.h"
 #include "apis/repeated_entries.h"
 #include "controller_server/admin_changes.h"
@@ -24,6 +26,12 @@ using wire::ErrorCode;
 
 // OffsetCommit and OffsetFetch name topics by id from here on.
 constexpr std::int16_t kOffsetsByIdVersion = 10;
+// Of TxnOffsetCommit: the client tries again after COORDINATOR_LOAD_IN_PROGRESS; it knows
+// TRANSACTION_ABORTABLE; it sends no AddOffsetsToTxn first (KIP-890); it names topics by id.
+constexpr std::int16_t kTxnCommitLoadingVersion = 2;
+constexpr std::int16_t kTxnCommitAbortableVersion = 4;
+constexpr std::int16_t kTxnCommitAddsVersion = 5;
+constexpr std::int16_t kTxnCommitByIdVersion = 6;
 
 // Takes the partitions that do not exist out of a topic of the request, all of them when nothing
 // was found, and answers them with the error.
@@ -66,14 +74,12 @@ void merge(std::vector<Topic>& into, std::vector<Topic> from) {
   }
 }
 
-using CommittedTopic = wire::OffsetCommitResponse::OffsetCommitResponseTopic;
-
 // Leaves the coordinator topics that exist and may be read, each with its name and id.
-std::vector<CommittedTopic> take_refused(const ApiContext& shard, const RequestContext& context,
-                                         wire::OffsetCommitRequest& request) {
-  std::vector<CommittedTopic> refused;
+template <class Request>
+auto take_refused_commits(const ApiContext& shard, const RequestContext& context, Request& request,
+                          bool by_id) {
+  decltype(GroupResponse<Request>::topics) refused;
   const ImagePtr image = shard.image();
-  const bool by_id = context.api_version >= kOffsetsByIdVersion;
   for (auto& topic : std::exchange(request.topics, {})) {
     auto [found, error, name] = find_topic(*image, topic.name, topic.topic_id, by_id);
     if (found != nullptr) {
@@ -90,6 +96,55 @@ std::vector<CommittedTopic> take_refused(const ApiContext& shard, const RequestC
     if (!topic.partitions.empty()) request.topics.push_back(std::move(topic));
   }
   return refused;
+}
+
+// The error of a partition's verification, as a coordinator's.
+ErrorCode admission_error(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::kNetworkException:  // After this error a client would look for a new
+                                        // coordinator.
+      return ErrorCode::kCoordinatorLoadInProgress;
+    case ErrorCode::kUnknownTopicOrPartition:
+    case ErrorCode::kNotEnoughReplicas:
+    case ErrorCode::kRequestTimedOut:
+      return ErrorCode::kCoordinatorNotAvailable;
+    case ErrorCode::kNotLeaderOrFollower:
+    case ErrorCode::kKafkaStorageError:
+      return ErrorCode::kNotCoordinator;
+    default:
+      return error;
+  }
+}
+
+// On the loop of the partition. The log checks the guard again when it takes the records.
+rt::Task<wire::TxnOffsetCommitResponse> commit_in_transaction_here(
+    ApiContext* shard, base::TopicIdPartition id, GroupCaller caller,
+    wire::TxnOffsetCommitRequest request) {
+  const TxnAdmission admission = co_await admit_to_transaction(
+      shard, {.transactional_id = request.transactional_id,
+              .producer_id = request.producer_id,
+              .producer_epoch = request.producer_epoch,
+              .id = id,
+              .topic = base::TopicName(std::string(kOffsetsTopic)),
+              .add = caller.version >= kTxnCommitAddsVersion,
+              .abortable_known = caller.version >= kTxnCommitAbortableVersion});
+  if (admission.error != ErrorCode::kNone) {
+    co_return coord::refusal(request, caller.version, admission_error(admission.error));
+  }
+  co_return co_await serve_group(*shard, id, std::move(caller), std::move(request),
+                                 admission.guard);
+}
+
+rt::Task<wire::TxnOffsetCommitResponse> commit_in_transaction(
+    ApiContext* shard, GroupCaller caller, wire::TxnOffsetCommitRequest request) {
+  if (request.group_id.empty()) {
+    co_return coord::refusal(request, caller.version, ErrorCode::kInvalidGroupId);
+  }
+  const auto place = locate_coordinator(*shard, request.group_id);
+  if (!place) co_return coord::refusal(request, caller.version, place.error());
+  co_return co_await rt::call(
+      shard->loop(), place->shard->loop(),
+      commit_in_transaction_here(place->shard, place->id, std::move(caller), std::move(request)));
 }
 
 using FetchedTopic = wire::OffsetFetchResponse::OffsetFetchResponseTopics;
@@ -249,10 +304,38 @@ rt::Task<wire::OffsetCommitResponse> handle_offset_commit(ApiContext& shard, Req
   if (!may(shard, context, Operation::kRead, request.group_id)) {
     co_return coord::refusal(request, context.api_version, ErrorCode::kGroupAuthorizationFailed);
   }
-  std::vector<CommittedTopic> refused = take_refused(shard, context, request);
+  auto refused =
+      take_refused_commits(shard, context, request, context.api_version >= kOffsetsByIdVersion);
   wire::OffsetCommitResponse response;
   if (!request.topics.empty()) {
     response = co_await ask_coordinator(shard, context, std::move(request));
+  }
+  merge(response.topics, std::move(refused));
+  co_return response;
+}
+
+rt::Task<wire::TxnOffsetCommitResponse> handle_txn_offset_commit(
+    ApiContext& shard, RequestContext context, wire::TxnOffsetCommitRequest request) {
+  const std::int16_t version = context.api_version;
+  if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTransactionalId,
+                                    request.transactional_id.view())) {
+    co_return coord::refusal(request, version, ErrorCode::kTransactionalIdAuthorizationFailed);
+  }
+  if (!may(shard, context, Operation::kRead, request.group_id)) {
+    co_return coord::refusal(request, version, ErrorCode::kGroupAuthorizationFailed);
+  }
+  auto refused = take_refused_commits(shard, context, request, version >= kTxnCommitByIdVersion);
+  wire::TxnOffsetCommitResponse response;
+  if (!request.topics.empty()) {
+    response = co_await commit_in_transaction(&shard, caller_of(context), std::move(request));
+  }
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (version < kTxnCommitLoadingVersion &&
+          partition.error_code == ErrorCode::kCoordinatorLoadInProgress) {
+        partition.error_code = ErrorCode::kCoordinatorNotAvailable;
+      }
+    }
   }
   merge(response.topics, std::move(refused));
   co_return response;

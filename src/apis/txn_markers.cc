@@ -33,6 +33,18 @@ rt::Task<> write_one_marker(ApiContext* shard, MarkerItem* item) {
     item->outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
     co_return;
   }
+  if (partition->topic().view() == kOffsetsTopic) {
+    GroupDriver* groups = shard->groups().find(item->id);
+    item->outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
+    if (groups == nullptr) co_return;
+    item->outcome.error =
+        co_await groups->write_marker({.producer_id = item->marker.producer_id,
+                                       .producer_epoch = item->marker.producer_epoch,
+                                       .coordinator_epoch = item->marker.coordinator_epoch,
+                                       .commit = item->marker.committed,
+                                       .transaction_version = item->transaction_version});
+    co_return;
+  }
   ProduceWait wait(shard->loop());
   ParkedProduce parked{.wait = &wait, .outcome = &item->outcome};
   co_await partition->write_marker(item->marker, item->transaction_version,

@@ -33,6 +33,7 @@ enum class PlantedBug : std::uint8_t {
   kOldGenerationCommits,   // a commit need not be of the group's generation
   kOneAssignmentForAll,    // every member gets that of the first
   kStableCannotCommit,     // a stable group's commits are to be repeated, for ever
+  kAssignedBeforeRevoked,  // a member gets a partition that another has not given up
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small

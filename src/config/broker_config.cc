@@ -345,6 +345,7 @@ LoadedConfig load(const Properties& properties) {
   internal::read_access(values, config);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
+  internal::read_consumer_groups(values, config.consumer_groups);
   internal::read_transactions(values, config);
   config.log.topic_defaults = resolve_topic(config.layers, {});
   internal::check_settings(values, config);

@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/access_settings.h"
+#include "config/consumer_group_settings.h"
 #include "config/layers.h"
 #include "config/properties.h"
 #include "config/topic_config.h"
@@ -271,6 +272,7 @@ struct BrokerConfig {
   AccessSettings access;
   ControllerSettings controller;
   GroupSettings groups;
+  ConsumerGroupSettings consumer_groups;
   OffsetsSettings offsets;
   TransactionSettings transactions;
 

@@ -1,2 +1,3 @@
-add_module(coord DEPS base wire)
-plant_for_sim(coord internal/classic_group.cc internal/offsets.cc internal/sync.cc)
+add_module(coord DEPS base wire metadata PRIVATE_LIBS dep::re2)
+plant_for_sim(coord internal/classic_group.cc internal/offsets.cc internal/reconcile.cc
+              internal/sync.cc)

@@ -5,6 +5,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "coord/internal/consumer_requests.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/offsets.h"
@@ -69,6 +71,9 @@ void GroupCoordinator::activate(const Moment& moment) {
   const auto size_max = static_cast<std::size_t>(shard.settings.group_size_max);
   for (const auto& [id, entry] : shard.durable.groups()) {
     const StoredGroup* stored = entry.group.latest();
+    if (stored != nullptr && stored->type == GroupType::kConsumer) {
+      ConsumerStep(shard, step, id).watch_members();
+    }
     if (stored == nullptr || !stored->metadata || stored->metadata->members.empty()) continue;
     ClassicGroup& group = shard.live.add(ClassicGroup(id, *stored->metadata));
     for (auto& [member_id, member] : group.members()) restart_session(step, group, member);
@@ -124,6 +129,29 @@ Output GroupCoordinator::step(const Caller& caller, const wire::OffsetCommitRequ
   return serve(*shard_, caller, request, moment, commit_offsets);
 }
 
+Output GroupCoordinator::step(const Caller& caller,
+                              const wire::ConsumerGroupHeartbeatRequest& request,
+                              const TopicRights* rights, const Moment& moment) {
+  return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
+    consumer_heartbeat(shard, step, caller, request, *rights);
+  });
+}
+
+Output GroupCoordinator::step(const Caller& caller, const wire::TxnOffsetCommitRequest& request,
+                              std::uint64_t guard, const Moment& moment) {
+  return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
+    step.producer = {.id = request.producer_id, .epoch = request.producer_epoch, .guard = guard};
+    commit_in_transaction(shard, step, caller, request);
+  });
+}
+
+Output GroupCoordinator::step(const Caller& caller, const TxnMarker& marker, const Moment& moment) {
+  return serve(*shard_, caller, marker, moment, [&](Shard&, Step& step, const auto&...) {
+    step.marker = marker;
+    step.held_back.push_back({.token = caller.token, .response = MarkerResponse{}});
+  });
+}
+
 Output GroupCoordinator::step(const Caller& caller, const wire::OffsetDeleteRequest& request,
                               const Moment& moment) {
   return serve(*shard_, caller, request, moment, delete_offsets);
@@ -140,8 +168,11 @@ Output GroupCoordinator::step(const Caller& caller, const OffsetFetchRequestGrou
                [&](Shard& shard, Step& step, const Caller&, const OffsetFetchRequestGroup&) {
                  const View view = require_stable ? View::kLatest : View::kCommitted;
                  auto& answers = require_stable ? step.held_back : step.answers;
+                 const ErrorCode error = check_fetching_member(shard, request);
                  answers.push_back({.token = caller.token,
-                                    .response = fetch_offsets(shard.durable, request, view)});
+                                    .response = error == ErrorCode::kNone
+                                                    ? fetch_offsets(shard.durable, request, view)
+                                                    : refusal(request, caller.version, error)});
                });
 }
 
@@ -170,6 +201,11 @@ Output GroupCoordinator::step(Tick, const Moment& moment) {
       run_timers(shard, step, group);
       shard.touched(id);
     }
+    for (std::size_t i = 0; i < kGroupsInTickMax && shard.consumers.wake_at() <= moment.now &&
+                            step.records.size() < kRecordsInTickMax;
+         ++i) {
+      run_consumer_timers(shard, step);
+    }
     run_upkeep(shard, step);
   }
   return finish(shard, std::move(step));
@@ -179,7 +215,19 @@ base::Instant GroupCoordinator::wake_at() const {
   const Shard& shard = *shard_;
   if (!shard.active) return base::kNever;
   if (shard.appends.full()) return shard.appends.wake_at();
-  return std::min({shard.appends.wake_at(), shard.live.wake_at(), shard.upkeep.wake_at()});
+  return std::min({shard.appends.wake_at(), shard.live.wake_at(), shard.consumers.wake_at(),
+                   shard.upkeep.wake_at()});
+}
+
+void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
+  Shard& shard = *shard_;
+  const metadata::Image& before = *shard.image;
+  if (!image->topics().same_as(before.topics())) ++shard.topics_version;
+  if (!image->topic_names().same_as(before.topic_names()) ||
+      !image->acls().same_as(before.acls())) {
+    ++shard.names_version;
+  }
+  shard.image = std::move(image);
 }
 
 void GroupCoordinator::topics_deleted(std::span<const DeletedTopic> topics) {
@@ -205,6 +253,11 @@ wire::ListGroupsResponse GroupCoordinator::list_groups(
 wire::DescribeGroupsResponse GroupCoordinator::describe_groups(
     const wire::DescribeGroupsRequest& request, std::int16_t version) const {
   return coord::describe_groups(*shard_, request, version);
+}
+
+wire::ConsumerGroupDescribeResponse GroupCoordinator::describe_consumer_groups(
+    const wire::ConsumerGroupDescribeRequest& request) const {
+  return coord::describe_consumer_groups(*shard_, request);
 }
 
 GroupMetrics GroupCoordinator::metrics() const { return metrics_of(*shard_); }

@@ -1,13 +1,14 @@
 // GroupCoordinator decides for the groups of one partition of __consumer_offsets: members,
-// generations and assignments of classic groups, and committed offsets. What must survive is in
-// records and changes only when one is replayed, in live traffic as on load. Who waits for a
+// epochs and assignments of classic and consumer groups, and committed offsets. What must survive
+// is in records and changes only when one is replayed, in live traffic as on load. Who waits for a
 // JoinGroup or SyncGroup, sessions and timers are soft state, lost with the leadership. It owns no
 // clock, log, socket or thread. One owner: the loop of the partition. Errors are Kafka's codes.
 //
 // Invariants: each request gets exactly one answer, named by its token, here or in a later output;
 // an answer that rests on records is held back until they are committed. A group's generation does
-// not fall while it is led. OffsetFetch, ListGroups and DescribeGroups see committed records only;
-// OffsetFetch with require_stable sees all and is answered when they are committed.
+// not fall while it is led. OffsetFetch sees committed records only; with require_stable it sees
+// all and is answered when they are committed. A group is listed and described once its first
+// record is committed, and then as it is now.
 //
 // The driver's part:
 //   elected   make a new object; replay() each record of the log in order, replay_marker() each
@@ -21,13 +22,13 @@
 //             not yet written, they are undone too. Appends that follow each other may share a
 //             batch of the log. How long a commit may take is watched here.
 //   timer     at wake_at(), at once if that has passed: step(Tick).
-//   metadata  a topic was deleted: topics_deleted().
+//   metadata  set_image() for each image; a topic was deleted: topics_deleted().
 //   resigned  resign(), give its answers, drop the object.
 //
-// Not served yet: TxnOffsetCommit (but offsets that finished transactions have committed are read),
-// and consumer, share and streams groups. Their records are left as they are and such a group
+// Not served: share and streams groups. Their records are left as they are and such a group
 // refuses members and deletion. Sources, in group-coordinator (4.4): GroupMetadataManager.java,
-// OffsetMetadataManager.java, GroupCoordinatorService.java; KIP-134, 211, 345, 394, 800, 814, 848.
+// OffsetMetadataManager.java, GroupCoordinatorService.java; KIP-134, 211, 345, 394, 447, 800, 814,
+// 848, 1251.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +48,10 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "coord/coordinator_core.h"
+#include "wire/consumer_group_describe_request.h"
+#include "wire/consumer_group_describe_response.h"
+#include "wire/consumer_group_heartbeat_request.h"
+#include "wire/consumer_group_heartbeat_response.h"
 #include "wire/delete_groups_request.h"
 #include "wire/delete_groups_response.h"
 #include "wire/describe_groups_request.h"
@@ -69,6 +74,12 @@
 #include "wire/offset_fetch_response.h"
 #include "wire/sync_group_request.h"
 #include "wire/sync_group_response.h"
+#include "wire/txn_offset_commit_request.h"
+#include "wire/txn_offset_commit_response.h"
+
+namespace moldau::metadata {
+class Image;
+}  // namespace moldau::metadata
 
 namespace moldau::coord {
 
@@ -83,12 +94,43 @@ inline constexpr std::size_t kPendingMembersMax = 10'000;
 inline constexpr std::size_t kCommitBytesMax = std::size_t{16} << 20;
 // Groups whose timers one Tick handles.
 inline constexpr std::size_t kGroupsInTickMax = 100;
+// Late members of one consumer group that it removes, and after how many records it takes no
+// further group. The rest follows in the next, at once.
+inline constexpr std::size_t kMembersInTickMax = 500;
+inline constexpr std::size_t kRecordsInTickMax = 1'000;
 // Offsets that one Tick looks at for expiration and deleted topics, and how many tombstones it
 // writes: about 100 KiB. The rest follows in the next, at once.
 inline constexpr std::size_t kOffsetsInTickMax = 10'000;
 inline constexpr std::size_t kTombstonesInTickMax = 1'000;
 // For the JoinGroup of a new member; Kafka has no key for it.
 inline constexpr base::Milliseconds32 kNewMemberJoinTimeout{300'000};
+
+// Of the topics that a member of a consumer group names, and of those that a regular expression
+// matches, as charged_bytes() counts: their record must fit into a batch. More get kInvalidRequest.
+inline constexpr std::size_t kSubscribedBytesMax = std::size_t{1} << 20;
+// Of one compiled regular expression; a larger one gets kInvalidRegularExpression.
+inline constexpr std::int64_t kRegexMemoryMax = std::int64_t{1} << 20;
+
+// The broker's value, and the bounds of a group's own.
+struct BoundedTime {
+  base::Milliseconds32 value;
+  base::Milliseconds32 min;
+  base::Milliseconds32 max;
+};
+
+// group.consumer.*
+struct ConsumerSettings {
+  using Ms = base::Milliseconds32;
+  BoundedTime session_timeout{.value = Ms(45'000), .min = Ms(45'000), .max = Ms(60'000)};
+  BoundedTime heartbeat_interval{.value = Ms(5'000), .min = Ms(5'000), .max = Ms(15'000)};
+  BoundedTime assignment_interval{.value = Ms(1'000), .min = Ms(0), .max = Ms(15'000)};
+  base::Milliseconds32 regex_refresh{600'000};
+  std::int32_t size_max = std::numeric_limits<std::int32_t>::max();
+  std::vector<std::string> assignors{"uniform", "range"};  // not empty; the first is the default
+  bool upgrades = true;                                    // migration.policy
+  bool downgrades = true;
+  base::BrokerId broker{-1};  // whose settings in the image count
+};
 
 struct GroupSettings {
   base::Milliseconds32 session_timeout_min{6'000};      // group.min.session.timeout.ms
@@ -99,6 +141,7 @@ struct GroupSettings {
   base::Milliseconds64 offsets_retention{604'800'000};     // offsets.retention.minutes
   base::Milliseconds64 retention_check_interval{600'000};  // offsets.retention.check.interval.ms
   base::Milliseconds32 commit_timeout{5'000};              // offsets.commit.timeout.ms
+  ConsumerSettings consumers;
 };
 
 struct Caller {
@@ -111,13 +154,26 @@ struct Caller {
   std::size_t bytes_left = std::numeric_limits<std::size_t>::max();
 };
 
+// What the client of a request may see of the topics that a regular expression matches.
+class TopicRights {
+ public:
+  virtual ~TopicRights() = default;
+  [[nodiscard]] virtual bool may_describe(const base::TopicName& topic) const = 0;
+};
+
+struct MarkerResponse {
+  wire::ErrorCode error_code = wire::ErrorCode::kNone;
+};
+
 using OffsetFetchRequestGroup = wire::OffsetFetchRequest::OffsetFetchRequestGroup;
 using OffsetFetchResponseGroup = wire::OffsetFetchResponse::OffsetFetchResponseGroup;
 
 using Response =
     std::variant<wire::JoinGroupResponse, wire::SyncGroupResponse, wire::HeartbeatResponse,
                  wire::LeaveGroupResponse, wire::OffsetCommitResponse, OffsetFetchResponseGroup,
-                 wire::OffsetDeleteResponse, wire::DeleteGroupsResponse>;
+                 wire::OffsetDeleteResponse, wire::DeleteGroupsResponse,
+                 wire::ConsumerGroupHeartbeatResponse, wire::TxnOffsetCommitResponse,
+                 MarkerResponse>;
 
 struct Answer {
   Token token = 0;
@@ -162,13 +218,18 @@ struct GroupMetrics {
   std::uint64_t groups_preparing_rebalance = 0;
   std::uint64_t groups_completing_rebalance = 0;
   std::uint64_t groups_stable = 0;
+  std::uint64_t consumer_groups_empty = 0;
+  std::uint64_t consumer_groups_assigning = 0;
+  std::uint64_t consumer_groups_reconciling = 0;
+  std::uint64_t consumer_groups_stable = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t batches_in_flight = 0;
   std::uint64_t memory_bytes = 0;  // of groups and offsets, estimated
   // Counters since activate().
   std::uint64_t rebalances_completed = 0;
-  std::uint64_t offset_commits = 0;  // by partition, as the next two
+  std::uint64_t consumer_rebalances = 0;  // group epochs
+  std::uint64_t offset_commits = 0;       // by partition, as the next two
   std::uint64_t offset_expirations = 0;
   std::uint64_t offset_deletions = 0;
 };
@@ -200,10 +261,18 @@ class GroupCoordinator {
                             const Moment& moment);
   [[nodiscard]] Output step(const Caller& caller, const wire::LeaveGroupRequest& request,
                             const Moment& moment);
+  // `rights` is asked only during the call.
+  [[nodiscard]] Output step(const Caller& caller,
+                            const wire::ConsumerGroupHeartbeatRequest& request,
+                            const TopicRights* rights, const Moment& moment);
   // Topics that do not exist, or may not be read, are the driver's to refuse; the others carry
   // their name and their id in all versions.
   [[nodiscard]] Output step(const Caller& caller, const wire::OffsetCommitRequest& request,
                             const Moment& moment);
+  // Likewise. The offsets count when the transaction's marker says so. `guard`: see TxnProducer.
+  [[nodiscard]] Output step(const Caller& caller, const wire::TxnOffsetCommitRequest& request,
+                            std::uint64_t guard, const Moment& moment);
+  [[nodiscard]] Output step(const Caller& caller, const TxnMarker& marker, const Moment& moment);
   [[nodiscard]] Output step(const Caller& caller, const wire::OffsetDeleteRequest& request,
                             const Moment& moment);
   // Only the groups of this partition.
@@ -228,6 +297,8 @@ class GroupCoordinator {
   // --- time and metadata ---
   [[nodiscard]] Output step(Tick tick, const Moment& moment);
   [[nodiscard]] base::Instant wake_at() const;  // kNever: nothing waits for time
+  // Also before activate(). A group looks at it on its next heartbeat.
+  void set_image(std::shared_ptr<const metadata::Image> image);
   // Their offsets are removed by the next Ticks.
   void topics_deleted(std::span<const DeletedTopic> topics);
 
@@ -240,6 +311,8 @@ class GroupCoordinator {
   // Only the groups of this partition.
   [[nodiscard]] wire::DescribeGroupsResponse describe_groups(
       const wire::DescribeGroupsRequest& request, std::int16_t version) const;
+  [[nodiscard]] wire::ConsumerGroupDescribeResponse describe_consumer_groups(
+      const wire::ConsumerGroupDescribeRequest& request) const;
   // Of the groups that do not belong to partition `own` of so many. Looks at every group.
   [[nodiscard]] std::vector<MovedOffsets> misplaced(base::PartitionIndex own,
                                                     std::int32_t partitions) const;

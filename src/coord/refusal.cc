@@ -12,6 +12,21 @@ using wire::ErrorCode;
 // Before this version an OffsetFetch can carry errors of partitions only.
 constexpr std::int16_t kGroupErrorVersion = 2;
 
+template <class Refused, class Request>
+Refused refused_commit(const Request& request, ErrorCode error) {
+  Refused response;
+  for (const auto& topic : request.topics) {
+    auto& refused = response.topics.emplace_back();
+    refused.name = topic.name;
+    refused.topic_id = topic.topic_id;
+    for (const auto& partition : topic.partitions) {
+      refused.partitions.push_back(
+          {.partition_index = partition.partition_index, .error_code = error, .unknown_tags = {}});
+    }
+  }
+  return response;
+}
+
 }  // namespace
 
 wire::JoinGroupResponse refusal(const wire::JoinGroupRequest&, std::int16_t version,
@@ -44,15 +59,32 @@ wire::LeaveGroupResponse refusal(const wire::LeaveGroupRequest&, std::int16_t, E
 
 wire::OffsetCommitResponse refusal(const wire::OffsetCommitRequest& request, std::int16_t,
                                    ErrorCode error) {
-  wire::OffsetCommitResponse response;
-  for (const auto& topic : request.topics) {
-    auto& refused = response.topics.emplace_back();
-    refused.name = topic.name;
-    refused.topic_id = topic.topic_id;
-    for (const auto& partition : topic.partitions) {
-      refused.partitions.push_back(
-          {.partition_index = partition.partition_index, .error_code = error, .unknown_tags = {}});
-    }
+  return refused_commit<wire::OffsetCommitResponse>(request, error);
+}
+
+wire::TxnOffsetCommitResponse refusal(const wire::TxnOffsetCommitRequest& request, std::int16_t,
+                                      ErrorCode error) {
+  return refused_commit<wire::TxnOffsetCommitResponse>(request, error);
+}
+
+MarkerResponse refusal(const TxnMarker&, std::int16_t, ErrorCode error) {
+  return {.error_code = error};
+}
+
+wire::ConsumerGroupHeartbeatResponse refusal(const wire::ConsumerGroupHeartbeatRequest&,
+                                             std::int16_t, ErrorCode error) {
+  wire::ConsumerGroupHeartbeatResponse response;
+  response.error_code = error;
+  return response;
+}
+
+wire::ConsumerGroupDescribeResponse refusal(const wire::ConsumerGroupDescribeRequest& request,
+                                            std::int16_t, ErrorCode error) {
+  wire::ConsumerGroupDescribeResponse response;
+  for (const base::GroupId& id : request.group_ids) {
+    auto& described = response.groups.emplace_back();
+    described.group_id = id;
+    described.error_code = error;
   }
   return response;
 }

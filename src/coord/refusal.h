@@ -21,6 +21,15 @@ namespace moldau::coord {
                                                std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] wire::OffsetCommitResponse refusal(const wire::OffsetCommitRequest& request,
                                                  std::int16_t version, wire::ErrorCode error);
+[[nodiscard]] wire::TxnOffsetCommitResponse refusal(const wire::TxnOffsetCommitRequest& request,
+                                                    std::int16_t version, wire::ErrorCode error);
+[[nodiscard]] MarkerResponse refusal(const TxnMarker& marker, std::int16_t version,
+                                     wire::ErrorCode error);
+[[nodiscard]] wire::ConsumerGroupHeartbeatResponse refusal(
+    const wire::ConsumerGroupHeartbeatRequest& request, std::int16_t version,
+    wire::ErrorCode error);
+[[nodiscard]] wire::ConsumerGroupDescribeResponse refusal(
+    const wire::ConsumerGroupDescribeRequest& request, std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] OffsetFetchResponseGroup refusal(const OffsetFetchRequestGroup& request,
                                                std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] wire::OffsetDeleteResponse refusal(const wire::OffsetDeleteRequest& request,

@@ -199,7 +199,8 @@ CoordinatorRuntime::Written CoordinatorRuntime::write_marker_batch(const coord::
                              .coordinator_epoch = marker.coordinator_epoch,
                              .producer_id = marker.producer_id,
                              .producer_epoch = marker.producer_epoch,
-                             .timestamp = loop().wall_now()}));
+                             .timestamp = loop().wall_now()}),
+      {.transaction_version = marker.transaction_version});
 }
 
 // As many of the coordinator's appends as fit into one batch of the log.
@@ -225,7 +226,7 @@ CoordinatorRuntime::Written CoordinatorRuntime::write_record_batch(std::size_t& 
   if (!added) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
   auto batch = builder.finish(replicas_->codec_contexts());
   if (!batch) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
-  return partition_->append_own(std::move(*batch));
+  return partition_->append_own(std::move(*batch), {.guard = producer.guard});
 }
 
 // What comes after the first rests on it.

@@ -2,6 +2,7 @@
 
 #include "coordinator/group_host.h"
 #include "replication/partition.h"
+#include "replication/replica_manager.h"
 
 namespace moldau::broker {
 
@@ -19,6 +20,26 @@ wire::DescribeGroupsResponse GroupDriver::describe(const wire::DescribeGroupsReq
   const wire::ErrorCode error = refusal_error();
   return error == wire::ErrorCode::kNone ? core_->describe_groups(request, version)
                                          : coord::refusal(request, version, error);
+}
+
+wire::ConsumerGroupDescribeResponse GroupDriver::describe(
+    const wire::ConsumerGroupDescribeRequest& request, std::int16_t version) const {
+  const wire::ErrorCode error = refusal_error();
+  return error == wire::ErrorCode::kNone ? core_->describe_consumer_groups(request)
+                                         : coord::refusal(request, version, error);
+}
+
+rt::Task<wire::ErrorCode> GroupDriver::write_marker(coord::TxnMarker marker) {
+  const coord::MarkerResponse response = co_await serve(GroupCaller{}, marker);
+  switch (response.error_code) {
+    // The sender knows the errors of partitions only; after this one it tries again.
+    case wire::ErrorCode::kCoordinatorNotAvailable:
+    case wire::ErrorCode::kCoordinatorLoadInProgress:
+    case wire::ErrorCode::kNotCoordinator:
+      co_return wire::ErrorCode::kNotLeaderOrFollower;
+    default:
+      co_return response.error_code;
+  }
 }
 
 std::vector<coord::ListedOffset> GroupDriver::list_offsets(std::size_t count_max) const {
@@ -106,12 +127,13 @@ void GroupDriver::abandon_load() {
 
 void GroupDriver::activate() {
   core_ = std::move(loading_core_);
+  core_->set_image(replicas().image());  // The sessions of loaded members follow group settings.
   core_->activate(moment());
   count_groups();
   core_->topics_deleted(std::exchange(deleted_while_loading_, {}));
 }
 
-void GroupDriver::image_changed(const ImagePtr&) {}
+void GroupDriver::image_changed(const ImagePtr& image) { core_->set_image(image); }
 
 void GroupDriver::committed(std::uint64_t batch) { take(core_->committed(batch, moment())); }
 

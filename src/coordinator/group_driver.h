@@ -47,6 +47,11 @@ class GroupDriver final : public CoordinatorRuntime {
   [[nodiscard]] wire::ListGroupsResponse list(const wire::ListGroupsRequest& request) const;
   [[nodiscard]] wire::DescribeGroupsResponse describe(const wire::DescribeGroupsRequest& request,
                                                       std::int16_t version) const;
+  [[nodiscard]] wire::ConsumerGroupDescribeResponse describe(
+      const wire::ConsumerGroupDescribeRequest& request, std::int16_t version) const;
+  // Ends a transaction's offsets, in order with the commits. Responds when the marker is committed,
+  // with an error of WriteTxnMarkers.
+  rt::Task<wire::ErrorCode> write_marker(coord::TxnMarker marker);
   // Committed offsets of its groups, `count_max` at most.
   [[nodiscard]] std::vector<coord::ListedOffset> list_offsets(std::size_t count_max) const;
   [[nodiscard]] std::uint64_t offset_count() const;

@@ -13,6 +13,29 @@ base::Milliseconds32 short_of(base::Milliseconds64 time) {
   return base::Milliseconds32(static_cast<std::int32_t>(time.count()));
 }
 
+coord::BoundedTime bounded_time(base::Milliseconds64 value, base::Milliseconds64 min,
+                                base::Milliseconds64 max) {
+  return {.value = short_of(value), .min = short_of(min), .max = short_of(max)};
+}
+
+coord::ConsumerSettings consumer_settings_of(const config::BrokerConfig& config) {
+  const config::ConsumerGroupSettings& groups = config.consumer_groups;
+  return {
+      .session_timeout = bounded_time(groups.session_timeout, groups.session_timeout_min,
+                                      groups.session_timeout_max),
+      .heartbeat_interval = bounded_time(groups.heartbeat_interval, groups.heartbeat_interval_min,
+                                         groups.heartbeat_interval_max),
+      .assignment_interval =
+          bounded_time(groups.assignment_interval, groups.assignment_interval_min,
+                       groups.assignment_interval_max),
+      .regex_refresh = short_of(groups.regex_refresh),
+      .size_max = groups.members_max,
+      .assignors = groups.assignors,
+      .upgrades = groups.upgrades,
+      .downgrades = groups.downgrades,
+      .broker = config.node_id};
+}
+
 coord::GroupSettings settings_of(const config::BrokerConfig& config) {
   const config::GroupSettings& groups = config.groups;
   const config::OffsetsSettings& offsets = config.offsets;
@@ -23,7 +46,8 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
           .offset_metadata_max = offsets.metadata_bytes_max,
           .offsets_retention = offsets.retention,
           .retention_check_interval = offsets.retention_check_interval,
-          .commit_timeout = short_of(offsets.commit_timeout)};
+          .commit_timeout = short_of(offsets.commit_timeout),
+          .consumers = consumer_settings_of(config)};
 }
 
 }  // namespace

@@ -27,10 +27,15 @@ inline constexpr std::size_t kGroupLagsMax = 10'000;
 // Of the coordinators that are on this loop; totals are theirs since they were elected.
 struct GroupsSnapshot {
   std::uint64_t groups = 0;
-  std::uint64_t empty = 0;  // this and the next three add up to them
+  std::uint64_t empty = 0;  // this and the next three: classic groups
   std::uint64_t preparing_rebalance = 0;
   std::uint64_t completing_rebalance = 0;
   std::uint64_t stable = 0;
+  std::uint64_t consumer_empty = 0;  // this and the next four: of the consumer protocol
+  std::uint64_t consumer_assigning = 0;
+  std::uint64_t consumer_reconciling = 0;
+  std::uint64_t consumer_stable = 0;
+  std::uint64_t consumer_rebalances = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t rebalances = 0;

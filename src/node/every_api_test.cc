@@ -43,6 +43,7 @@ constexpr std::string_view kAdvertised =
     "22 InitProducerId 0-5 broker\n"
     "23 OffsetForLeaderEpoch 2-4 broker\n"
     "27 WriteTxnMarkers 1-2 broker\n"
+    "28 TxnOffsetCommit 0-6 broker\n"
     "29 DescribeAcls 1-3 broker controller\n"
     "30 CreateAcls 1-3 broker controller\n"
     "31 DeleteAcls 1-3 broker controller\n"
@@ -74,6 +75,8 @@ constexpr std::string_view kAdvertised =
     "63 BrokerHeartbeat 0-2 controller\n"
     "64 UnregisterBroker 0-0 broker controller\n"
     "67 AllocateProducerIds 0-0 controller\n"
+    "68 ConsumerGroupHeartbeat 0-1 broker\n"
+    "69 ConsumerGroupDescribe 0-1 broker\n"
     "70 ControllerRegistration 0-0 controller\n"
     "73 AssignReplicasToDirs 0-0 controller\n"
     "74 ListConfigResources 0-1 broker\n"
@@ -264,6 +267,16 @@ void fill(wire::OffsetDeleteRequest& request, const Sample&) {
 void fill(wire::DescribeGroupsRequest& request, const Sample&) {
   request.groups = {base::GroupId("offsets"), base::GroupId("unknown")};
 }
+void fill(wire::ConsumerGroupDescribeRequest& request, const Sample&) {
+  request.group_ids = {base::GroupId("offsets"), base::GroupId("unknown")};
+}
+void fill(wire::TxnOffsetCommitRequest& request, const Sample&) {
+  request.transactional_id = base::TransactionalId("unknown");
+  request.group_id = base::GroupId("offsets");
+  auto& topic = request.topics.emplace_back();
+  topic.name = base::TopicName("unknown");
+  topic.partitions.emplace_back();
+}
 void fill(wire::DeleteGroupsRequest& request, const Sample&) {
   request.groups_names = {base::GroupId("offsets"), base::GroupId("unknown")};
 }
@@ -350,6 +363,9 @@ void ask_each(Test& test) {
   test.template each<wire::OffsetCommitRequest, wire::OffsetCommitResponse>();
   test.template each<wire::OffsetFetchRequest, wire::OffsetFetchResponse>();
   test.template each<wire::OffsetDeleteRequest, wire::OffsetDeleteResponse>();
+  test.template each<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>();
+  test.template each<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse>();
+  test.template each<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse>();
   test.template each<wire::ListGroupsRequest, wire::ListGroupsResponse>();
   test.template each<wire::DescribeGroupsRequest, wire::DescribeGroupsResponse>();
   test.template each<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse>();

@@ -21,6 +21,11 @@ GroupsSnapshot groups_of(Shard& shard) {
     groups.preparing_rebalance += metrics->groups_preparing_rebalance;
     groups.completing_rebalance += metrics->groups_completing_rebalance;
     groups.stable += metrics->groups_stable;
+    groups.consumer_empty += metrics->consumer_groups_empty;
+    groups.consumer_assigning += metrics->consumer_groups_assigning;
+    groups.consumer_reconciling += metrics->consumer_groups_reconciling;
+    groups.consumer_stable += metrics->consumer_groups_stable;
+    groups.consumer_rebalances += metrics->consumer_rebalances;
     groups.members += metrics->members;
     groups.offsets += metrics->offsets;
     groups.rebalances += metrics->rebalances_completed;

@@ -6,13 +6,14 @@ namespace {
 
 constexpr Key kOtherRows[] = {
     {"consumer.session.timeout.ms", Type::kInt, "45000", at_least(1), Importance::kMedium,
-     Update::kClusterWide, kNoGroups, "Session of a member."},
+     Update::kClusterWide, kHonoured, "Session of a member."},
     {"consumer.heartbeat.interval.ms", Type::kInt, "5000", at_least(1), Importance::kMedium,
-     Update::kClusterWide, kNoGroups, "Heartbeat interval of a member."},
+     Update::kClusterWide, kHonoured, "Heartbeat interval of a member."},
     {"consumer.assignment.interval.ms", Type::kInt, "1000", at_least(0), Importance::kMedium,
-     Update::kClusterWide, kNoGroups, "Shortest time between two assignments."},
+     Update::kClusterWide, kHonoured, "Shortest time between two assignments."},
     {"consumer.assignor.offload.enable", Type::kBoolean, "true", any(), Importance::kMedium,
-     Update::kClusterWide, kNoGroups, "Whether assignments are computed in the background.", true},
+     Update::kClusterWide, kAssignsInPlace, "Whether assignments are computed in the background.",
+     true},
     {"share.session.timeout.ms", Type::kInt, "45000", at_least(1), Importance::kMedium,
      Update::kClusterWide, kNoShareGroups, "Session of a member."},
     {"share.heartbeat.interval.ms", Type::kInt, "5000", at_least(1), Importance::kMedium,

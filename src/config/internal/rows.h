@@ -13,8 +13,8 @@ namespace moldau::config::internal {
 inline constexpr std::string_view kNoJava = "this node loads no Java classes";
 inline constexpr std::string_view kOwnThreads = "the number of loops follows moldau.cores";
 inline constexpr std::string_view kNoTransactions = "transactions are not served yet";
-inline constexpr std::string_view kNoGroups =
-    "groups of the newer consumer protocol are not served yet";
+inline constexpr std::string_view kAssignsInPlace =
+    "the coordinator computes an assignment within the heartbeat that needs it";
 inline constexpr std::string_view kNoWriteBuffer = "the coordinator keeps no write buffer";
 inline constexpr std::string_view kNoShareGroups = "share groups are not served yet";
 inline constexpr std::string_view kNoStreamsGroups = "streams groups are not served yet";

@@ -53,6 +53,7 @@ class ValuesReader {
   std::set<std::string, std::less<>> reported_;
 };
 
+void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups);
 // After the offsets, whose replication factor is the default.
 void read_transactions(ValuesReader& values, BrokerConfig& config);
 // Listeners, advertised listeners, security protocols, the quorum's addresses.

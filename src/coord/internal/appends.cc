@@ -26,18 +26,30 @@ void fail(Shard& shard, Step& step, Appends::Entry& entry, const AppendOutcome& 
 
 }  // namespace
 
+void replay_so_far(Shard& shard, Step& step) {
+  if (!step.first_change) step.first_change = shard.durable.next_change();
+  const base::ProducerId producer_id = step.producer ? step.producer->id : base::kNoProducerId;
+  for (; step.replayed < step.records.size(); ++step.replayed) {
+    shard.durable.replay(step.records[step.replayed], producer_id, false);
+  }
+}
+
 Output finish(Shard& shard, Step step) {
   Appends& appends = shard.appends;
   Output output;
   Appends::Entry entry;
-  entry.first_change = shard.durable.next_change();
+  entry.first_change = step.first_change.value_or(shard.durable.next_change());
   entry.deadline = step.moment.now + shard.settings.commit_timeout;
-  if (!step.records.empty()) {
+  if (!step.records.empty() || step.marker) {
     entry.batch = appends.next_batch++;
-    output.append.emplace(Append{.batch = entry.batch, .records = encode(step.records)});
-    for (const Record& record : step.records) {
-      shard.durable.replay(record, base::kNoProducerId, false);
-    }
+    entry.of_producer = step.producer || step.marker;
+    output.append.emplace(Append{.batch = entry.batch,
+                                 .records = encode(step.records),
+                                 .producer = step.producer,
+                                 .marker = step.marker});
+    replay_so_far(shard, step);
+    if (step.marker)
+      shard.durable.replay_marker(step.marker->producer_id, step.marker->commit, false);
   } else {
     ASSERT(step.sequels.empty());
     if (appends.entries.empty()) {
@@ -75,13 +87,19 @@ void settle_appends(Shard& shard, Step& step, std::uint64_t batch) {
 void refuse_appends(Shard& shard, Step& step, std::uint64_t batch, wire::ErrorCode error) {
   ASSERT(batch != kLoadedBatch);
   Appends& appends = shard.appends;
-  const AppendOutcome outcome{.fate = Fate::kRefused, .error = error};
+  // That a producer is fenced must not be said to the clients whose appends came after its own.
+  const auto first = std::ranges::lower_bound(appends.entries, batch, {}, &Appends::Entry::batch);
+  const auto kept = static_cast<std::size_t>(first - appends.entries.begin());
+  const bool personal = first != appends.entries.end() && first->of_producer;
   // The newest first: what an older batch has taken away comes back when its successor is gone.
   while (!appends.entries.empty() && appends.entries.back().batch >= batch) {
     Appends::Entry entry = std::move(appends.entries.back());
     appends.entries.pop_back();
     shard.durable.undo(entry.first_change);
-    fail(shard, step, entry, outcome);
+    const bool bystander = personal && appends.entries.size() > kept;
+    fail(shard, step, entry,
+         {.fate = Fate::kRefused,
+          .error = bystander ? wire::ErrorCode::kCoordinatorNotAvailable : error});
   }
   appends.expired = std::min(appends.expired, appends.entries.size());
 }

@@ -21,6 +21,7 @@ struct Appends {
     std::uint64_t batch = 0;
     std::uint64_t first_change = 0;  // of the durable state
     std::uint64_t end_change = 0;
+    bool of_producer = false;  // the log may refuse it for its producer's sake
     base::Instant deadline = base::kNever;
     std::vector<Answer> answers;
     std::vector<Sequel> sequels;
@@ -36,6 +37,8 @@ struct Appends {
   }
 };
 
+// Lets the durable state show the step's records before the step ends.
+void replay_so_far(Shard& shard, Step& step);
 // Ends each step: replays its records, notes who waits for them, and hands out the rest.
 [[nodiscard]] Output finish(Shard& shard, Step step);
 

@@ -26,6 +26,7 @@
 #include "coord/group_coordinator.h"
 #include "coord/internal/memory.h"
 #include "wire/group_metadata_value.h"
+#include "wire/last_rebalance.h"
 
 namespace moldau::coord {
 
@@ -100,6 +101,8 @@ class ClassicGroup {
   void set_state(GroupState state, base::Timestamp now);
   // Ends the join phase: a new generation with its protocol; completing, or empty without members.
   void next_generation(base::Timestamp now);
+
+  std::optional<wire::LastRebalance> last_rebalance;  // since the group was loaded
 
   // --- members ---
   [[nodiscard]] const Members& members() const { return members_; }

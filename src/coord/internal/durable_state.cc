@@ -61,7 +61,13 @@ bool is_committed(const PartitionOffsets* offsets) {
 }
 
 std::size_t stored_bytes(const PartitionOffsets* offsets) {
-  return is_committed(offsets) ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0;
+  if (offsets == nullptr) return 0;
+  std::size_t bytes =
+      offsets->committed ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0;
+  for (const auto& open : offsets->transactional) {
+    bytes += kOffsetOverheadBytes + open.offset.metadata.size();
+  }
+  return bytes;
 }
 
 std::size_t stored_bytes(const DurableState::Groups::value_type& group) {
@@ -78,6 +84,11 @@ std::size_t stored_bytes(const DurableState::Groups::value_type& group) {
 }
 
 }  // namespace
+
+const ConsumerGroup& GroupEntry::consumer_state() const {
+  static const ConsumerGroup kWithoutRecords;
+  return consumers == nullptr ? kWithoutRecords : *consumers;
+}
 
 const StoredGroup* DurableState::group(const base::GroupId& id) const {
   const GroupEntry* found = entry(id);
@@ -105,6 +116,7 @@ std::uint64_t DurableState::digest() const {
     if (const StoredGroup* group = entry.group.latest()) {
       digest.add(id.view());
       add(digest, *group);
+      if (group->type == GroupType::kConsumer) entry.consumer_state().add_to(digest);
     }
     for (const auto& [topic, partitions] : entry.topics) {
       for (const auto& [partition, timeline] : partitions) {
@@ -139,6 +151,38 @@ void DurableState::apply(const GroupRecord& record, base::ProducerId, bool commi
   }
 }
 
+// Any record says that the group exists: compaction may have left its epoch for last.
+void DurableState::apply(const ConsumerRecord& record, base::ProducerId, bool committed) {
+  const auto group = groups_.try_emplace(record.group).first;
+  GroupEntry& entry = group->second;
+  const StoredGroup* now = entry.group.latest();
+  const bool was_there = now != nullptr && now->type == GroupType::kConsumer;
+  if (!record.is_tombstone() && !was_there) {
+    set_group(group, StoredGroup{.type = GroupType::kConsumer, .metadata = {}}, committed);
+  }
+  ConsumerValue before = exchange(entry, record.name, record.value);
+  if (!committed) {
+    ++entry.consumer_changes;
+    changes_.push_back(
+        {.group = group, .offset = {}, .replaced = {{record.name, std::move(before)}}});
+  }
+  if (was_there && record.is_tombstone() &&
+      std::holds_alternative<Stored<GroupEpoch>>(record.value)) {
+    set_group(group, std::nullopt, committed);
+  } else {
+    forget_if_vacant({.group = group, .offset = {}});
+  }
+}
+
+ConsumerValue DurableState::exchange(GroupEntry& entry, const std::string& name,
+                                     ConsumerValue value) {
+  if (entry.consumers == nullptr) entry.consumers = std::make_unique<ConsumerGroup>();
+  bytes_ -= entry.consumers->bytes();
+  ConsumerValue before = entry.consumers->exchange(name, std::move(value));
+  bytes_ += entry.consumers->bytes();
+  return before;
+}
+
 void DurableState::apply(const OtherGroupRecord& record, base::ProducerId, bool committed) {
   const auto group = groups_.try_emplace(record.group).first;
   const StoredGroup* now = group->second.group.latest();
@@ -170,7 +214,6 @@ void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_i
     } else {
       std::erase_if(next.transactional, of_producer(producer_id));
       next.transactional.push_back({.producer_id = producer_id, .offset = std::move(offset)});
-      open_transactions_[producer_id].push_back(record.key);
     }
   }
   set_offsets(group, place, std::move(next), committed);
@@ -180,13 +223,13 @@ void DurableState::replay_marker(base::ProducerId producer_id, bool commit, bool
   ASSERT(!committed || changes_.empty());
   const auto open = open_transactions_.extract(producer_id);
   if (open.empty()) return;
-  for (const wire::OffsetCommitKey& key : open.mapped())
-    finish_offset(key, producer_id, commit, committed);
+  for (const OffsetKey& key : open.mapped()) finish_offset(key, producer_id, commit, committed);
 }
 
-void DurableState::finish_offset(const wire::OffsetCommitKey& key, base::ProducerId producer_id,
-                                 bool commit, bool committed) {
-  const PartitionOffsets* now = offsets(key.group, key.topic, key.partition);
+void DurableState::finish_offset(const OffsetKey& key, base::ProducerId producer_id, bool commit,
+                                 bool committed) {
+  const auto& [group_id, topic_name, index] = key;
+  const PartitionOffsets* now = offsets(group_id, topic_name, index);
   if (now == nullptr) return;
   const auto mine = std::ranges::find_if(now->transactional, of_producer(producer_id));
   if (mine == now->transactional.end()) return;
@@ -195,9 +238,9 @@ void DurableState::finish_offset(const wire::OffsetCommitKey& key, base::Produce
   // The later record wins, also when it was not part of the transaction.
   const bool newer = !next.committed || mine->offset.order > next.committed->order;
   if (commit && newer) next.committed = mine->offset;
-  const auto group = groups_.find(key.group);
-  const auto topic = group->second.topics.find(key.topic);
-  const auto partition = topic->second.find(key.partition);
+  const auto group = groups_.find(group_id);
+  const auto topic = group->second.topics.find(topic_name);
+  const auto partition = topic->second.find(index);
   set_offsets(group, {.topic = topic, .partition = partition}, std::move(next), committed);
 }
 
@@ -221,7 +264,7 @@ void DurableState::set_offsets(Groups::iterator group, const OffsetPlace& place,
   auto& timeline = place.partition->second;
   std::optional<PartitionOffsets> next;
   if (value.committed || !value.transactional.empty()) next = std::move(value);
-  count(timeline.latest(), next ? &*next : nullptr);
+  count(group, place, timeline.latest(), next ? &*next : nullptr);
   const Change change{.group = group, .offset = place};
   if (committed) {
     timeline.load(std::move(next));
@@ -232,7 +275,23 @@ void DurableState::set_offsets(Groups::iterator group, const OffsetPlace& place,
   }
 }
 
-void DurableState::count(const PartitionOffsets* before, const PartitionOffsets* after) {
+void DurableState::count(Groups::iterator group, const OffsetPlace& place,
+                         const PartitionOffsets* before, const PartitionOffsets* after) {
+  const auto key = [&] {
+    return OffsetKey(group->first, place.topic->first, place.partition->first);
+  };
+  if (before != nullptr) {
+    for (const TransactionalOffset& open : before->transactional) {
+      const auto found = open_transactions_.find(open.producer_id);
+      if (found == open_transactions_.end()) continue;
+      found->second.erase(key());
+      if (found->second.empty()) open_transactions_.erase(found);
+    }
+  }
+  if (after != nullptr) {
+    for (const auto& open : after->transactional)
+      open_transactions_[open.producer_id].insert(key());
+  }
   bytes_ = bytes_ - stored_bytes(before) + stored_bytes(after);
   if (is_committed(before)) --offset_count_;
   if (is_committed(after)) ++offset_count_;
@@ -241,11 +300,13 @@ void DurableState::count(const PartitionOffsets* before, const PartitionOffsets*
 void DurableState::settle(std::uint64_t end) {
   ASSERT(end <= next_change());
   while (first_change_ < end) {
-    const Change change = changes_.front();
+    const Change change = std::move(changes_.front());
     changes_.pop_front();
     ++first_change_;
     if (change.offset) {
       change.offset->partition->second.settle();
+    } else if (change.replaced) {
+      --change.group->second.consumer_changes;
     } else {
       change.group->second.group.settle();
     }
@@ -256,13 +317,16 @@ void DurableState::settle(std::uint64_t end) {
 void DurableState::undo(std::uint64_t begin) {
   ASSERT(begin >= first_change_);
   while (next_change() > begin) {
-    const Change change = changes_.back();
+    const Change change = std::move(changes_.back());
     changes_.pop_back();
     if (change.offset) {
       auto& timeline = change.offset->partition->second;
       const PartitionOffsets undone = timeline.latest() ? *timeline.latest() : PartitionOffsets{};
       timeline.undo();
-      count(&undone, timeline.latest());
+      count(change.group, *change.offset, &undone, timeline.latest());
+    } else if (change.replaced) {
+      exchange(change.group->second, change.replaced->first, change.replaced->second);
+      --change.group->second.consumer_changes;
     } else {
       bytes_ -= stored_bytes(*change.group);
       change.group->second.group.undo();
@@ -278,7 +342,9 @@ void DurableState::forget_if_vacant(const Change& change) {
     change.offset->topic->second.erase(change.offset->partition);
     if (change.offset->topic->second.empty()) entry.topics.erase(change.offset->topic);
   }
-  if (entry.group.vacant() && entry.topics.empty()) groups_.erase(change.group);
+  if (entry.consumer_changes == 0 && entry.consumer_state().vacant()) entry.consumers.reset();
+  if (entry.group.vacant() && entry.topics.empty() && entry.consumers == nullptr)
+    groups_.erase(change.group);
 }
 
 }  // namespace moldau::coord

@@ -9,12 +9,17 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coord/internal/consumer_group.h"
 #include "coord/internal/record.h"
 #include "coord/timeline.h"
 
@@ -58,8 +63,19 @@ struct GroupEntry {
   using Partitions = std::map<base::PartitionIndex, Timeline<PartitionOffsets>>;
   using Topics = std::map<base::TopicName, Partitions>;
 
+  // What clients are told of: the latest state, once the group's first record is committed. A
+  // group that is being deleted is still there.
+  [[nodiscard]] const StoredGroup* shown() const {
+    const StoredGroup* known = group.committed();
+    return known != nullptr && group.latest() != nullptr ? group.latest() : known;
+  }
+  // The latest state; empty when there are no such records.
+  [[nodiscard]] const ConsumerGroup& consumer_state() const;
+
   Timeline<StoredGroup> group;
   Topics topics;
+  std::unique_ptr<ConsumerGroup> consumers;
+  std::size_t consumer_changes = 0;  // that are not settled
 };
 
 class DurableState {
@@ -103,18 +119,24 @@ class DurableState {
   // A timeline with a change that is not settled is not vacant, so its places stay valid.
   struct Change {
     Groups::iterator group;
-    std::optional<OffsetPlace> offset;  // none: of the group itself
+    // With neither it is of the group itself.
+    std::optional<OffsetPlace> offset;
+    std::optional<std::pair<std::string, ConsumerValue>> replaced;  // by a consumer record
   };
+  using OffsetKey = std::tuple<base::GroupId, base::TopicName, base::PartitionIndex>;
 
   void apply(const GroupRecord& record, base::ProducerId producer_id, bool committed);
   void apply(const OffsetRecord& record, base::ProducerId producer_id, bool committed);
+  void apply(const ConsumerRecord& record, base::ProducerId producer_id, bool committed);
   void apply(const OtherGroupRecord& record, base::ProducerId producer_id, bool committed);
   void set_group(Groups::iterator group, std::optional<StoredGroup> value, bool committed);
   void set_offsets(Groups::iterator group, const OffsetPlace& place, PartitionOffsets value,
                    bool committed);
-  void finish_offset(const wire::OffsetCommitKey& key, base::ProducerId producer_id, bool commit,
+  void finish_offset(const OffsetKey& key, base::ProducerId producer_id, bool commit,
                      bool committed);
-  void count(const PartitionOffsets* before, const PartitionOffsets* after);
+  ConsumerValue exchange(GroupEntry& entry, const std::string& name, ConsumerValue value);
+  void count(Groups::iterator group, const OffsetPlace& place, const PartitionOffsets* before,
+             const PartitionOffsets* after);
   void forget_if_vacant(const Change& change);
 
   Groups groups_;
@@ -123,8 +145,8 @@ class DurableState {
   std::uint64_t order_ = 0;  // of the next record
   std::deque<Change> changes_;
   std::uint64_t first_change_ = 0;
-  // Where each open transaction may have offsets: some may have been deleted since.
-  std::map<base::ProducerId, std::vector<wire::OffsetCommitKey>> open_transactions_;
+  // Where each open transaction has offsets.
+  std::map<base::ProducerId, std::set<OffsetKey>> open_transactions_;
 };
 
 }  // namespace moldau::coord

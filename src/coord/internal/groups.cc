@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/heap_bytes.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
 
@@ -46,6 +47,11 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
   if (stored == nullptr) return status;
   status.exists = true;
   status.type = stored->type;
+  if (stored->type == GroupType::kConsumer) {
+    status.consumers = &shard.durable.entry(id)->consumer_state();
+    status.protocol_type = kConsumerProtocolType;
+    return status;
+  }
   status.live = shard.live.find(id);
   if (status.live != nullptr) {
     status.state = status.live->state();
@@ -58,8 +64,9 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
   return status;
 }
 
-// What ListGroups shows as the state. Who would know of the others is not here yet.
+// What ListGroups shows as the state. Nobody here knows that of a share or streams group.
 std::string_view state_name(const GroupStatus& status) {
+  if (status.consumers != nullptr) return to_string(status.consumers->state());
   return status.type == GroupType::kClassic ? to_string(status.state) : "Unknown";
 }
 
@@ -109,7 +116,7 @@ wire::ListGroupsResponse list_groups(const Shard& shard, const wire::ListGroupsR
   const Filter types(request.types_filter);
   wire::ListGroupsResponse response;
   for (const auto& [id, entry] : shard.durable.groups()) {
-    const GroupStatus status = status_of(shard, id, entry.group.committed());
+    const GroupStatus status = status_of(shard, id, entry.shown());
     if (!status.exists || !states.passes(state_name(status)) ||
         !types.passes(to_string(status.type))) {
       continue;
@@ -131,23 +138,29 @@ wire::DescribeGroupsResponse describe_groups(const Shard& shard,
     auto& described = response.groups.emplace_back();
     described.group_id = id;
     const GroupEntry* entry = shard.durable.entry(id);
-    const GroupStatus status =
-        status_of(shard, id, entry == nullptr ? nullptr : entry->group.committed());
+    const GroupStatus status = status_of(shard, id, entry == nullptr ? nullptr : entry->shown());
     if (!status.exists || status.type != GroupType::kClassic) {
       described.group_state = "Dead";
       if (version < kDescribeNotFoundVersion) continue;
       described.error_code = ErrorCode::kGroupIdNotFound;
-      described.error_message = "Group " + id.value() + " not found.";
+      described.error_message =
+          "Group " + id.value() + (status.exists ? " is not a classic group." : " not found.");
       continue;
     }
     described.group_state = to_string(status.state);
     described.protocol_type = status.protocol_type;
-    if (status.live != nullptr) describe_members(*status.live, described);
+    if (status.live == nullptr) continue;
+    describe_members(*status.live, described);
+    const auto& last = status.live->last_rebalance;
+    if (last && wire::asks_for_last_rebalance(request.unknown_tags)) {
+      described.unknown_tags.push_back(to_tag(*last));
+    }
   }
   return response;
 }
 
 void delete_group(Shard& shard, Step& step, const base::GroupId& id) {
+  if (consumer_group(shard, id) != nullptr) return forget_consumer_group(shard, step, id);
   step.records.push_back(GroupRecord{.group = id, .value = {}});
   step.sequels.push_back(GroupDeleted{.group = id, .live = shard.live.take(id)});
 }
@@ -195,6 +208,25 @@ std::size_t group_bytes(const StoredGroup* stored, const ClassicGroup* live) {
   return bytes;
 }
 
+void count_consumer_group(const ConsumerGroup& group, GroupMetrics& metrics) {
+  metrics.members += group.members().size();
+  metrics.memory_bytes += base::heap_bytes(sizeof(ConsumerGroup)) + group.bytes();
+  switch (group.state()) {
+    case ConsumerGroupState::kEmpty:
+      ++metrics.consumer_groups_empty;
+      break;
+    case ConsumerGroupState::kAssigning:
+      ++metrics.consumer_groups_assigning;
+      break;
+    case ConsumerGroupState::kReconciling:
+      ++metrics.consumer_groups_reconciling;
+      break;
+    case ConsumerGroupState::kStable:
+      ++metrics.consumer_groups_stable;
+      break;
+  }
+}
+
 }  // namespace
 
 GroupMetrics metrics_of(const Shard& shard) {
@@ -204,6 +236,7 @@ GroupMetrics metrics_of(const Shard& shard) {
     if (!status.exists) continue;
     ++metrics.groups;
     metrics.memory_bytes += group_bytes(entry.group.latest(), status.live);
+    if (status.consumers != nullptr) count_consumer_group(*status.consumers, metrics);
     if (status.type != GroupType::kClassic) continue;
     if (status.live != nullptr) metrics.members += status.live->members().size();
     switch (status.state) {
@@ -225,6 +258,7 @@ GroupMetrics metrics_of(const Shard& shard) {
   metrics.memory_bytes += metrics.offsets * base::map_entry_bytes<GroupEntry::Partitions>();
   metrics.batches_in_flight = shard.appends.entries.size();
   metrics.rebalances_completed = shard.totals.rebalances_completed;
+  metrics.consumer_rebalances = shard.totals.consumer_rebalances;
   metrics.offset_commits = shard.totals.offset_commits;
   metrics.offset_expirations = shard.totals.offset_expirations;
   metrics.offset_deletions = shard.totals.offset_deletions;

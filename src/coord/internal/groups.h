@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "coord/internal/classic_group.h"
+#include "coord/internal/consumer_group.h"
 #include "coord/internal/record.h"
 #include "coord/internal/step.h"
 
@@ -21,14 +22,17 @@ struct GroupStatus {
   GroupType type = GroupType::kClassic;
   GroupState state = GroupState::kEmpty;  // of a classic group
   std::string_view protocol_type;
-  base::Timestamp state_since{-1};     // -1: not known, or a simple group
-  const ClassicGroup* live = nullptr;  // null: a classic group without members
+  base::Timestamp state_since{-1};           // -1: not known, or a simple group
+  const ClassicGroup* live = nullptr;        // null: a classic group without members
+  const ConsumerGroup* consumers = nullptr;  // of a consumer group
 
-  // Without members. Of a group that is not classic nobody here can tell.
+  // Without members. Of a share or streams group nobody here can tell.
   [[nodiscard]] bool is_empty() const {
+    if (consumers != nullptr) return consumers->members().empty();
     return type == GroupType::kClassic && state == GroupState::kEmpty;
   }
   [[nodiscard]] bool is_subscribed_to(const base::TopicName& topic) const {
+    if (consumers != nullptr) return consumers->topics().contains(topic.view());
     return type != GroupType::kClassic || (live != nullptr && live->is_subscribed_to(topic));
   }
 };

@@ -4,6 +4,8 @@
 
 #include "base/bytes.h"
 #include "base/endian.h"
+#include "coord/internal/consumer_requests.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
@@ -274,14 +276,20 @@ void join_group(Shard& shard, Step& step, const Caller& caller,
   if (const ErrorCode error = check_join(shard, join); error != ErrorCode::kNone) {
     return refuse_join(step, join.waiting(), request.member_id, error);
   }
-  const StoredGroup* stored = shard.durable.group(request.group_id);
+  const ConsumerGroup* consumers = consumer_group(shard, request.group_id);
+  if (consumers != nullptr && !consumers->members().empty()) {
+    return join_consumer_group(shard, step, caller, request, new_member_id(shard, join));
+  }
+  // An empty consumer group makes way, and leaves its offsets to the classic one.
+  const StoredGroup* stored =
+      consumers != nullptr ? nullptr : shard.durable.group(request.group_id);
   if (stored != nullptr && stored->type != GroupType::kClassic) {
     return refuse_join(step, join.waiting(), "", ErrorCode::kInconsistentGroupProtocol);
   }
   if (stored == nullptr && !request.member_id.empty()) {
     return refuse_join(step, join.waiting(), request.member_id, ErrorCode::kUnknownMemberId);
   }
-  if (stored == nullptr && caller.groups_full) {
+  if (stored == nullptr && consumers == nullptr && caller.groups_full) {
     step.group_refused = true;
     return refuse_join(step, join.waiting(), "", ErrorCode::kCoordinatorNotAvailable);
   }
@@ -290,6 +298,7 @@ void join_group(Shard& shard, Step& step, const Caller& caller,
     return refuse_join(step, join.waiting(), request.member_id,
                        ErrorCode::kCoordinatorNotAvailable);
   }
+  if (consumers != nullptr) forget_consumer_group(shard, step, request.group_id);
   ClassicGroup& group = open_group(shard, step, request.group_id, stored);
   if (!accepts(group, request.member_id, shard.settings.group_size_max)) {
     remove_member(step, group, request.member_id);

@@ -1,5 +1,7 @@
 #include <utility>
 
+#include "coord/internal/consumer_requests.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
@@ -70,8 +72,9 @@ void leave_group(Shard& shard, Step& step, const Caller& caller,
   const std::vector<MemberIdentity>& identities = batch ? request.members : single;
 
   ClassicGroup* group = shard.live.find(request.group_id);
-  const bool left = leave_all(step, group, identities, response);
-  if (left && !group->is(GroupState::kEmpty)) {
+  if (consumer_group(shard, request.group_id) != nullptr) {
+    leave_consumer_group(shard, step, request.group_id, identities, response);
+  } else if (leave_all(step, group, identities, response) && !group->is(GroupState::kEmpty)) {
     rebalance(shard, step, *group, reason_of(identities));
   }
   if (!batch) {

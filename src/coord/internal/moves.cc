@@ -12,6 +12,10 @@
 namespace moldau::coord {
 namespace {
 
+bool is_served(const StoredGroup& group) {
+  return group.type == GroupType::kClassic || group.type == GroupType::kConsumer;
+}
+
 void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
   for (const auto& [at, value] : moved.offsets) {
     const PartitionOffsets* own = shard.durable.offsets(moved.group, at.topic, at.partition);
@@ -40,7 +44,7 @@ void forget_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
       if (timeline.latest() != nullptr) ++count;
     }
   }
-  if (count == step.records.size() && stored->type == GroupType::kClassic) {
+  if (count == step.records.size() && is_served(*stored)) {
     delete_group(shard, step, moved.group);
   }
 }
@@ -96,7 +100,7 @@ std::vector<MovedOffsets> GroupCoordinator::misplaced(base::PartitionIndex own,
       }
     }
     // The records of other kinds of groups stay where they are.
-    if (found.back().offsets.empty() && stored->type != GroupType::kClassic) found.pop_back();
+    if (found.back().offsets.empty() && !is_served(*stored)) found.pop_back();
   }
   return found;
 }

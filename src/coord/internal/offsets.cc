@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <type_traits>
 #include <utility>
 
 #include "base/planted.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
 #include "coord/internal/memory.h"
 #include "coord/internal/rebalance.h"
@@ -18,15 +20,28 @@ namespace {
 
 using wire::ErrorCode;
 
-// From version 9 a group that does not exist is said to be so (KIP-848).
-constexpr std::int16_t kCommitNotFoundVersion = 9;
+// From these versions a commit knows the errors of the consumer protocol (KIP-848, KIP-1319).
+constexpr std::int16_t kCommitEpochVersion = 9;
+constexpr std::int16_t kTxnCommitEpochVersion = 6;
+// Open transactions that may have an offset of one partition when the memory is used up.
+constexpr std::size_t kOpenOffsetsAlways = 4;
 
-bool names_member(const wire::OffsetCommitRequest& request) {
+template <class Request>
+constexpr bool kInTransaction = std::is_same_v<Request, wire::TxnOffsetCommitRequest>;
+
+template <class Request>
+bool knows_epochs(const Caller& caller) {
+  return caller.version >= (kInTransaction<Request> ? kTxnCommitEpochVersion : kCommitEpochVersion);
+}
+
+template <class Request>
+bool names_member(const Request& request) {
   return request.generation_id_or_member_epoch >= 0 || !request.member_id.empty() ||
          request.group_instance_id.has_value();
 }
 
-ErrorCode check_member(const ClassicGroup* group, const wire::OffsetCommitRequest& request) {
+template <class Request>
+ErrorCode check_member(const ClassicGroup* group, const Request& request) {
   const bool empty = group == nullptr || group->is(GroupState::kEmpty);
   // Administrators, and consumers that manage their partitions themselves.
   if (request.generation_id_or_member_epoch < 0 && empty) return ErrorCode::kNone;
@@ -38,19 +53,65 @@ ErrorCode check_member(const ClassicGroup* group, const wire::OffsetCommitReques
     return ErrorCode::kIllegalGeneration;
   }
   // It knows the generation but not yet its assignment.
-  if (group->is(GroupState::kCompletingRebalance)) return ErrorCode::kRebalanceInProgress;
+  if (group->is(GroupState::kCompletingRebalance) && !kInTransaction<Request>) {
+    return ErrorCode::kRebalanceInProgress;
+  }
   if (base::planted(base::PlantedBug::kStableCannotCommit) && group->is(GroupState::kStable)) {
     return ErrorCode::kCoordinatorLoadInProgress;
   }
   return ErrorCode::kNone;
 }
 
-ErrorCode check_commit(const StoredGroup* stored, const ClassicGroup* group, const Caller& caller,
-                       const wire::OffsetCommitRequest& request) {
-  if (stored != nullptr) return check_member(group, request);
+// A commit may cross a heartbeat. An older epoch is good for partitions that the member has had
+// since then without a break (KIP-1251).
+template <class Request>
+bool has_held_since(const CurrentAssignment& current, const Request& request) {
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const base::TopicIdPartition place{.topic_id = topic.topic_id,
+                                         .partition = partition.partition_index};
+      const Holding* held = find_holding(current.assigned, place);
+      if (held == nullptr) held = find_holding(current.revoking, place);
+      if (held == nullptr || held->since_epoch > request.generation_id_or_member_epoch)
+        return false;
+    }
+  }
+  return true;
+}
+
+template <class Request>
+ErrorCode check_consumer(const ConsumerGroup& group, const Caller& caller, const Request& request) {
+  const std::int32_t epoch = request.generation_id_or_member_epoch;
+  if (epoch < 0 && group.members().empty()) return ErrorCode::kNone;
+  const ConsumerMember* member = group.find(request.member_id);
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  const bool classic = member->classic() != nullptr;
+  if (!classic && !kInTransaction<Request> && !knows_epochs<Request>(caller)) {
+    return ErrorCode::kUnsupportedVersion;
+  }
+  const CurrentAssignment& current = member->current();
+  if (epoch == current.epoch || (epoch < current.epoch && has_held_since(current, request))) {
+    return ErrorCode::kNone;
+  }
+  return classic || !knows_epochs<Request>(caller) ? ErrorCode::kIllegalGeneration
+                                                   : ErrorCode::kStaleMemberEpoch;
+}
+
+template <class Request>
+ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& request) {
+  if constexpr (kInTransaction<Request>) {
+    // Without verification nobody else has looked, and such offsets would count at once.
+    if (request.producer_id.value() < 0 || request.producer_epoch.value() < 0)
+      return ErrorCode::kInvalidProducerIdMapping;
+  }
+  // Producers before Kafka 2.5 name no member, and are fenced by their transactional id alone.
+  if (kInTransaction<Request> && !names_member(request)) return ErrorCode::kNone;
+  const GroupStatus status = status_of(shard, request.group_id);
+  if (status.consumers != nullptr) return check_consumer(*status.consumers, caller, request);
+  if (status.exists) return check_member(status.live, request);
   if (request.generation_id_or_member_epoch < 0) return ErrorCode::kNone;
-  return caller.version >= kCommitNotFoundVersion ? ErrorCode::kGroupIdNotFound
-                                                  : ErrorCode::kIllegalGeneration;
+  return knows_epochs<Request>(caller) ? ErrorCode::kGroupIdNotFound
+                                       : ErrorCode::kIllegalGeneration;
 }
 
 // When the offset ends, if the client has asked for a time of its own (versions 2 to 4).
@@ -64,14 +125,8 @@ base::Timestamp expire_timestamp(const wire::OffsetCommitRequest& request, base:
   return base::Timestamp(end);
 }
 
-void refuse_commit(Step& step, const Caller& caller, const wire::OffsetCommitRequest& request,
-                   ErrorCode error) {
-  step.answers.push_back(
-      {.token = caller.token, .response = refusal(request, caller.version, error)});
-}
-
-ErrorCode check_commit_size(const Shard& shard, const Caller& caller,
-                            const wire::OffsetCommitRequest& request) {
+template <class Request>
+ErrorCode check_commit_size(const Shard& shard, const Caller& caller, const Request& request) {
   constexpr std::size_t kRecordBytes = 64;
   const base::GroupId& group = request.group_id;
   std::size_t written = 0;
@@ -83,7 +138,8 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller,
       written += kRecordBytes + group.view().size() + topic.name.view().size() + metadata;
       if (written > kCommitBytesMax) return ErrorCode::kInvalidCommitOffsetSize;
       const auto* now = shard.durable.offsets(group, topic.name, partition.partition_index);
-      if (now == nullptr || !now->committed) {
+      if (now == nullptr || !now->committed ||
+          (kInTransaction<Request> && now->transactional.size() >= kOpenOffsetsAlways)) {
         growth += kOffsetOverheadBytes + metadata;
       } else if (metadata > std::max(now->committed->metadata.size(), kOffsetMetadataBytesAlways)) {
         growth += metadata - now->committed->metadata.size();
@@ -91,6 +147,57 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller,
     }
   }
   return growth > caller.bytes_left ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNone;
+}
+
+// Whether the commit was taken. `expires`: kNoTimestamp for the broker's retention.
+template <class Request>
+bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& request,
+                 base::Timestamp expires) {
+  const bool exists = shard.durable.group(request.group_id) != nullptr;
+  ErrorCode error = check_commit(shard, caller, request);
+  if (error == ErrorCode::kNone) {
+    error = !exists && caller.groups_full ? ErrorCode::kCoordinatorNotAvailable
+                                          : check_commit_size(shard, caller, request);
+    step.group_refused = error == ErrorCode::kCoordinatorNotAvailable;
+  }
+  if (error != ErrorCode::kNone) {
+    step.answers.push_back(
+        {.token = caller.token, .response = refusal(request, caller.version, error)});
+    return false;
+  }
+  decltype(refusal(request, caller.version, error)) response;
+  const auto metadata_max = static_cast<std::size_t>(shard.settings.offset_metadata_max);
+  for (const auto& topic : request.topics) {
+    auto& answers = response.topics.emplace_back();
+    answers.name = topic.name;
+    answers.topic_id = topic.topic_id;
+    for (const auto& partition : topic.partitions) {
+      auto& answer = answers.partitions.emplace_back();
+      answer.partition_index = partition.partition_index;
+      const std::string metadata = partition.committed_metadata.value_or("");
+      if (metadata.size() > metadata_max && utf16_length(metadata) > metadata_max) {
+        answer.error_code = ErrorCode::kOffsetMetadataTooLarge;
+        continue;
+      }
+      step.records.push_back(OffsetRecord{
+          .key = {.group = request.group_id,
+                  .topic = topic.name,
+                  .partition = partition.partition_index},
+          .value = wire::OffsetCommitValue{.offset = partition.committed_offset,
+                                           .leader_epoch = partition.committed_leader_epoch,
+                                           .metadata = metadata,
+                                           .commit_timestamp = step.moment.wall,
+                                           .expire_timestamp = expires,
+                                           .topic_id = topic.topic_id,
+                                           .unknown_tags = {}}});
+    }
+  }
+  shard.totals.offset_commits += step.records.size();
+  if (!exists && !step.records.empty()) {
+    step.sequels.push_back(GroupCreated{.group = request.group_id});
+  }
+  step.held_back.push_back({.token = caller.token, .response = std::move(response)});
+  return true;
 }
 
 // --- fetch ---
@@ -138,55 +245,28 @@ void fetch_all(const GroupEntry& entry, View view, OffsetFetchResponseGroup& res
 
 void commit_offsets(Shard& shard, Step& step, const Caller& caller,
                     const wire::OffsetCommitRequest& request) {
-  const StoredGroup* stored = shard.durable.group(request.group_id);
+  if (!take_commit(shard, step, caller, request, expire_timestamp(request, step.moment.wall)))
+    return;
+  // In a classic group a commit is as good as a heartbeat.
   ClassicGroup* group = shard.live.find(request.group_id);
-  const ErrorCode error = check_commit(stored, group, caller, request);
-  if (error != ErrorCode::kNone) return refuse_commit(step, caller, request, error);
-  if (stored == nullptr && caller.groups_full) {
-    step.group_refused = true;
-    return refuse_commit(step, caller, request, ErrorCode::kCoordinatorNotAvailable);
-  }
-  if (const ErrorCode size = check_commit_size(shard, caller, request); size != ErrorCode::kNone) {
-    step.group_refused = size == ErrorCode::kCoordinatorNotAvailable;
-    return refuse_commit(step, caller, request, size);
-  }
-  // A commit is as good as a heartbeat.
   Member* member = group == nullptr ? nullptr : group->find(request.member_id);
   if (member != nullptr) restart_session(step, *group, *member);
+}
 
-  wire::OffsetCommitResponse response;
-  const base::Timestamp expires = expire_timestamp(request, step.moment.wall);
-  const auto metadata_max = static_cast<std::size_t>(shard.settings.offset_metadata_max);
-  for (const auto& topic : request.topics) {
-    auto& answers = response.topics.emplace_back();
-    answers.name = topic.name;
-    answers.topic_id = topic.topic_id;
-    for (const auto& partition : topic.partitions) {
-      auto& answer = answers.partitions.emplace_back();
-      answer.partition_index = partition.partition_index;
-      const std::string metadata = partition.committed_metadata.value_or("");
-      if (metadata.size() > metadata_max && utf16_length(metadata) > metadata_max) {
-        answer.error_code = ErrorCode::kOffsetMetadataTooLarge;
-        continue;
-      }
-      step.records.push_back(OffsetRecord{
-          .key = {.group = request.group_id,
-                  .topic = topic.name,
-                  .partition = partition.partition_index},
-          .value = wire::OffsetCommitValue{.offset = partition.committed_offset,
-                                           .leader_epoch = partition.committed_leader_epoch,
-                                           .metadata = metadata,
-                                           .commit_timestamp = step.moment.wall,
-                                           .expire_timestamp = expires,
-                                           .topic_id = topic.topic_id,
-                                           .unknown_tags = {}}});
-    }
-  }
-  shard.totals.offset_commits += step.records.size();
-  if (stored == nullptr && !step.records.empty()) {
-    step.sequels.push_back(GroupCreated{.group = request.group_id});
-  }
-  step.held_back.push_back({.token = caller.token, .response = std::move(response)});
+void commit_in_transaction(Shard& shard, Step& step, const Caller& caller,
+                           const wire::TxnOffsetCommitRequest& request) {
+  take_commit(shard, step, caller, request, base::kNoTimestamp);
+}
+
+ErrorCode check_fetching_member(const Shard& shard, const OffsetFetchRequestGroup& request) {
+  if (!request.member_id && request.member_epoch < 0) return ErrorCode::kNone;
+  const ConsumerGroup* group = consumer_group(shard, request.group_id);
+  if (group == nullptr) return ErrorCode::kNone;
+  const ConsumerMember* member = request.member_id ? group->find(*request.member_id) : nullptr;
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  if (member->current().epoch == request.member_epoch) return ErrorCode::kNone;
+  return member->classic() != nullptr ? ErrorCode::kIllegalGeneration
+                                      : ErrorCode::kStaleMemberEpoch;
 }
 
 void delete_offsets(Shard& shard, Step& step, const Caller& caller,

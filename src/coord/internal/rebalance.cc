@@ -118,6 +118,7 @@ void prepare_rebalance(Shard& shard, Step& step, ClassicGroup& group, std::strin
   group.set_sync_end(base::kNever);
   const bool initial = group.is(GroupState::kEmpty);
   group.set_state(GroupState::kPreparingRebalance, step.moment.wall);
+  group.last_rebalance.emplace(step.moment.wall, reason);
   step.notes.push_back(describe(group) + " rebalances: " + std::string(reason));
   if (initial) return put_off_first_rebalance(shard, step, group);
   if (group.all_joined()) return complete_join(shard, step, group);

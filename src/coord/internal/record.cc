@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "coord/internal/record_parts.h"
-#include "wire/consumer_group_metadata_key.h"
 #include "wire/group_metadata_key.h"
 #include "wire/legacy_offset_commit_key.h"
 #include "wire/legacy_offset_commit_value.h"
@@ -47,6 +46,13 @@ Extent write(wire::Writer& out, const OffsetRecord& record) {
     const bool expires = record.value->expire_timestamp != base::kNoTimestamp;
     write_value(out, *record.value, expires ? kOffsetCommitExpiringVersion : kOffsetCommitVersion);
   }
+  return {.key_end = key_end, .end = out.size()};
+}
+
+Extent write(wire::Writer& out, const ConsumerRecord& record) {
+  write_consumer_key(out, record);
+  const std::size_t key_end = out.size();
+  write_consumer_value(out, record);
   return {.key_end = key_end, .end = out.size()};
 }
 
@@ -149,15 +155,16 @@ Decoded decode(const RecordBytes& bytes) {
       return read_offset(in, bytes.value);
     case wire::GroupMetadataKey::kRecordType:
       return read_group(in, bytes.value);
-    case wire::ConsumerGroupMetadataKey::kRecordType:
-      return read_other<wire::ConsumerGroupMetadataKey>(in, GroupType::kConsumer, exists);
     case wire::ShareGroupMetadataKey::kRecordType:
       return read_other<wire::ShareGroupMetadataKey>(in, GroupType::kShare, exists);
     case wire::StreamsGroupMetadataKey::kRecordType:
       return read_other<wire::StreamsGroupMetadataKey>(in, GroupType::kStreams, exists);
     default:
-      return std::nullopt;
+      break;
   }
+  auto of_consumers = TRY(read_consumer_record(type, in, bytes.value));
+  if (!of_consumers) return std::nullopt;
+  return std::move(*of_consumers);
 }
 
 }  // namespace moldau::coord

@@ -18,6 +18,17 @@ void refuse(wire::OffsetCommitResponse& response, ErrorCode error) {
   }
 }
 
+void refuse(wire::TxnOffsetCommitResponse& response, ErrorCode error) {
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) partition.error_code = error;
+  }
+}
+
+void refuse(wire::ConsumerGroupHeartbeatResponse& response, ErrorCode error) {
+  response = {};
+  response.error_code = error;
+}
+
 void refuse(OffsetFetchResponseGroup& response, ErrorCode error) {
   response.topics.clear();
   // Consumers before 3.9 do not ask again after kCoordinatorNotAvailable.

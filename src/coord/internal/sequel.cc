@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/response_error.h"
 #include "coord/internal/shard.h"
@@ -91,6 +92,12 @@ void follow_one(Shard& shard, Step& step, StaticMemberReplaced& replaced,
   // An older leader that learned of its lead would assign anew; it is told its former id.
   if (!skips) response.leader = replaced.old_leader;
   step.answer(*waiting, std::move(response));
+}
+
+// Members that the records had removed are back, and those that they had added are not.
+void follow_one(Shard& shard, Step& step, const ConsumersChanged& changed,
+                const AppendOutcome& outcome) {
+  if (outcome.fate == Fate::kRefused) ConsumerStep(shard, step, changed.group).watch_members();
 }
 
 void follow_one(Shard& shard, Step& step, const OffsetsRemoved& removed,

@@ -8,13 +8,16 @@
 #include "coord/group_coordinator.h"
 #include "coord/internal/appends.h"
 #include "coord/internal/durable_state.h"
+#include "coord/internal/live_consumers.h"
 #include "coord/internal/live_groups.h"
 #include "coord/internal/upkeep.h"
+#include "metadata/image.h"
 
 namespace moldau::coord {
 
 struct Totals {
   std::uint64_t rebalances_completed = 0;
+  std::uint64_t consumer_rebalances = 0;
   std::uint64_t offset_commits = 0;
   std::uint64_t offset_expirations = 0;
   std::uint64_t offset_deletions = 0;
@@ -25,6 +28,10 @@ struct Shard {
   base::Rng chance;
   DurableState durable;
   LiveGroups live;
+  LiveConsumers consumers;
+  std::shared_ptr<const metadata::Image> image = std::make_shared<const metadata::Image>();
+  std::uint64_t topics_version = 1;  // rises when any topic of the image changes
+  std::uint64_t names_version = 1;   // rises when topics or ACLs come or go
   Appends appends;
   Upkeep upkeep;
   Totals totals;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -46,6 +47,10 @@ struct StaticMemberReplaced {
   base::Milliseconds32 old_rebalance_timeout{0};
   base::Milliseconds32 old_session_timeout{0};
 };
+// Records of a consumer group.
+struct ConsumersChanged {
+  base::GroupId group;
+};
 // Topics that were deleted; several may have had one name.
 using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
 // Tombstones of a slice of upkeep, and the topics whose offsets they remove.
@@ -54,7 +59,7 @@ struct OffsetsRemoved {
   DeletedTopics topics;
 };
 using Sequel = std::variant<GroupCreated, GroupEmptied, GroupDeleted, AssignmentStored,
-                            StaticMemberReplaced, OffsetsRemoved>;
+                            StaticMemberReplaced, ConsumersChanged, OffsetsRemoved>;
 
 struct Step {
   explicit Step(const Moment& at) : moment(at) {}
@@ -65,7 +70,11 @@ struct Step {
 
   Moment moment;
   std::vector<Record> records;
-  std::vector<Answer> answers;    // to be given at once
+  std::size_t replayed = 0;                   // of the records, by replay_so_far()
+  std::optional<std::uint64_t> first_change;  // of the durable state, once they have made one
+  std::optional<TxnProducer> producer;        // the records belong to its transaction
+  std::optional<TxnMarker> marker;            // in place of records
+  std::vector<Answer> answers;                // to be given at once
   std::vector<Answer> held_back;  // until all records so far are committed, those of others too
   std::vector<Sequel> sequels;    // once the records are committed, or not
   std::vector<std::string> notes;

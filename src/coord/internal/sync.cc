@@ -1,6 +1,8 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "coord/internal/consumer_requests.h"
+#include "coord/internal/consumer_step.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
@@ -54,6 +56,9 @@ void sync_group(Shard& shard, Step& step, const Caller& caller,
   }
   if (request.group_id.empty()) return refuse_sync(step, waiting, ErrorCode::kInvalidGroupId);
   ClassicGroup* group = shard.live.find(request.group_id);
+  if (group == nullptr && consumer_group(shard, request.group_id) != nullptr) {
+    return sync_consumer_group(shard, step, caller, request);
+  }
   if (group == nullptr || group->is(GroupState::kEmpty)) {
     return refuse_sync(step, waiting, ErrorCode::kUnknownMemberId);
   }
@@ -88,6 +93,8 @@ void heartbeat(Shard& shard, Step& step, const Caller& caller,
   ClassicGroup* group = shard.live.find(request.group_id);
   if (request.group_id.empty()) {
     response.error_code = ErrorCode::kInvalidGroupId;
+  } else if (group == nullptr && consumer_group(shard, request.group_id) != nullptr) {
+    return beat_in_consumer_group(shard, step, caller, request);
   } else if (group == nullptr) {
     response.error_code = ErrorCode::kUnknownMemberId;
   } else {

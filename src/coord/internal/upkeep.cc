@@ -25,7 +25,7 @@ struct Retention {
 };
 
 Retention retention_of(const GroupStatus& status) {
-  if (status.type != GroupType::kClassic) return {};
+  if (status.type != GroupType::kClassic) return {.expires = status.consumers != nullptr};
   if (status.protocol_type.empty()) return {.expires = true};
   if (status.state == GroupState::kEmpty) return {.expires = true, .since = status.state_since};
   const bool consumers = status.protocol_type == kConsumerProtocolType;

@@ -1,0 +1,60 @@
+// A tagged field of our own in DescribeGroups and ConsumerGroupDescribe: a request that carries it
+// gets, in each group of the response, when and why the group last began to rebalance. Kafka
+// numbers its own fields from 0 and ignores this one. Pure; any loop.
+#pragma once
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "wire/unknown_tag.h"
+
+namespace moldau::wire {
+
+// Frozen, as is the content: milliseconds since 1970 in decimal, a blank, and the reason.
+inline constexpr std::uint32_t kLastRebalanceTag = 19'792;
+// Reasons name members, whose ids their clients choose.
+inline constexpr std::size_t kRebalanceReasonBytesMax = 512;
+
+struct LastRebalance {
+  LastRebalance(base::Timestamp when, std::string_view why)
+      : at(when), reason(why.substr(0, kRebalanceReasonBytesMax)) {}
+
+  base::Timestamp at;
+  std::string reason;
+};
+
+// For a request.
+[[nodiscard]] inline UnknownTag last_rebalance_wish() {
+  return {.tag = kLastRebalanceTag, .bytes = {}};
+}
+
+[[nodiscard]] inline bool asks_for_last_rebalance(const UnknownTags& tags) {
+  return std::ranges::find(tags, kLastRebalanceTag, &UnknownTag::tag) != tags.end();
+}
+
+[[nodiscard]] inline UnknownTag to_tag(const LastRebalance& last) {
+  return {.tag = kLastRebalanceTag,
+          .bytes = base::SharedBytes::copy_of(std::to_string(last.at.value()) + " " + last.reason)};
+}
+
+[[nodiscard]] inline std::optional<LastRebalance> last_rebalance_in(const UnknownTags& tags) {
+  const auto found = std::ranges::find(tags, kLastRebalanceTag, &UnknownTag::tag);
+  if (found == tags.end()) return std::nullopt;
+  const std::string_view text = base::as_text(found->bytes.span());
+  const std::size_t blank = text.find(' ');
+  std::int64_t at = 0;
+  if (blank == std::string_view::npos ||
+      std::from_chars(text.data(), text.data() + blank, at).ec != std::errc()) {
+    return std::nullopt;
+  }
+  return LastRebalance(base::Timestamp(at), text.substr(blank + 1));
+}
+
+}  // namespace moldau::wire
