@@ -36,6 +36,8 @@ READ_OTHERWISE = {
     "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
     "moldau.memory.bytes": r"apply_memory_budget",
+    "moldau.routing": r"routing\.routed",
+    "moldau.routing.view": r"routing\.view",
     "process.roles": r"is_controller",
     "replica.alter.log.dirs.io.max.bytes.per.second": r"resolve_move_rate",
 }

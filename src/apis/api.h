@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 
+#include "apis/routing.h"
 #include "base/bytes.h"
 #include "rt/task.h"
 #include "server/frame_budget.h"
@@ -34,6 +35,7 @@ struct Api {
   Serve on_controller = nullptr;
   // Later requests of the connection start before this one is answered; answers keep their order.
   bool pipelined = false;
+  Routing routing = Routing::kUndecided;
 
   [[nodiscard]] Serve on(ListenerKind listener) const {
     return listener == ListenerKind::kBroker ? on_broker : on_controller;

@@ -78,8 +78,9 @@ wire::ErrorCode check(const ApiContext& shard, const RequestContext& context,
   if (context.api_version < kTargetVersion) return wire::ErrorCode::kNone;
   // As Kafka: nothing is judged without a cluster id, nor on a controller listener.
   const bool judged = context.listener->kind == ListenerKind::kBroker && request.cluster_id;
+  // Behind one address, every node stands in for every other.
   const bool right = judged && *request.cluster_id == shard.broker().cluster_id() &&
-                     request.node_id == shard.node_id();
+                     (request.node_id == shard.node_id() || context.listener->routed);
   return judged && !right ? wire::ErrorCode::kRebootstrapRequired : wire::ErrorCode::kNone;
 }
 

@@ -333,6 +333,7 @@ LoadedConfig load(const Properties& properties) {
   config.network.connections.listeners = resolve_listeners(config.layers);
   internal::read_quorum(values, config);
   internal::read_listeners(values, config);
+  internal::read_routing(values, config);
   read_quorum_timing(values, config.quorum);
   read_metadata_log(values, config.metadata_log);
   read_log(values, config.log);

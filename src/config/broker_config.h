@@ -22,6 +22,7 @@
 #include "config/consumer_group_settings.h"
 #include "config/layers.h"
 #include "config/properties.h"
+#include "config/routing_settings.h"
 #include "config/topic_config.h"
 #include "config/transaction_settings.h"
 
@@ -43,6 +44,7 @@ struct Listener {
   SecurityProtocol protocol = SecurityProtocol::kPlaintext;
   std::string host;  // empty: all addresses
   std::uint16_t port = 0;
+  RoutingSettings routing{};
 
   friend bool operator==(const Listener&, const Listener&) = default;
 };

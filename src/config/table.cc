@@ -270,7 +270,8 @@ bool is_connection_limit(std::string_view broker_key) {
 }
 
 std::optional<std::string_view> no_listener_effect(const ListenerKey& key) {
-  if (!is_connection_limit(key.key)) return "it cannot differ between listeners";
+  const bool routes = key.key.starts_with("moldau.routing");
+  if (!routes && !is_connection_limit(key.key)) return "it cannot differ between listeners";
   const bool has_capitals =
       std::ranges::any_of(key.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
   if (has_capitals) return "the listener's name has to be in lower case";

@@ -72,13 +72,21 @@ void ClientConnection::close() {
   changed_.notify_all();
 }
 
+void ClientConnection::hand_back() {
+  handed_back_ = true;
+  scope_.stop();
+  if (slots_.empty()) close();
+}
+
 rt::Task<> ClientConnection::run() {
+  if (listener_->routed) session_ = processor_->open_session(*this);
   scope_.spawn(write_answers());
   co_await read_requests();
   // What was accepted is served to its end: its answers may still reach a half-closed peer.
   while (!slots_.empty() && !closing_) co_await changed_.wait();
   close();
   co_await scope_.join();
+  session_.reset();
   // Whoever gave up waiting for an answer had good reason to: that request counts, too.
   const base::Instant now = processor_->loop().now();
   for (const Slot& slot : slots_) {
@@ -188,6 +196,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   if (!api->pipelined) {
     while (running_ > 0 && !closing_) co_await changed_.wait();
   }
+  if (handed_back_) co_return false;
   Slot& slot = slots_.emplace_back(std::move(frame.share));
   slot.request = {.api_key = api->key,
                   .api_version = version,
@@ -221,11 +230,13 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
     trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
   }
   Quotas& quotas = processor_->quotas();
-  if (auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt) {
-    slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner),
-                                            processor_->serve_request(std::move(request)));
+  auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt;
+  rt::Task<Answer> handler = session_ == nullptr ? processor_->serve_request(std::move(request))
+                                                 : session_->serve(std::move(request));
+  if (owner) {
+    slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner), std::move(handler));
   } else {
-    slot.answer = co_await processor_->serve_request(std::move(request));
+    slot.answer = co_await std::move(handler);
   }
   if (slot.answer.frame && log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
@@ -304,7 +315,7 @@ rt::Task<bool> ClientConnection::send_ready() {
     slots_.pop_front();
   }
   changed_.notify_all();
-  co_return !hang_up;
+  co_return !hang_up && !(handed_back_ && slots_.empty());
 }
 
 rt::Task<bool> ClientConnection::send_with_files(std::span<const base::Bytes> slices,

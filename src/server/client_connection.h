@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "rt/sync.h"
 #include "server/frame_reader.h"
 #include "server/request.h"
+#include "server/session.h"
 #include "server/slow_requests.h"
 
 namespace moldau::broker {
@@ -49,6 +51,9 @@ class ClientConnection {
   // Serves until the peer leaves, an error, or close(); returns when nothing is in flight any more.
   rt::Task<> run();
   void close();
+  // Starts no further request, ends those that wait for others, and closes when all responses have
+  // left.
+  void hand_back();
 
   // What the Server sees when it looks, every second.
   struct Look {
@@ -104,8 +109,10 @@ class ClientConnection {
   std::deque<Slot> slots_;  // in order of arrival; references stay valid
   rt::Signal changed_;
   bool closing_ = false;
-  std::size_t running_ = 0;  // slots without their answer
-  bool alone_ = false;       // a request is served that others may not overlap
+  bool handed_back_ = false;
+  std::unique_ptr<Session> session_;  // of a routed listener
+  std::size_t running_ = 0;           // slots without their answer
+  bool alone_ = false;                // a request is served that others may not overlap
   bool of_follower_ = false;
   std::optional<rt::StopSource> next_request_;  // of the request that is served alone
   base::Instant muted_until_;                   // by the last answers

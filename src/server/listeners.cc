@@ -52,6 +52,8 @@ rt::Task<std::expected<void, std::string>> Listeners::open_one(config::Listener 
                     .kind = kind,
                     .bind = {.host = listener.host, .port = listener.port},
                     .advertised = {}};
+  info.routed = listener.routing.routed;
+  info.view = listener.routing.view;
   Open opened{.asked = listener, .servers = {}};
   for (const auto& processor : *processors_) {
     auto server = std::make_unique<Server>(*processor, info);
@@ -96,6 +98,20 @@ rt::Task<> Listeners::stop(ListenerKind kind) {
     }
   }
   co_await closing_.stop_and_join();
+}
+
+bool Listeners::has_routed() const {
+  return std::ranges::any_of(open_, [](const Open& open) { return open.info().routed; });
+}
+
+rt::Task<> Listeners::close_routed_ports() {
+  const auto guard = co_await changing_.lock();
+  for (const Open& open : open_) {
+    if (!open.info().routed) continue;
+    for (const auto& server : open.servers) {
+      co_await rt::call(*loop_, server->loop(), close_port_here(*server));
+    }
+  }
 }
 
 rt::Task<> Listeners::follow(Settings listeners, Settings advertised) {

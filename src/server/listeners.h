@@ -35,6 +35,9 @@ class Listeners {
                                                   ListenerKind kind);
   rt::Task<> serve(ListenerKind kind);
   rt::Task<> stop(ListenerKind kind);
+  // Those with moldau.routing=any. Once their ports are closed, a load balancer tries other nodes.
+  [[nodiscard]] bool has_routed() const;
+  rt::Task<> close_routed_ports();
 
   // Makes these the listeners for clients, which are served already. What cannot be opened is told
   // in the log, and tried again with the next change. Nothing happens after stop().

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/time.h"
@@ -19,9 +20,12 @@
 #include "server/quotas.h"
 #include "server/request.h"
 #include "server/request_stats.h"
+#include "server/session.h"
 #include "server/slow_requests.h"
 
 namespace moldau::broker {
+
+class ClientConnection;
 
 struct NetworkLimits {
   std::size_t request_bytes_max = 0;  // socket.request.max.bytes
@@ -51,6 +55,10 @@ class Processor {
                                                             ListenerKind listener) const = 0;
   // Only for a request of an API that served_api() knows.
   virtual rt::Task<Answer> serve_request(Request request) = 0;
+  // Asked for each connection of a routed listener. Null: serve_request() serves it.
+  [[nodiscard]] virtual std::unique_ptr<Session> open_session(ClientConnection& /*connection*/) {
+    return nullptr;
+  }
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }

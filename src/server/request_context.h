@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "config/routing_settings.h"
 #include "rt/net.h"
 #include "rt/stop.h"
 #include "wire/api_key.h"
@@ -20,6 +21,9 @@ struct ListenerInfo {
   ListenerKind kind = ListenerKind::kBroker;
   rt::Endpoint bind;
   rt::Endpoint advertised;
+  // Its requests may be for any node (moldau.routing=any).
+  bool routed = false;
+  config::RoutingView view = config::RoutingView::kAuto;
 };
 
 struct Principal {

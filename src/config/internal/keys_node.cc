@@ -150,6 +150,15 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "Most requests of each core that may wait for records or for members of a group; beyond it a "
      "fetch is answered at once, and its client pauses instead."},
+    {"moldau.routing", Type::kString, "direct", one_of("direct,any"), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "any: a listener serves every request, and passes it to the leader or coordinator, so that "
+     "all brokers can share one address. Usually set with the prefix listener.name.NAME.; never "
+     "applies to the inter-broker listener."},
+    {"moldau.routing.view", Type::kString, "auto", one_of("auto,real,single"), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "What clients of a listener with moldau.routing=any see: real, all brokers at one address; "
+     "single, one broker that leads everything; auto, what the client's software copes with."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "
