@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/internal/offset_lookup.h"
+#include "record/control.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
 
@@ -48,6 +49,7 @@ rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition pa
     }
     wire::ListOffsetsRequest request;
     request.replica_id = kConsumerReplicaId;
+    request.isolation_level = options_.read_committed ? 1 : 0;
     request.topics.push_back({.name = partition.topic});
     request.topics[0].partitions.push_back(
         {.partition_index = partition.partition, .timestamp = timestamp});
@@ -127,6 +129,13 @@ rt::Task<ClientResult<void>> Consumer::read_until(StartAt end) {
   co_return {};
 }
 
+void Consumer::read_no_further(const base::TopicPartition& partition) {
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return;
+  found->second.end = found->second.position;
+  found->second.ends_there = true;
+}
+
 void Consumer::changed() {
   if (sleeping_ != nullptr) sleeping_->set();
 }
@@ -156,8 +165,22 @@ rt::Task<ClientResult<std::optional<ConsumedBatch>>> Consumer::poll(base::Instan
   }
 }
 
-// The next batch of what is buffered; control batches, and batches before the wanted offset (a
-// broker sends whole batches), only move the position.
+record::Result<bool> Consumer::Buffered::is_aborted(const record::BatchView& batch) {
+  TRY(batch.check_crc());
+  const record::BatchHeader& header = batch.header();
+  while (!aborted.empty() && aborted.back().first_offset <= header.last_offset()) {
+    aborting.insert(aborted.back().producer_id);
+    aborted.pop_back();
+  }
+  if (!header.attributes.transactional() || !aborting.contains(header.producer_id)) return false;
+  if (!header.attributes.control()) return true;
+  const auto marker = TRY(record::read_end_txn(header, batch.body()));
+  if (marker && !marker->committed) aborting.erase(header.producer_id);
+  return true;
+}
+
+// The next batch of what is buffered; control batches, aborted ones, and batches before the wanted
+// offset (a broker sends whole batches), only move the position.
 ClientResult<std::optional<ConsumedBatch>> Consumer::next_batch() {
   while (!buffered_.empty()) {
     Buffered& front = buffered_.front();
@@ -181,14 +204,19 @@ ClientResult<std::optional<ConsumedBatch>> Consumer::next_batch() {
     front.at += batches.position();
     Partition& partition = partitions_[front.partition];
     const base::Offset from = std::max(front.from, partition.position);
-    if (partition.failed || batch.header().next_offset() <= from) continue;
-    if (auto whole = batch.check_crc(); !whole) {
+    if (partition.failed) continue;
+    const auto aborted = front.is_aborted(batch);
+    if (!aborted) {
       partition.failed = true;
-      return std::unexpected(corrupt(front.partition, from, whole.error()));
+      return std::unexpected(corrupt(front.partition, from, aborted.error()));
     }
-    partition.position = batch.header().next_offset();
+    if (batch.header().next_offset() <= from) continue;
     const base::Offset limit = limit_of(partition);
-    if (batch.header().attributes.control() || batch.header().base_offset >= limit) continue;
+    partition.position =
+        std::max(partition.position, std::min(batch.header().next_offset(), limit));
+    if (*aborted || batch.header().attributes.control() || batch.header().base_offset >= limit) {
+      continue;
+    }
     auto reader = record::RecordReader::open(batch, contexts_, options_.unpacked_bytes_max);
     if (!reader) {
       partition.failed = true;
@@ -210,6 +238,12 @@ bool Consumer::reached_ends() const {
   return std::all_of(partitions_.begin(), partitions_.end(), [](const auto& entry) {
     return entry.second.failed || entry.second.position >= entry.second.end;
   });
+}
+
+bool Consumer::reached_end(const base::TopicPartition& partition) const {
+  const auto found = partitions_.find(partition);
+  return found == partitions_.end() || found->second.failed ||
+         found->second.position >= found->second.end;
 }
 
 std::int64_t Consumer::remaining() const {

@@ -3,7 +3,8 @@
 // (plus one answer). Batches come in offset order per partition; checksums are verified and batches
 // unpacked when they are taken. Control batches are passed over. A partition whose leader moves is
 // looked up anew; an offset that is gone is an error or a jump, as `out_of_range` says.
-// Isolation is read_uncommitted. Groups: group_member.h. One loop. close() is awaited before
+// With `read_committed` so are the batches of aborted transactions, and a partition ends at its
+// last stable offset. Groups: group_member.h. One loop. close() is awaited before
 // destruction; the Cluster outlives it. Give it a Cluster of its own when a Producer works beside
 // it: brokers answer a connection's requests in order, so a fetch that waits holds up what is
 // behind it. Source: KIP-74, KIP-516, clients/.../consumer/internals/Fetcher.java.
@@ -16,6 +17,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -39,6 +41,7 @@ struct ConsumerOptions {
   std::size_t buffer_bytes_max = std::size_t{64} << 20;
   std::size_t unpacked_bytes_max = record::kDecompressedBytesMax;
   OutOfRange out_of_range = OutOfRange::kFail;
+  bool read_committed = false;
 };
 
 // Where reading begins.
@@ -95,15 +98,18 @@ class Consumer {
   // Ends the reading of all assigned partitions there: nothing from these offsets on is given or
   // asked for.
   rt::Task<ClientResult<void>> read_until(StartAt end);
+  // Ends the reading of this partition at its position.
+  void read_no_further(const base::TopicPartition& partition);
   // The next batch, or nothing when none came until the instant. A failure concerns one partition
   // and ends only that one.
   rt::Task<ClientResult<std::optional<ConsumedBatch>>> poll(base::Instant until);
 
-  // The offset after the last batch that poll() gave.
+  // The offset after the last batch that poll() gave or passed over.
   [[nodiscard]] std::optional<base::Offset> position(const base::TopicPartition& partition) const;
   // Whether every partition was read up to the end that it had when it was assigned, or to where
   // read_until() said.
   [[nodiscard]] bool reached_ends() const;
+  [[nodiscard]] bool reached_end(const base::TopicPartition& partition) const;
   // How many offsets are left to there.
   [[nodiscard]] std::int64_t remaining() const;
   // Whether every partition was read up to the newest end that the broker told.
@@ -119,7 +125,7 @@ class Consumer {
     base::Offset position;        // next offset to give
     base::Offset end;             // when assigned, or by read_until()
     bool ends_there = false;      // by read_until()
-    base::Offset high_watermark;  // as last told
+    base::Offset high_watermark;  // as last told; with read_committed the last stable offset
     std::optional<Backoff> backoff;
     base::Instant not_before{};
     bool fetching = false;
@@ -136,6 +142,13 @@ class Consumer {
     std::size_t at = 0;
     base::Offset from;
     std::optional<ClientError> error;
+    // Of aborted transactions: those that have not begun before `at`, the earliest one last, and
+    // the producers of those that have, up to their markers.
+    std::vector<wire::FetchResponseAbortedTransaction> aborted;
+    std::set<base::ProducerId> aborting;
+
+    // Called for each batch, in order. Verifies its checksum.
+    [[nodiscard]] record::Result<bool> is_aborted(const record::BatchView& batch);
   };
   using Wanted = std::vector<base::TopicPartition>;
 

@@ -1,5 +1,6 @@
 // The fetching side of Consumer: one request per leader, and what its answer means.
 #include <algorithm>
+#include <functional>
 
 #include "client/consumer.h"
 #include "client/internal/offset_lookup.h"
@@ -44,6 +45,7 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
   request.max_wait_ms = std::chrono::duration_cast<base::Milliseconds32>(options_.wait_max);
   request.min_bytes = options_.bytes_min;
   request.max_bytes = options_.bytes_max;
+  request.isolation_level = options_.read_committed ? 1 : 0;
   bool have_ids = true;
   for (const base::TopicPartition& id : wanted) {
     const Partition& partition = partitions_[id];
@@ -114,7 +116,8 @@ void Consumer::take(const wire::FetchResponse& answer, const Wanted& wanted) {
 void Consumer::take_partition(const base::TopicPartition& id, Partition& partition,
                               const wire::FetchResponse::PartitionData& said) {
   partition.backoff.reset();
-  partition.high_watermark = said.high_watermark;
+  partition.high_watermark =
+      options_.read_committed ? said.last_stable_offset : said.high_watermark;
   if (!said.records || said.records->empty()) return;
   base::SharedBytes records = said.records->flatten();
   const base::Offset from = partition.fetch_from;
@@ -135,6 +138,10 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
   }
   buffered_bytes_ += records.size();
   buffered_.push_back({.partition = id, .records = std::move(records), .from = from});
+  if (!options_.read_committed || !said.aborted_transactions) return;
+  buffered_.back().aborted = *said.aborted_transactions;
+  std::ranges::sort(buffered_.back().aborted, std::ranges::greater(),
+                    &wire::FetchResponseAbortedTransaction::first_offset);
 }
 
 void Consumer::take_error(const base::TopicPartition& id, Partition& partition,

@@ -35,11 +35,13 @@ ProducerOptions checked(ProducerOptions options) {
 
 }  // namespace
 
-Producer::Producer(Cluster& cluster, ProducerOptions options, OnDelivery on_delivery)
+Producer::Producer(Cluster& cluster, ProducerOptions options, OnDelivery on_delivery,
+                   internal::TxnSession* session)
     : loop_(&cluster.loop()),
       cluster_(&cluster),
       options_(checked(std::move(options))),
       on_delivery_(std::move(on_delivery)),
+      session_(session),
       memory_(*loop_, options_.buffer_bytes_max),
       delivered_(*loop_),
       scope_(*loop_) {}
@@ -95,6 +97,7 @@ Producer::Partition* Producer::sticky(Topic& topic, std::size_t cost) {
 void Producer::open_batch(Partition& partition, std::size_t record_bytes) {
   record::BuilderOptions options;
   options.compression = options_.compression;
+  options.transactional = session_ != nullptr;
   options.size_max = std::max(options_.batch_bytes, record::kBatchHeaderBytes + record_bytes);
   options.size_hint = std::min(partition.last_bytes, options_.batch_bytes);
   partition.open = std::make_unique<Batch>(options);
@@ -238,13 +241,22 @@ rt::Task<> Producer::close() {
   scope_.stop();
   wake();
   co_await scope_.join();
-  const ClientResult<base::Offset> dropped = std::unexpected(Cluster::stopped());
+  drop_unsent(Cluster::stopped());
+}
+
+void Producer::drop_unsent(const ClientError& reason) {
+  const ClientResult<base::Offset> dropped = std::unexpected(reason);
   for (const auto& [name, topic] : topics_) {
     for (const auto& partition : topic->partitions) {
-      while (!partition->closed.empty()) {
-        complete(*partition, *partition->closed.front(), dropped);
+      for (std::size_t i = 0; i < partition->closed.size();) {
+        if (partition->closed[i]->in_flight) {
+          ++i;
+        } else {
+          complete(*partition, *partition->closed[i], dropped);
+        }
       }
       if (partition->open == nullptr) continue;
+      partition->open_due = false;
       const std::unique_ptr<Batch> batch = std::move(partition->open);
       complete(*partition, *batch, dropped);
     }

@@ -34,6 +34,10 @@
 
 namespace moldau::client {
 
+namespace internal {
+class TxnSession;
+}
+
 // Brokers remember the last five batches of a producer: more in flight could not be recognised.
 inline constexpr std::size_t kIdempotentInFlightMax = 5;
 
@@ -68,7 +72,10 @@ using OnDelivery = std::function<void(const Delivery&)>;
 
 class Producer {
  public:
-  Producer(Cluster& cluster, ProducerOptions options, OnDelivery on_delivery = {});
+  // `session` is TransactionalProducer's: batches belong to its open transaction, and once one has
+  // failed no other is sent.
+  Producer(Cluster& cluster, ProducerOptions options, OnDelivery on_delivery = {},
+           internal::TxnSession* session = nullptr);
   Producer(const Producer&) = delete;
   Producer& operator=(const Producer&) = delete;
   ~Producer();
@@ -128,6 +135,8 @@ class Producer {
   // Sending.
   rt::Task<> run();
   rt::Task<bool> ensure_identity();
+  rt::Task<bool> join_transaction();
+  void drop_unsent(const ClientError& reason);
   void collect_due(base::Instant now);
   [[nodiscard]] base::Instant next_wake() const;
   void send_ready();
@@ -154,6 +163,7 @@ class Producer {
   Cluster* cluster_;
   ProducerOptions options_;
   OnDelivery on_delivery_;
+  internal::TxnSession* session_;
   rt::Semaphore memory_;  // bytes
   rt::Signal delivered_;
   record::CodecContexts contexts_;

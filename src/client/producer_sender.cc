@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "client/internal/producer_state.h"
+#include "client/internal/txn_session.h"
 #include "wire/init_producer_id_request.h"
 #include "wire/init_producer_id_response.h"
 #include "wire/produce_request.h"
@@ -13,6 +14,8 @@ namespace moldau::client {
 namespace {
 
 constexpr std::int16_t kProduceVersionWithNames = 12;
+// From the next version on a batch adds its partition to the transaction.
+constexpr std::int16_t kProduceVersionWithoutAdding = 11;
 
 // The broker will not take the batch under the sequence it has, now or later.
 bool needs_new_number(wire::ErrorCode code) {
@@ -53,7 +56,11 @@ rt::Task<> Producer::run() {
   while (!scope_.stop_requested()) {
     woken_ = false;
     collect_due(loop_->now());
-    if (!ready_.empty() && co_await ensure_identity()) send_ready();
+    if (session_ != nullptr) {
+      if (co_await join_transaction()) send_ready();
+    } else if (!ready_.empty() && co_await ensure_identity()) {
+      send_ready();
+    }
     if (woken_ || scope_.stop_requested()) continue;
     rt::TimedEvent sleep(*loop_, next_wake());
     sleeping_ = &sleep;
@@ -83,6 +90,24 @@ base::Instant Producer::next_wake() const {
   base::Instant next = lingering_.empty() ? base::kNever : lingering_.front().first;
   for (const Partition* partition : postponed_) next = std::min(next, partition->not_before);
   return next;
+}
+
+// Adds the partitions that have something to send. False when the transaction has failed.
+rt::Task<bool> Producer::join_transaction() {
+  std::vector<base::TopicPartition> missing;
+  for (const Partition* partition : ready_) {
+    if (session_->implicit() || (partition->open == nullptr && partition->closed.empty())) continue;
+    base::TopicPartition id{.topic = partition->topic->name, .partition = partition->index};
+    if (!session_->has(id)) missing.push_back(std::move(id));
+  }
+  if (!missing.empty() && !session_->doomed_by()) {
+    const auto added = co_await session_->add(std::move(missing));
+    if (!added) session_->doom(added.error());
+  }
+  identity_ = {.id = session_->producer_id(), .epoch = session_->epoch()};
+  const std::optional<ClientError>& reason = session_->doomed_by();
+  if (reason) drop_unsent(*reason);
+  co_return !reason;
 }
 
 rt::Task<bool> Producer::ensure_identity() {
@@ -180,6 +205,11 @@ Producer::Batch* Producer::sendable(Partition& partition, std::size_t room) {
 bool Producer::number(Partition& partition, Batch& batch) {
   if (!options_.idempotent || batch.identity.known()) return true;
   if (!identity_.known()) return false;
+  if (session_ != nullptr) {
+    if (!session_->has({.topic = partition.topic->name, .partition = partition.index}))
+      return false;
+    session_->start();
+  }
   if (partition.identity != identity_) {
     if (partition.in_flight > 0) return false;
     partition.identity = identity_;
@@ -332,8 +362,12 @@ rt::Task<ClientResult<void>> Producer::exchange(base::BrokerId leader, Items& it
     item.outcome.error = {.kind = ClientErrorKind::kMalformed,
                           .message = "the answer leaves out a partition that was sent"};
   }
-  const std::int16_t version_max =
+  std::int16_t version_max =
       asked.have_ids() ? wire::ProduceRequest::kStableVersion : kProduceVersionWithNames;
+  if (session_ != nullptr) {
+    request.transactional_id = session_->id();
+    if (!session_->implicit()) version_max = kProduceVersionWithoutAdding;
+  }
   const auto channel = CO_TRY(co_await cluster_->channel(leader));
   if (options_.acks == 0) {
     CO_TRY(co_await channel->send_only(std::move(request), version_max));
@@ -375,6 +409,7 @@ void Producer::settle(Item& item) {
   } else if (error->code == wire::ErrorCode::kDuplicateSequenceNumber) {
     complete(*item.partition, *item.batch, base::kNoOffset);
   } else if (Cluster::worth_retrying(*error) ||
+             error->code == wire::ErrorCode::kConcurrentTransactions ||
              (options_.idempotent && needs_new_number(error->code))) {
     retry(item);
   } else {
@@ -396,6 +431,7 @@ void Producer::retry(Item& item) {
   }
   if (needs_new_number(error.code)) {
     if (partition.closed.front().get() != &batch) return;
+    if (session_ != nullptr) return complete(partition, batch, std::unexpected(error));
     LOG_WARN(loop_->log(), "client", "{}; numbering its batches anew", error.message);
     if (batch.identity == identity_) identity_ = {};
     batch.identity = {};
@@ -408,6 +444,10 @@ void Producer::retry(Item& item) {
 void Producer::complete(Partition& partition, Batch& batch,
                         const ClientResult<base::Offset>& result) {
   if (!result && !failure_) failure_ = result.error();
+  if (!result && session_ != nullptr) {
+    session_->doom(result.error());
+    wake();
+  }
   for (const auto& [index, waiter] : batch.waiters) {
     waiter->result = result;
     if (result && *result >= base::Offset(0)) waiter->result = *result + index;

@@ -16,23 +16,33 @@ ChannelOptions with_answer_time(ChannelOptions options, base::Duration answer_ti
 
 }  // namespace
 
-CoordinatorLink::CoordinatorLink(Cluster& cluster, base::GroupId group, base::Duration answer_time)
+CoordinatorLink::CoordinatorLink(Cluster& cluster, const base::GroupId& group,
+                                 base::Duration answer_time)
     : cluster_(&cluster),
-      group_(std::move(group)),
+      key_(group.value()),
       options_(with_answer_time(cluster.options().channel, answer_time)),
       connecting_(cluster.loop()),
       scope_(cluster.loop()) {}
 
+CoordinatorLink::CoordinatorLink(Cluster& cluster, const base::TransactionalId& id,
+                                 base::Duration answer_time)
+    : CoordinatorLink(cluster, base::GroupId(id.value()), answer_time) {
+  of_transactions_ = true;
+}
+
 rt::Task<ClientResult<rt::Endpoint>> CoordinatorLink::find() {
   const std::shared_ptr<Channel> any = CO_TRY(co_await cluster_->any_channel());
   wire::FindCoordinatorRequest request;
-  request.key = group_.value();
+  request.key = key_;
+  request.key_type = of_transactions_ ? 1 : 0;
   const auto answer = CO_TRY(
       co_await any->call<wire::FindCoordinatorResponse>(std::move(request), kOneKeyVersionMax));
   if (answer.error_code != wire::ErrorCode::kNone) {
-    co_return fail(answer.error_code, "group " + group_.value() + " has no coordinator: " +
-                                          wire::to_string(answer.error_code));
+    co_return fail(answer.error_code,
+                   (of_transactions_ ? "transactional id " : "group ") + key_ +
+                       " has no coordinator: " + wire::to_string(answer.error_code));
   }
+  broker_ = answer.node_id;
   co_return rt::Endpoint{.host = answer.host, .port = static_cast<std::uint16_t>(answer.port)};
 }
 

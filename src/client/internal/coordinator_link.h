@@ -1,6 +1,6 @@
-// CoordinatorLink is a group member's way to the coordinator of its group: it asks who that is,
-// keeps one Channel to it, and asks anew after a failure or forget(). Calls are single attempts.
-// One loop. close() is awaited before destruction; the Cluster outlives it.
+// CoordinatorLink is the way to the coordinator of a group or transactional id: it asks who that
+// is, keeps one Channel to it, and asks anew after a failure or forget(). Calls are single
+// attempts. One loop. close() is awaited before destruction; the Cluster outlives it.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,8 @@ namespace moldau::client::internal {
 class CoordinatorLink {
  public:
   // `answer_time`: how long an answer may take.
-  CoordinatorLink(Cluster& cluster, base::GroupId group, base::Duration answer_time);
+  CoordinatorLink(Cluster& cluster, const base::GroupId& group, base::Duration answer_time);
+  CoordinatorLink(Cluster& cluster, const base::TransactionalId& id, base::Duration answer_time);
   CoordinatorLink(const CoordinatorLink&) = delete;
   CoordinatorLink& operator=(const CoordinatorLink&) = delete;
 
@@ -30,6 +31,8 @@ class CoordinatorLink {
     if (!answer && channel == channel_) forget();
     co_return answer;
   }
+  // The coordinator that was found last.
+  [[nodiscard]] base::BrokerId broker() const { return broker_; }
   // The coordinator is elsewhere now.
   void forget();
   // Ends the calls in flight and lets no other begin.
@@ -42,7 +45,9 @@ class CoordinatorLink {
   static rt::Task<> retire(std::shared_ptr<Channel> channel);
 
   Cluster* cluster_;
-  base::GroupId group_;
+  std::string key_;
+  bool of_transactions_ = false;
+  base::BrokerId broker_ = base::kNoBroker;
   ChannelOptions options_;
   rt::Mutex connecting_;
   std::shared_ptr<Channel> channel_;
