@@ -1,3 +1,3 @@
 add_module(apis
   DEPS base config rt wire record security logstate metadata raft controller replica coord storage
-       client peers server quorum replication coordinator membership controller_server)
+       client relay peers server quorum replication coordinator membership controller_server)

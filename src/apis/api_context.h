@@ -27,6 +27,13 @@ class ApiContext : public Processor {
   [[nodiscard]] std::optional<ServedApi> served_api(std::int16_t key,
                                                     ListenerKind listener) const override;
   rt::Task<Answer> serve_request(Request request) override;
+  // These three are in link_rules.cc.
+  [[nodiscard]] relay::Welcome welcome(const RequestContext& asker,
+                                       const relay::Hello& hello) const override;
+  [[nodiscard]] bool may_keep_link(const RequestContext& asker,
+                                   const relay::Hello& hello) const override;
+  [[nodiscard]] std::string stream_refusal(const relay::Hello& hello,
+                                           const relay::Opening& opening) const override;
 
   [[nodiscard]] BrokerServices& broker() const { return *broker_; }
   [[nodiscard]] base::BrokerId node_id() const { return replicas_->node_id(); }

@@ -248,8 +248,39 @@ rt::Task<> Channel::read_answers() {
     pending_.pop_front();
     pending->answer = std::move(*frame);
     if (pending->done != nullptr) pending->done->set();
+    if (handing_over_) co_return;
   }
   close();
+}
+
+rt::Task<ClientResult<Channel::HandedOver>> Channel::hand_over(std::int16_t key,
+                                                               std::int16_t version,
+                                                               base::SharedBytes body,
+                                                               rt::StopToken token) {
+  const base::CorrelationId id = next_id();
+  wire::Writer out;
+  out.i32(0);
+  out.i16(key);
+  out.i16(version);
+  out.i32(id.value());
+  out.null_string(false);
+  out.raw(body.span());
+  out.patch_i32(0, static_cast<std::int32_t>(out.size() - kSizeBytes));
+  handing_over_ = true;
+  ClientResult<base::SharedBytes> response;
+  {
+    const CloseOnStop guard(*this, token);
+    // The response has the header of an ApiVersions response.
+    response = co_await exchange({.key = wire::ApiKey::kApiVersions, .version = 0, .id = id},
+                                 out.finish().value_or(base::ByteChain()));
+  }
+  if (!response) {
+    co_await close_and_join();
+    co_return std::unexpected(std::move(response).error());
+  }
+  closed_ = true;
+  co_await scope_.stop_and_join();
+  co_return HandedOver{.connection = std::move(connection_), .response = std::move(*response)};
 }
 
 void Channel::close() {

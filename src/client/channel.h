@@ -63,6 +63,16 @@ class Channel {
   rt::Task<ClientResult<void>> send_only(Request request,
                                          std::int16_t version_max = Request::kStableVersion);
 
+  // Sends a request after which the connection speaks another protocol, and yields the connection
+  // with the body of the response. No other call may be in flight. The channel is closed and joined
+  // afterwards, and is good for nothing but to be destroyed.
+  struct HandedOver {
+    rt::ConnectionPtr connection;
+    base::SharedBytes response;
+  };
+  rt::Task<ClientResult<HandedOver>> hand_over(std::int16_t key, std::int16_t version,
+                                               base::SharedBytes body, rt::StopToken token);
+
   // Nothing when there is no common version.
   [[nodiscard]] std::optional<std::int16_t> common_version(wire::ApiKey key, std::int16_t ours_min,
                                                            std::int16_t ours_max) const;
@@ -115,6 +125,7 @@ class Channel {
   rt::Signal calls_ended_;
   std::int32_t next_correlation_id_ = 0;
   bool closed_ = false;
+  bool handing_over_ = false;
   std::string close_reason_;
   rt::Scope scope_;  // last: its frames use the members above
 };

@@ -1,5 +1,5 @@
 add_module(node
   PARTS api_tests
   DEPS base config rt wire record security logstate metadata raft controller replica coord storage
-       client peers server quorum replication coordinator membership controller_server apis
+       client relay peers server quorum replication coordinator membership controller_server apis
   TEST_DEPS sim_runtime)

@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "base/endian.h"
+#include "relay/stream.h"
 #include "rt/sleep.h"
 #include "server/processor.h"
 #include "server/request_trace.h"
+#include "server/served_link.h"
 #include "wire/frame.h"
 #include "wire/registry.h"
 #include "wire/request_header.h"
@@ -31,10 +33,11 @@ using FrameSize = std::array<std::byte, sizeof(std::int32_t)>;
 }  // namespace
 
 ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& listener,
-                                   rt::ConnectionPtr connection)
+                                   rt::ConnectionPtr connection, relay::Stream* stream)
     : processor_(&processor),
       listener_(&listener),
       connection_(std::move(connection)),
+      stream_(stream),
       frames_(*connection_, processor.frame_budget(), processor.limits().request_bytes_max),
       changed_(processor.loop()),
       moved_at_(processor.loop().now()),
@@ -45,6 +48,8 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
 ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
 
 ClientConnection::Look ClientConnection::look(base::Instant now) {
+  if (is_link_) return {};
+  if (stream_ != nullptr) sent_bytes_ = stream_->bytes_sent();
   const std::uint64_t moved = frames_.received_bytes() + sent_bytes_;
   // An answer that waits for the one before it is not the peer's fault.
   const bool holds_memory = frames_.waits_for_peer() || sending_;
@@ -161,6 +166,10 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   }
   const auto key = base::load_be<std::int16_t>(frame.bytes.data());
   const auto version = base::load_be<std::int16_t>(frame.bytes.data() + sizeof(std::int16_t));
+  if (key == relay::kLinkApiKey && stream_ == nullptr && listener_->kind == ListenerKind::kBroker) {
+    co_await become_link(std::move(frame));
+    co_return false;
+  }
   const std::optional<ServedApi> api = processor_->served_api(key, listener_->kind);
   if (!api) {
     refuse("this listener does not serve api key", key);
@@ -206,6 +215,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
                   .began = arrived,
                   .ready = arrived};
   request.share = &slot.share;
+  if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
   processor_->request_began(may_wait_for_others(api->key));
   if (!api->pipelined) {
@@ -216,6 +226,28 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   }
   scope_.spawn(serve(*api, std::move(request), slot));
   co_return true;
+}
+
+rt::Task<> ClientConnection::become_link(Frame frame) {
+  frame.share.release();
+  while (!slots_.empty() && !closing_) co_await changed_.wait();
+  if (closing_) co_return;
+  is_link_ = true;
+  RequestContext asker;
+  asker.listener = listener_;
+  asker.peer = peer();
+  co_await serve_link(processor_, connection_.get(), std::move(asker), std::move(frame.bytes));
+}
+
+void ClientConnection::speak_for_client(RequestContext& context, bool alone) {
+  const relay::Opening& opening = stream_->opening();
+  context.principal.type = opening.principal_type;
+  context.principal.name = opening.principal_name;
+  context.server_name = opening.server_name;
+  context.relayed = &opening;
+  ++stream_requests_;
+  // Only a node wakes its streams; an edge's clients are handed back as those of a socket are.
+  if (alone && opening.hops > 0) context.peer_gone = stream_->patience(stream_requests_);
 }
 
 rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& slot) {
@@ -296,7 +328,12 @@ rt::Task<bool> ClientConnection::send_ready() {
     ++count;
   }
   sending_ = true;
-  if (!mapped.empty()) {
+  if (stream_ != nullptr) {
+    for (std::size_t i = 0; i < count; ++i) {
+      const std::optional<base::ByteChain>& frame = slots_[i].answer.frame;
+      if (frame && !co_await send_on_stream(&processor_->loop(), stream_, *frame)) co_return false;
+    }
+  } else if (!mapped.empty()) {
     if (!co_await send_with_files(slices, std::move(mapped))) co_return false;
   } else if (total > piece_bytes(processor_->answer_budget())) {
     if (!co_await send_in_pieces(slices)) co_return false;

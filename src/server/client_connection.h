@@ -26,6 +26,10 @@
 #include "server/session.h"
 #include "server/slow_requests.h"
 
+namespace moldau::relay {
+class Stream;
+}
+
 namespace moldau::broker {
 
 class Processor;
@@ -42,8 +46,10 @@ inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
 
 class ClientConnection {
  public:
-  ClientConnection(Processor& processor, const ListenerInfo& listener,
-                   rt::ConnectionPtr connection);
+  // `stream` is the connection itself when that is a stream of a link: its client has logged in at
+  // the other end.
+  ClientConnection(Processor& processor, const ListenerInfo& listener, rt::ConnectionPtr connection,
+                   relay::Stream* stream = nullptr);
   ClientConnection(const ClientConnection&) = delete;
   ClientConnection& operator=(const ClientConnection&) = delete;
   ~ClientConnection();
@@ -87,6 +93,8 @@ class ClientConnection {
   rt::Task<> write_answers();
   // False when the connection has to be closed.
   rt::Task<bool> dispatch(Frame frame);
+  rt::Task<> become_link(Frame frame);
+  void speak_for_client(RequestContext& context, bool alone);
   rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
   rt::Task<> serve(ServedApi api, Request request, Slot& slot);
   [[nodiscard]] bool is_full() const;
@@ -105,6 +113,9 @@ class ClientConnection {
   Processor* processor_;
   const ListenerInfo* listener_;
   rt::ConnectionPtr connection_;
+  relay::Stream* stream_;
+  std::uint64_t stream_requests_ = 0;
+  bool is_link_ = false;
   FrameReader frames_;
   std::deque<Slot> slots_;  // in order of arrival; references stay valid
   rt::Signal changed_;

@@ -51,6 +51,18 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       slow_requests_(loop),
       quotas_(loop, windows_of(shared.config->quotas)) {}
 
+relay::Welcome Processor::welcome(const RequestContext&, const relay::Hello&) const {
+  relay::Welcome welcome;
+  welcome.refusal = "it is not a broker";
+  return welcome;
+}
+
+bool Processor::may_keep_link(const RequestContext&, const relay::Hello&) const { return false; }
+
+std::string Processor::stream_refusal(const relay::Hello&, const relay::Opening&) const {
+  return "this is not a broker";
+}
+
 void Processor::tell_parks_too_many() {
   parked_log_.write(base::LogLevel::kWarn,
                     "a fetch is answered before there are records for it: {} requests wait on this "

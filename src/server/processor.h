@@ -10,6 +10,8 @@
 
 #include "base/time.h"
 #include "config/broker_config.h"
+#include "relay/link_stats.h"
+#include "relay/opening.h"
 #include "rt/loop.h"
 #include "rt/sync.h"
 #include "server/admissions.h"
@@ -59,6 +61,16 @@ class Processor {
   [[nodiscard]] virtual std::unique_ptr<Session> open_session(ClientConnection& /*connection*/) {
     return nullptr;
   }
+
+  // The response to who asks for a link; whether it may keep one that it has; and why a stream may
+  // not open on it, which is empty when it may.
+  [[nodiscard]] virtual relay::Welcome welcome(const RequestContext& asker,
+                                               const relay::Hello& hello) const;
+  [[nodiscard]] virtual bool may_keep_link(const RequestContext& asker,
+                                           const relay::Hello& hello) const;
+  [[nodiscard]] virtual std::string stream_refusal(const relay::Hello& hello,
+                                                   const relay::Opening& opening) const;
+  [[nodiscard]] relay::LinkStats& served_links() { return served_links_; }
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }
@@ -113,6 +125,7 @@ class Processor {
   AnswerBudget answer_budget_;
   rt::Mutex long_answers_;
   RequestStats stats_;
+  relay::LinkStats served_links_;
   PacedLog peer_log_;
   PacedLog parked_log_;
   AuditLog audit_;

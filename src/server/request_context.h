@@ -12,6 +12,10 @@
 #include "rt/stop.h"
 #include "wire/api_key.h"
 
+namespace moldau::relay {
+struct Opening;
+}
+
 namespace moldau::broker {
 
 enum class ListenerKind : std::uint8_t { kBroker, kController };
@@ -48,6 +52,8 @@ struct RequestContext {
   rt::StopToken peer_gone;
   // The same, and also stops when another request waits behind this one.
   rt::StopToken next_request;
+  // It came over a link, on the stream with this opening, which outlives it.
+  const relay::Opening* relayed = nullptr;
 };
 
 }  // namespace moldau::broker

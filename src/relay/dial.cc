@@ -1,0 +1,33 @@
+// Turns a channel into the connection of a link.
+#include "relay/dial.h"
+
+#include <utility>
+
+#include "relay/link.h"
+
+namespace moldau::relay {
+
+rt::Task<std::expected<Dialled, std::string>> dial(rt::Loop* loop, rt::Endpoint endpoint,
+                                                   client::ChannelOptions options, Hello hello,
+                                                   rt::StopToken token) {
+  options.connect_timeout = options.request_timeout = kPingInterval * kSilentPingsMax;
+  auto channel = co_await client::Channel::connect(*loop, endpoint, std::move(options), token);
+  if (!channel) co_return std::unexpected(std::move(channel).error().message);
+  wire::ApiVersionsResponse versions = (*channel)->api_versions();
+  auto handed = co_await (*channel)->hand_over(kLinkApiKey, kLinkVersion, encoded(hello), token);
+  const std::string who = endpoint.to_string();
+  if (!handed) {
+    co_return std::unexpected(who + " did not open a link (" + handed.error().message +
+                              "); it is not a Moldau node, or one too old for links");
+  }
+  auto welcome = welcome_of(handed->response);
+  if (!welcome) co_return std::unexpected(who + " sent a malformed response to a link request");
+  if (!welcome->refusal.empty()) {
+    co_return std::unexpected(who + " refuses the link: " + welcome->refusal);
+  }
+  co_return Dialled{.connection = std::move(handed->connection),
+                    .welcome = std::move(*welcome),
+                    .versions = std::move(versions)};
+}
+
+}  // namespace moldau::relay

@@ -1,0 +1,26 @@
+// Opens the connection of a link: connects and logs in as any client does, then asks the broker to
+// turn the connection into a link. One loop.
+#pragma once
+
+#include <expected>
+#include <string>
+
+#include "client/channel.h"
+#include "relay/opening.h"
+#include "rt/task.h"
+
+namespace moldau::relay {
+
+struct Dialled {
+  rt::ConnectionPtr connection;  // for Link::run()
+  Welcome welcome;
+  wire::ApiVersionsResponse versions;
+};
+
+// Each step may take as long as a link may be silent. The error is a clause.
+[[nodiscard]] rt::Task<std::expected<Dialled, std::string>> dial(rt::Loop* loop,
+                                                                 rt::Endpoint endpoint,
+                                                                 client::ChannelOptions options,
+                                                                 Hello hello, rt::StopToken token);
+
+}  // namespace moldau::relay
