@@ -91,6 +91,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kGenerationForgotten, "groups"},
                       Plant{PlantedBug::kOldGenerationCommits, "groups"},
                       Plant{PlantedBug::kOneAssignmentForAll, "groups"},
+                      Plant{PlantedBug::kAssignedBeforeRevoked, "consumer-protocol", "two owners"},
                       Plant{PlantedBug::kStableCannotCommit, "groups", kNoProgress}));
 
 INSTANTIATE_TEST_SUITE_P(

@@ -7,6 +7,7 @@
 #include "sim/scenario/cluster.h"
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/compaction.h"
+#include "sim/scenario/consumer_protocol.h"
 #include "sim/scenario/damage.h"
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
@@ -116,7 +117,7 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 17> kScenarios = {{
+constexpr std::array<Scenario, 18> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -131,6 +132,13 @@ constexpr std::array<Scenario, 17> kScenarios = {{
      .crashes_min = 1,
      .seeds_for_marks = 150,
      .required_marks = kGroupsMarks},
+    {.name = "consumer-protocol",
+     .unit = "commits",
+     .run = run_consumer_protocol,
+     .acknowledged_min = kOwnedCommitsMin,
+     .crashes_min = 1,
+     .seeds_for_marks = 60,
+     .required_marks = kConsumerProtocolMarks},
     {.name = "topics",
      .unit = "changes",
      .run = run_topics,

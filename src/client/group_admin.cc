@@ -32,6 +32,7 @@ using wire::ErrorCode;
 // The newest versions that name topics and do not ask for their ids.
 constexpr std::int16_t kOffsetsByNameVersion = 9;
 constexpr std::int8_t kGroupKeyType = 0;
+constexpr std::int8_t kClassicMemberType = 0;
 
 std::string named(const base::GroupId& group) { return "group " + group.value(); }
 
@@ -200,12 +201,15 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe(base::GroupId grou
   // That is also what one hears of a group with the newer protocol.
   if (described || described.error().code != ErrorCode::kGroupIdNotFound) co_return described;
   auto of_new_protocol = co_await describe_new(group);
-  co_return of_new_protocol ? of_new_protocol : described;
+  const bool hidden =
+      !of_new_protocol && of_new_protocol.error().code == ErrorCode::kTopicAuthorizationFailed;
+  co_return of_new_protocol || hidden ? of_new_protocol : described;
 }
 
 rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_classic(base::GroupId group) {
   wire::DescribeGroupsRequest request;
   request.groups.push_back(group);
+  request.unknown_tags.push_back(wire::last_rebalance_wish());
   const auto answer = CO_TRY(co_await ask<wire::DescribeGroupsResponse>(group, std::move(request)));
   if (answer.groups.size() != 1) {
     co_return fail(ClientErrorKind::kMalformed, "DescribeGroups: not one group in the answer");
@@ -214,8 +218,12 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_classic(base::Grou
   if (said.error_code != ErrorCode::kNone) {
     co_return std::unexpected(internal::refusal(named(group), said.error_code, said.error_message));
   }
-  GroupDescription result{
-      .id = group, .state = said.group_state, .assignor = said.protocol_data, .members = {}};
+  GroupDescription result{.id = group,
+                          .state = said.group_state,
+                          .assignor = said.protocol_data,
+                          .members = {},
+                          .classic = true,
+                          .last_rebalance = wire::last_rebalance_in(said.unknown_tags)};
   for (const auto& member : said.members) {
     result.members.push_back({.id = member.member_id,
                               .instance_id = member.group_instance_id.value_or(""),
@@ -229,6 +237,7 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_classic(base::Grou
 rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_new(base::GroupId group) {
   wire::ConsumerGroupDescribeRequest request;
   request.group_ids.push_back(group);
+  request.unknown_tags.push_back(wire::last_rebalance_wish());
   const auto answer =
       CO_TRY(co_await ask<wire::ConsumerGroupDescribeResponse>(group, std::move(request)));
   if (answer.groups.size() != 1) {
@@ -238,14 +247,19 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_new(base::GroupId 
   if (said.error_code != ErrorCode::kNone) {
     co_return std::unexpected(internal::refusal(named(group), said.error_code, said.error_message));
   }
-  GroupDescription result{
-      .id = group, .state = said.group_state, .assignor = said.assignor_name, .members = {}};
+  GroupDescription result{.id = group,
+                          .state = said.group_state,
+                          .assignor = said.assignor_name,
+                          .members = {},
+                          .classic = false,
+                          .last_rebalance = wire::last_rebalance_in(said.unknown_tags)};
   for (const auto& member : said.members) {
     result.members.push_back({.id = member.member_id,
                               .instance_id = member.instance_id.value_or(""),
                               .client_id = member.client_id,
                               .host = member.client_host,
-                              .assigned = assigned_to(member.assignment)});
+                              .assigned = assigned_to(member.assignment),
+                              .classic = member.member_type == kClassicMemberType});
   }
   co_return result;
 }

@@ -5,6 +5,7 @@
 // it. Source: KIP-222, KIP-396, clients/.../clients/admin/KafkaAdminClient.java.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "client/client_error.h"
 #include "client/cluster.h"
 #include "rt/task.h"
+#include "wire/last_rebalance.h"
 
 namespace moldau::client {
 
@@ -35,6 +37,7 @@ struct DescribedMember {
   std::string client_id;
   std::string host;
   std::vector<base::TopicPartition> assigned;  // in order
+  bool classic = true;  // a group of the consumer protocol may have such members too
 };
 
 struct GroupDescription {
@@ -42,6 +45,9 @@ struct GroupDescription {
   std::string state;
   std::string assignor;
   std::vector<DescribedMember> members;
+  bool classic = true;
+  // Only Moldau says it, and only of a rebalance under the group's present coordinator.
+  std::optional<wire::LastRebalance> last_rebalance;
 };
 
 class GroupAdmin {

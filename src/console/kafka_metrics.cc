@@ -237,8 +237,20 @@ struct GroupsMetric {
   std::uint64_t (*of)(const ShardSnapshot&);
 };
 
+std::uint64_t classic_groups(const ShardSnapshot& s) {
+  return s.groups.empty + s.groups.preparing_rebalance + s.groups.completing_rebalance +
+         s.groups.stable;
+}
+
+constexpr GroupsMetric kConsumerGroupStates[] = {
+    {"empty", [](const ShardSnapshot& s) { return s.groups.consumer_empty; }},
+    {"assigning", [](const ShardSnapshot& s) { return s.groups.consumer_assigning; }},
+    {"reconciling", [](const ShardSnapshot& s) { return s.groups.consumer_reconciling; }},
+    {"stable", [](const ShardSnapshot& s) { return s.groups.consumer_stable; }},
+};
+
 constexpr GroupsMetric kGroupsMetrics[] = {
-    {"numgroups", [](const ShardSnapshot& s) { return s.groups.groups; }},
+    {"numgroups", &classic_groups},
     {"numgroupsempty", [](const ShardSnapshot& s) { return s.groups.empty; }},
     {"numgroupspreparingrebalance",
      [](const ShardSnapshot& s) { return s.groups.preparing_rebalance; }},
@@ -253,6 +265,12 @@ void kafka_groups(MetricsText& text, const NodeMetrics& metrics) {
   for (const GroupsMetric& metric : kGroupsMetrics) {
     text.single("kafka_coordinator_group_groupmetadatamanager_" + std::string(metric.name), "gauge",
                 "Of the groups that this broker coordinates.", sum(metrics.node, metric.of));
+  }
+  constexpr std::string_view kByState =
+      "kafka_server_group_coordinator_metrics_consumer_group_count";
+  text.describe(kByState, "gauge", "Groups of the consumer protocol that this broker coordinates.");
+  for (const GroupsMetric& state : kConsumerGroupStates) {
+    text.value(kByState, {{"state", state.name}}, sum(metrics.node, state.of));
   }
 }
 

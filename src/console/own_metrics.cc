@@ -86,14 +86,18 @@ constexpr ShardMetric kShardMetrics[] = {
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.groups); }},
     {"moldau_groups_rebalancing", "gauge", "Of these, groups whose members wait for each other.",
      [](const ShardSnapshot& s) {
-       return static_cast<double>(s.groups.preparing_rebalance + s.groups.completing_rebalance);
+       return static_cast<double>(s.groups.preparing_rebalance + s.groups.completing_rebalance +
+                                  s.groups.consumer_assigning + s.groups.consumer_reconciling);
      }},
     {"moldau_group_members", "gauge", "Their members.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.members); }},
     {"moldau_group_offsets", "gauge", "Partitions for which a group has committed an offset.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offsets); }},
-    {"moldau_group_rebalances_total", "counter", "Rebalances that came to their end.",
-     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.rebalances); }},
+    {"moldau_group_rebalances_total", "counter",
+     "Rebalances of classic groups that came to their end, and new epochs of the others.",
+     [](const ShardSnapshot& s) {
+       return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances);
+     }},
     {"moldau_offset_commits_total", "counter", "Offsets committed, by partition.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offset_commits); }},
     {"moldau_appended_bytes_total", "counter", "Bytes of batches taken from producers.",

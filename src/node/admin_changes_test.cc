@@ -91,7 +91,7 @@ TEST_F(AdminChangesTest, ATopicIsToldWithItsSettingsAndPartitions) {
 TEST_F(AdminChangesTest, EachOwnerOfSettingsAndQuotasIsOneChange) {
   add_setting(metadata::ResourceType::kBroker, "", "log.retention.ms", "5");
   add_setting(metadata::ResourceType::kBroker, "1", "log.retention.ms", "6");
-  add_setting(metadata::ResourceType::kGroup, "readers", "consumer.session.timeout.ms", "50000");
+  add_setting(metadata::ResourceType::kGroup, "readers", "share.session.timeout.ms", "50000");
   add_setting(metadata::ResourceType::kClientMetrics, "all", "interval.ms", "1000");
   add_quota("billing", metadata::kProducerByteRate, 1'000);
   add_quota("billing", metadata::kRequestPercentage, 12.5);
@@ -99,8 +99,8 @@ TEST_F(AdminChangesTest, EachOwnerOfSettingsAndQuotasIsOneChange) {
   EXPECT_EQ(told(), (Told{"changed the settings of all brokers: log.retention.ms=5",
                           "changed the settings of broker 1: log.retention.ms=6",
                           "changed the settings of group readers: "
-                          "consumer.session.timeout.ms=50000 (without effect: groups of the "
-                          "newer consumer protocol are not served yet)",
+                          "share.session.timeout.ms=50000 (without effect: share groups are not "
+                          "served yet)",
                           "changed the settings of client metrics all: interval.ms=1000 (without "
                           "effect: metrics of clients are not collected yet)",
                           "changed the quotas of client-id billing: producer_byte_rate=1000, "

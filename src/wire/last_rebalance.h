@@ -28,6 +28,8 @@ struct LastRebalance {
 
   base::Timestamp at;
   std::string reason;
+
+  friend bool operator==(const LastRebalance&, const LastRebalance&) = default;
 };
 
 // For a request.

@@ -41,13 +41,14 @@ start topics worlds topics 200
 start full-disk worlds full-disk 150
 start compaction worlds compaction 200
 start groups worlds groups 150
+start consumer-protocol worlds consumer-protocol 60
 start damage worlds damage 150
 start cluster worlds cluster 50
 for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
   moving-replicas moved-leader power-loss damaged-replica damaged-snapshot; do
   start "$scenario" worlds "$scenario" 10
 done
-for scenario in produce-consume groups topics compaction full-disk; do
+for scenario in produce-consume groups consumer-protocol topics compaction full-disk; do
   start "$scenario-on-3" worlds "$scenario" 10 3
 done
 collect

@@ -1,6 +1,7 @@
 // moldau group list|describe|watch|reset|export|delete.
 #include "cmd/moldau/group/group.h"
 
+#include <algorithm>
 #include <iostream>
 #include <memory>
 
@@ -63,8 +64,14 @@ void print_group(const GroupLag& lag, base::Timestamp now) {
   const auto& group = lag.group;
   std::cout << escaped(group.id.value()) << "  " << group.state;
   if (!group.assignor.empty()) std::cout << ", " << escaped(group.assignor);
-  std::cout << ", " << group.members.size() << (group.members.size() == 1 ? " member" : " members")
-            << "\n";
+  std::cout << ", " << group.members.size() << (group.members.size() == 1 ? " member" : " members");
+  if (!group.classic) std::cout << ", consumer protocol";
+  const auto classic = std::ranges::count(group.members, true, &client::DescribedMember::classic);
+  if (!group.classic && classic > 0) std::cout << " (" << classic << " still classic)";
+  if (const auto& last = group.last_rebalance) {
+    std::cout << "; last rebalance at " << iso_time(last->at) << ": " << escaped(last->reason);
+  }
+  std::cout << "\n";
   Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">END", ">LAG", ">BEHIND", "MEMBER", "HOST"});
   for (const PartitionLag& partition : lag.partitions) {
     const auto time = behind(partition, now);
@@ -88,6 +95,13 @@ void print_group(const GroupLag& lag, base::Timestamp now) {
   table.print();
 }
 
+std::string_view type_name(bool classic) { return classic ? "classic" : "consumer"; }
+
+json::value rebalance_document(const std::optional<wire::LastRebalance>& last) {
+  if (!last) return nullptr;
+  return json::object{{"time", iso_time(last->at)}, {"reason", last->reason}};
+}
+
 json::object group_document(const GroupLag& lag, base::Timestamp now) {
   const auto number = [](const std::optional<std::int64_t>& value) {
     return value ? json::value(*value) : json::value(nullptr);
@@ -98,6 +112,7 @@ json::object group_document(const GroupLag& lag, base::Timestamp now) {
                                    {"instance_id", member.instance_id},
                                    {"client_id", member.client_id},
                                    {"host", member.host},
+                                   {"type", type_name(member.classic)},
                                    {"partitions", member.assigned.size()}});
   }
   json::array partitions;
@@ -119,7 +134,9 @@ json::object group_document(const GroupLag& lag, base::Timestamp now) {
   }
   return {{"group", lag.group.id.value()},
           {"state", lag.group.state},
+          {"type", type_name(lag.group.classic)},
           {"protocol", lag.group.assignor},
+          {"last_rebalance", rebalance_document(lag.group.last_rebalance)},
           {"members", std::move(members)},
           {"partitions", std::move(partitions)}};
 }

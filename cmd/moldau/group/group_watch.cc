@@ -65,11 +65,23 @@ class GroupWatch {
     }
     // At first there is nothing before it that a missing group would differ from.
     if (!lag_ && now.state.empty()) tell({.kind = GroupChange::Kind::kState}, now);
+    if (group.group.last_rebalance) tell_rebalance(*group.group.last_rebalance);
     for (const GroupChange& change : changes_between(last_, now)) tell(change, now);
     tell_lag(now, lag);
     std::cout.flush();
     last_ = std::move(now);
     trouble_.clear();
+  }
+
+  // Not that which was over before the watch began.
+  void tell_rebalance(const wire::LastRebalance& last) {
+    if (std::exchange(rebalance_, last) == last || !lag_) return;
+    if (options_->client.json) {
+      return print_json(
+          json::object{{"time", time()}, {"event", "rebalance"}, {"reason", last.reason}});
+    }
+    std::cout << (terminal_ ? "\r\x1b[K" : "") << time() << "  cause   " << escaped(last.reason)
+              << "\n";
   }
 
   // A broker that restarts ends no watch.
@@ -161,6 +173,7 @@ class GroupWatch {
   bool terminal_;
   GroupSnapshot last_;
   std::optional<std::int64_t> lag_;
+  std::optional<wire::LastRebalance> rebalance_;
   std::string trouble_;  // told already
 };
 

@@ -17,6 +17,7 @@
 #include <gtest/gtest.h>
 
 #include "coord/group_coordinator.h"
+#include "metadata/image.h"
 #include "wire/consumer_protocol_subscription.h"
 #include "wire/writer.h"
 
@@ -72,10 +73,16 @@ class CoordinatorTest : public testing::Test {
   // A new coordinator that loads the log.
   void start() {
     coordinator_ = std::make_unique<GroupCoordinator>(settings_, base::Rng(seed_++));
-    for (const LoadedRecord& record : log_) {
-      const auto replayed = coordinator_->replay(record);
+    auto marker = markers_.begin();
+    for (std::size_t i = 0; i <= log_.size(); ++i) {
+      for (; marker != markers_.end() && marker->first == i; ++marker) {
+        coordinator_->replay_marker(marker->second.producer_id, marker->second.commit, true);
+      }
+      if (i == log_.size()) break;
+      const auto replayed = coordinator_->replay(log_[i]);
       ASSERT_TRUE(replayed.has_value()) << replayed.error();
     }
+    coordinator_->set_image(image_);
     coordinator_->activate(moment());
   }
   // The leadership moves: what waits is refused, what was not committed is lost.
@@ -100,7 +107,11 @@ class CoordinatorTest : public testing::Test {
     if (commits_) commit();
   }
   void write(Append& append) {
-    for (RecordBytes& record : append.records) log_.push_back({.record = std::move(record)});
+    if (append.marker) markers_.emplace_back(log_.size(), *append.marker);
+    const base::ProducerId producer_id = append.producer.value_or(TxnProducer{}).id;
+    for (RecordBytes& record : append.records) {
+      log_.push_back({.record = std::move(record), .producer_id = producer_id});
+    }
   }
   // All appends under way, or the first `count`.
   void commit(std::size_t count = 1'000) {
@@ -286,6 +297,8 @@ class CoordinatorTest : public testing::Test {
   base::Instant now_{seconds(1'000)};
   std::unique_ptr<GroupCoordinator> coordinator_;
   std::vector<LoadedRecord> log_;
+  std::vector<std::pair<std::size_t, TxnMarker>> markers_;  // each before that record of the log
+  std::shared_ptr<const metadata::Image> image_ = std::make_shared<const metadata::Image>();
   bool commits_ = true;  // appends commit at once
   bool groups_full_ = false;
   std::size_t bytes_left_ = std::size_t{1} << 40;

@@ -1,0 +1,156 @@
+// CoordinatorTest with topics, and with members of the consumer protocol that do as they are told.
+// Only *_test.cc files include this.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "coord/internal/consumer_record.h"
+#include "coord/internal/coordinator_fixture.h"
+#include "metadata/delta.h"
+#include "wire/last_rebalance.h"
+
+namespace moldau::coord {
+
+using BeatSent = wire::ConsumerGroupHeartbeatRequest;
+using BeatHeard = wire::ConsumerGroupHeartbeatResponse;
+using Numbers = std::vector<int>;
+
+class ConsumersTest : public CoordinatorTest, TopicRights {
+ protected:
+  struct Client {
+    std::int32_t epoch = 0;
+    Places owned;
+    std::optional<std::string> instance_id;
+  };
+
+  // The topic t has the id 1 and six partitions.
+  ConsumersTest() {
+    settings_.consumers.assignment_interval.value = base::Milliseconds32(0);
+    add_topic("t", 1, 6);
+    start();
+  }
+
+  // --- metadata ---
+  template <class Change>
+  void change_image(const Change& change) {
+    metadata::Delta delta(*image_);
+    const auto applied = delta.apply({.record = change, .version = 0});
+    ASSERT_TRUE(applied.has_value()) << applied.error().message;
+    image_ = std::make_shared<const metadata::Image>(delta.take_image());
+    coordinator_->set_image(image_);
+  }
+  void add_partition(std::uint64_t topic, int index) {
+    wire::PartitionRecord record;
+    record.topic_id = topic_id(topic);
+    record.partition_id = PartitionIndex(index);
+    record.replicas = record.isr = {base::BrokerId(1)};
+    change_image(record);
+  }
+  void add_topic(const std::string& name, std::uint64_t id, int partitions) {
+    wire::TopicRecord record;
+    record.name = TopicName(name);
+    record.topic_id = topic_id(id);
+    change_image(record);
+    for (int i = 0; i < partitions; ++i) add_partition(id, i);
+  }
+  void set_for_group(const std::string& key, const std::string& value) {
+    wire::ConfigRecord record;
+    record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kGroup);
+    record.resource_name = "g";
+    record.name = key;
+    record.value = value;
+    change_image(record);
+  }
+  [[nodiscard]] bool may_describe(const TopicName& topic) const override {
+    return !hidden_.contains(topic.value());
+  }
+
+  // --- heartbeats ---
+  static BeatSent first_beat(const std::string& id) {
+    BeatSent request;
+    request.group_id = GroupId("g");
+    request.member_id = id;
+    request.rebalance_timeout_ms = base::Milliseconds32(20'000);
+    request.subscribed_topic_names = {{TopicName("t")}};
+    request.topic_partitions.emplace();
+    return request;
+  }
+  BeatSent next_beat(const std::string& id) {
+    const Client& client = clients_[id];
+    BeatSent request = first_beat(id);
+    request.instance_id = client.instance_id;
+    if (client.epoch == 0) return request;
+    request.member_epoch = client.epoch;
+    request.rebalance_timeout_ms = base::Milliseconds32(-1);
+    request.subscribed_topic_names.reset();
+    list_places(client.owned, request.topic_partitions.emplace());
+    return request;
+  }
+  Token send_beat(const BeatSent& request) {
+    const Caller from = caller(1);
+    take(coordinator_->step(from, request, static_cast<const TopicRights*>(this), moment()));
+    return from.token;
+  }
+  // The member does not hear the response.
+  BeatHeard unheard(const BeatSent& request) { return answer<BeatHeard>(send_beat(request)); }
+  void hear(const std::string& id, const BeatHeard& response) {
+    if (response.error_code != ErrorCode::kNone) return;
+    clients_[id].epoch = response.member_epoch;
+    if (response.assignment) clients_[id].owned = places_in(response.assignment->topic_partitions);
+  }
+  BeatHeard say(const BeatSent& request) {
+    BeatHeard response = unheard(request);
+    clients_[request.member_id].instance_id = request.instance_id;
+    hear(request.member_id, response);
+    return response;
+  }
+  BeatHeard pulse(const std::string& id) { return say(next_beat(id)); }
+  BeatHeard quit(const std::string& id, std::int32_t epoch = -1) {
+    BeatSent request = next_beat(id);
+    request.member_epoch = epoch;
+    clients_.erase(id);
+    return unheard(request);
+  }
+  // Enough heartbeats for each to have its target.
+  void settle(const std::vector<std::string>& ids) {
+    for (int round = 0; round < 4; ++round) {
+      for (const std::string& id : ids) EXPECT_EQ(pulse(id).error_code, ErrorCode::kNone) << id;
+    }
+  }
+
+  // --- what has come of it ---
+  Numbers owned(const std::string& id, std::uint64_t topic = 1) {
+    Numbers numbers;
+    for (const auto& place : clients_[id].owned) {
+      if (place.topic_id == topic_id(topic)) numbers.push_back(place.partition.value());
+    }
+    return numbers;
+  }
+  wire::ConsumerGroupDescribeResponse::DescribedGroup consumers() {
+    wire::ConsumerGroupDescribeRequest request;
+    request.group_ids = {GroupId("g")};
+    request.unknown_tags = {wire::last_rebalance_wish()};
+    return coordinator_->describe_consumer_groups(request).groups.at(0);
+  }
+  std::string last_reason() {
+    const auto last = wire::last_rebalance_in(consumers().unknown_tags);
+    return last ? last->reason : "none";
+  }
+  std::string group_type() { return coordinator_->list_groups({}).groups.at(0).group_type; }
+  // The next coordinator knows all that this one did.
+  void expect_same_after_load() {
+    const std::uint64_t digest = coordinator_->digest();
+    fail_over();
+    EXPECT_EQ(coordinator_->digest(), digest);
+  }
+
+  std::map<std::string, Client> clients_;
+  std::set<std::string> hidden_;  // topics that the members may not describe
+};
+
+}  // namespace moldau::coord
