@@ -1,3 +1,4 @@
 add_module(apis
   DEPS base config rt wire record security logstate metadata raft controller replica coord storage
-       client relay peers server quorum replication coordinator membership controller_server)
+       client relay peers server quorum replication coordinator membership controller_server
+  PRIVATE_LIBS dep::re2)

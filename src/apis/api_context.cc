@@ -32,11 +32,12 @@ bool is_served_early(const RequestContext& context, const StandardAuthorizer& ac
 }  // namespace
 
 ApiContext::ApiContext(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network,
-                       ReplicaManager* replicas, GroupHost* groups)
+                       ReplicaManager* replicas, GroupHost* groups, TransactionHost* transactions)
     : Processor(loop, network),
       broker_(&broker),
       replicas_(replicas),
       groups_(groups),
+      transactions_(transactions),
       admin_log_{{loop, "admin", kAdminLinesMax}, &audit(), AuditKind::kChange},
       purge_log_{{loop, "admin", kPurgeLinesMax}, &audit(), AuditKind::kDeletion} {
   if (network.config->access.acls) acls_.emplace(broker, loop, audit());

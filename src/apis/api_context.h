@@ -17,12 +17,13 @@
 namespace moldau::broker {
 
 class BrokerServices;
+class TransactionHost;
 
 class ApiContext : public Processor {
  public:
-  // `replicas` and `groups` are not used before the first request.
+  // `replicas`, `groups` and `transactions` are not used before the first request.
   ApiContext(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network,
-             ReplicaManager* replicas, GroupHost* groups);
+             ReplicaManager* replicas, GroupHost* groups, TransactionHost* transactions);
 
   [[nodiscard]] std::optional<ServedApi> served_api(std::int16_t key,
                                                     ListenerKind listener) const override;
@@ -45,6 +46,7 @@ class ApiContext : public Processor {
   // Valid once storage is open.
   [[nodiscard]] storage::LogStore& log_store() const { return replicas_->log_store(); }
   [[nodiscard]] GroupHost& groups() { return *groups_; }
+  [[nodiscard]] TransactionHost& transactions() { return *transactions_; }
   [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
@@ -58,6 +60,7 @@ class ApiContext : public Processor {
   BrokerServices* broker_;
   ReplicaManager* replicas_;
   GroupHost* groups_;
+  TransactionHost* transactions_;
   TxnVerifier txn_verifier_{*this, loop()};
   AdminLog admin_log_;
   AdminLog purge_log_;

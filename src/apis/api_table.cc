@@ -8,6 +8,7 @@
 #include "apis/controller.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "apis/transactions.h"
 #include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
 #include "wire/describe_acls_request.h"
@@ -98,6 +99,11 @@ constexpr auto kRows = std::to_array<Api>({
               &handle_init_producer_id>(),
     by_broker<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse,
               &handle_offset_for_leader_epoch>(),
+    by_broker<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse,
+              &handle_add_partitions_to_txn>(),
+    by_broker<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse,
+              &handle_add_offsets_to_txn>(),
+    by_broker<wire::EndTxnRequest, wire::EndTxnResponse, &handle_end_txn>(),
     by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
               &handle_write_txn_markers>(),
     by_broker<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse,
@@ -162,6 +168,10 @@ constexpr auto kRows = std::to_array<Api>({
     controller_only<wire::BrokerHeartbeatRequest>(
         by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>()),
     forwarded<wire::UnregisterBrokerRequest, Operation::kAlter>(),
+    by_broker<wire::DescribeTransactionsRequest, wire::DescribeTransactionsResponse,
+              &handle_describe_transactions>(),
+    by_broker<wire::ListTransactionsRequest, wire::ListTransactionsResponse,
+              &handle_list_transactions>(),
     controller_only<wire::AllocateProducerIdsRequest>(
         by_controller<wire::AllocateProducerIdsRequest, Operation::kClusterAction>()),
     by_broker<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse,

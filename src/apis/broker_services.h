@@ -7,8 +7,8 @@
 #include <string>
 
 #include "apis/api_context.h"
+#include "apis/coordinator_topic.h"
 #include "apis/health.h"
-#include "apis/offsets_topic.h"
 #include "controller_server/controller_driver.h"
 #include "membership/metadata_publisher.h"
 #include "membership/producer_ids.h"
@@ -42,8 +42,9 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual ControllerChannel& controller_channel() = 0;
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
-  [[nodiscard]] virtual OffsetsTopic& offsets_topic() = 0;
   [[nodiscard]] virtual AuditTrail& audit_trail() const = 0;
+  [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
+  [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
 
  protected:

@@ -1,14 +1,13 @@
-// FindCoordinator: the leader of the partition that keeps a group. The first client to ask for one
-// makes the topic. Order of checks as in KafkaApis.scala (4.4).
+// FindCoordinator: the leader of the partition that keeps a group or a transactional id. The first
+// client to ask for one makes the topic. Order of checks as in KafkaApis.scala (4.4).
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
+#include "apis/coordinator_topic.h"
 #include "apis/handlers.h"
-#include "apis/no_transactions.h"
-#include "apis/offsets_topic.h"
 #include "coord/group_partition.h"
 #include "replication/topic_lookup.h"
 
@@ -38,14 +37,14 @@ Coordinator refuse(std::string key, ErrorCode error, std::string message = {}) {
 // Types that are not served get an error that clients do not ask again after.
 Coordinator refuse_type(std::string key, std::int8_t type) {
   return refuse(std::move(key), ErrorCode::kInvalidRequest,
-                type == kTransactionType
-                    ? "This broker does not serve transactions."
-                    : "This broker serves no coordinators of type " + std::to_string(type) + ".");
+                "This broker serves no coordinators of type " + std::to_string(type) + ".");
 }
 
-Coordinator find(const ApiContext& shard, const RequestContext& context, std::string key) {
+// Both kinds of keys have one hash.
+Coordinator find(const ApiContext& shard, const RequestContext& context,
+                 std::string_view topic_name, std::string key) {
   const ImagePtr image = shard.image();
-  const metadata::Topic* topic = image->topic(kOffsetsTopic);
+  const metadata::Topic* topic = image->topic(topic_name);
   if (topic == nullptr) return refuse(std::move(key), ErrorCode::kCoordinatorNotAvailable);
   const auto partitions = static_cast<std::int32_t>(topic->partitions.size());
   const metadata::Partition* partition =
@@ -69,27 +68,29 @@ rt::Task<wire::FindCoordinatorResponse> handle_find_coordinator(
     ApiContext& shard, RequestContext context, wire::FindCoordinatorRequest request) {
   const bool many = context.api_version >= kManyKeysVersion;
   if (!many) request.coordinator_keys = {std::move(request.key)};
-  const auto allowed = [&](const std::string& key) {
-    return may(shard, context, Operation::kDescribe, base::GroupId(key));
+  const bool of_groups = request.key_type == kGroupType;
+  const bool served = of_groups || request.key_type == kTransactionType;
+  const std::string_view topic = of_groups ? kOffsetsTopic : kTransactionsTopic;
+  const ResourceType type = of_groups ? ResourceType::kGroup : ResourceType::kTransactionalId;
+  const auto wants = [&](const std::string& key) {
+    return shard.authorizer().allows(context, Operation::kDescribe, type, key);
   };
-  const bool wanted =
-      request.key_type == kGroupType && std::ranges::any_of(request.coordinator_keys, allowed);
-  if (wanted && shard.image()->topic(kOffsetsTopic) == nullptr) {
-    co_await rt::call(shard.loop(), shard.broker().loop0(),
-                      shard.broker().offsets_topic().create());
+  if (served && shard.image()->topic(topic) == nullptr &&
+      std::ranges::any_of(request.coordinator_keys, wants)) {
+    BrokerServices& broker = shard.broker();
+    CoordinatorTopic& missing = of_groups ? broker.offsets_topic() : broker.transactions_topic();
+    co_await rt::call(shard.loop(), broker.loop0(), missing.create());
   }
-  // Once a request: the lines about what clients do wrong are few.
-  if (request.key_type == kTransactionType && !request.coordinator_keys.empty()) {
-    tell_no_transactions(shard, context, request.coordinator_keys.front());
-  }
+  const ErrorCode forbidden = of_groups ? ErrorCode::kGroupAuthorizationFailed
+                                        : ErrorCode::kTransactionalIdAuthorizationFailed;
   wire::FindCoordinatorResponse response;
   for (std::string& key : request.coordinator_keys) {
-    if (request.key_type != kGroupType) {
+    if (!served) {
       response.coordinators.push_back(refuse_type(std::move(key), request.key_type));
-    } else if (!allowed(key)) {
-      response.coordinators.push_back(refuse(std::move(key), ErrorCode::kGroupAuthorizationFailed));
+    } else if (!shard.authorizer().authorize(context, Operation::kDescribe, type, key)) {
+      response.coordinators.push_back(refuse(std::move(key), forbidden));
     } else {
-      response.coordinators.push_back(find(shard, context, std::move(key)));
+      response.coordinators.push_back(find(shard, context, topic, std::move(key)));
     }
   }
   if (many) co_return response;

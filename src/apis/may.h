@@ -1,4 +1,5 @@
-// Whether the principal of a request may do something with a group or a topic. Any loop.
+// Whether the principal of a request may do something with a group, a topic or a transactional id.
+// Any loop.
 #pragma once
 
 #include "apis/api_context.h"
@@ -15,6 +16,11 @@ namespace moldau::broker {
 [[nodiscard]] inline bool may(const ApiContext& shard, const RequestContext& context,
                               Operation operation, const base::TopicName& topic) {
   return shard.authorizer().authorize(context, operation, ResourceType::kTopic, topic.view());
+}
+[[nodiscard]] inline bool may(const ApiContext& shard, const RequestContext& context,
+                              Operation operation, const base::TransactionalId& id) {
+  return shard.authorizer().authorize(context, operation, ResourceType::kTransactionalId,
+                                      id.view());
 }
 
 // For the filters of lists, which refuse nobody.

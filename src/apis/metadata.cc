@@ -226,7 +226,7 @@ wire::MetadataResponse refuse_topics(const wire::MetadataRequest& request) {
 }
 
 // Which of the missing topics come into being by being asked for. Internal topics need their own
-// settings: the caller creates __consumer_offsets, and nobody here uses the others.
+// settings: the caller creates those of the coordinators.
 std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContext& context,
                                     const std::set<base::TopicName>& missing,
                                     std::map<base::TopicName, wire::ErrorCode>& failed) {
@@ -266,10 +266,16 @@ rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestConte
   if (!create) co_return response;
   std::map<base::TopicName, wire::ErrorCode> failed;
   auto names = creatable(shard, context, missing, failed);
-  const auto offsets = failed.find(base::TopicName(std::string(kOffsetsTopic)));
-  if (offsets != failed.end() && offsets->second == wire::ErrorCode::kUnknownTopicOrPartition) {
-    co_await rt::call(shard.loop(), shard.broker().loop0(),
-                      shard.broker().offsets_topic().create());
+  const auto wanted = [&](std::string_view name) {
+    const auto found = failed.find(base::TopicName(std::string(name)));
+    return found != failed.end() && found->second == wire::ErrorCode::kUnknownTopicOrPartition;
+  };
+  BrokerServices& broker = shard.broker();
+  if (wanted(kOffsetsTopic)) {
+    co_await rt::call(shard.loop(), broker.loop0(), broker.offsets_topic().create());
+  }
+  if (wanted(kTransactionsTopic)) {
+    co_await rt::call(shard.loop(), broker.loop0(), broker.transactions_topic().create());
   }
   if (!names.empty()) failed.merge(co_await auto_create_topics(shard, context, std::move(names)));
   // One that was created stays unknown in this answer, as Kafka has it: who deletes a topic and

@@ -7,9 +7,9 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "apis/no_transactions.h"
 #include "apis/on_partition.h"
 #include "apis/repeated_entries.h"
+#include "apis/transactions.h"
 #include "controller/topic_name.h"
 #include "replication/topic_lookup.h"
 
@@ -51,9 +51,9 @@ rt::Task<wire::InitProducerIdResponse> handle_init_producer_id(
   wire::InitProducerIdResponse response;
   response.producer_epoch = base::kNoProducerEpoch;
   if (request.transactional_id) {
-    tell_no_transactions(shard, context, request.transactional_id->view());
-    response.error_code = wire::ErrorCode::kInvalidRequest;
-    co_return response;
+    base::TransactionalId id = std::move(*request.transactional_id);
+    co_return co_await init_transactional_producer(&shard, std::move(context), std::move(id),
+                                                   std::move(request));
   }
   const bool allowed =
       shard.authorizer().allows(context, Operation::kIdempotentWrite, ResourceType::kCluster,

@@ -7,8 +7,8 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/on_partition.h"
-#include "coord/group_partition.h"
-#include "replication/topic_lookup.h"
+#include "apis/transactions.h"
+#include "coordinator/transaction_partition.h"
 #include "rt/sleep.h"
 #include "rt/timed_event.h"
 #include "wire/add_partitions_to_txn_request.h"
@@ -25,16 +25,6 @@ constexpr std::size_t kQuestionsInRequestMax = 256;
 constexpr std::size_t kVerificationsInFlightMax = kChannelsToBrokerMax / 2;
 // The markers of the previous transaction usually take no longer.
 constexpr base::Duration kFirstAddPause = std::chrono::milliseconds(1);
-
-std::optional<base::BrokerId> coordinator_for(const metadata::Image& image,
-                                              const base::TransactionalId& id) {
-  const metadata::Topic* topic = image.topic(kTransactionsTopic);
-  if (topic == nullptr) return std::nullopt;
-  const metadata::Partition* partition = topic->partitions.find(coord::partition_of_group(
-      base::GroupId(std::string(id.view())), static_cast<std::int32_t>(topic->partitions.size())));
-  if (partition == nullptr || partition->leader == base::kNoBroker) return std::nullopt;
-  return partition->leader;
-}
 
 void add_claim(wire::AddPartitionsToTxnRequest& request, const TxnClaim& claim) {
   auto txn = std::ranges::find_if(request.transactions, [&](const auto& known) {
@@ -138,7 +128,7 @@ rt::Task<wire::ErrorCode> TxnVerifier::verify(TxnClaim claim) {
 
 rt::Task<wire::ErrorCode> TxnVerifier::ask(const TxnClaim* claim) {
   if (scope_.stop_requested()) co_return wire::ErrorCode::kNotLeaderOrFollower;
-  const auto coordinator = coordinator_for(*shard_->image(), claim->transactional_id);
+  const auto coordinator = transaction_coordinator_of(*shard_->image(), claim->transactional_id);
   if (!coordinator) co_return wire::ErrorCode::kCoordinatorNotAvailable;
   rt::TimedEvent answered(scope_.loop(), scope_.loop().now() + kVerificationTimeout);
   const auto question =
@@ -188,9 +178,13 @@ rt::Task<> TxnVerifier::send_all(base::BrokerId coordinator) {
 rt::Task<> TxnVerifier::send(base::BrokerId coordinator, Questions questions) {
   wire::AddPartitionsToTxnRequest request;
   for (const auto& question : questions) add_claim(request, question->claim);
-  const auto response =
-      co_await shard_->replicas().brokers().call<wire::AddPartitionsToTxnResponse>(
-          coordinator, std::move(request));
+  client::ClientResult<wire::AddPartitionsToTxnResponse> response;
+  if (coordinator == shard_->node_id()) {
+    response = co_await add_partitions_for_broker(shard_, std::move(request));
+  } else {
+    response = co_await shard_->replicas().brokers().call<wire::AddPartitionsToTxnResponse>(
+        coordinator, std::move(request));
+  }
   if (!response && response.error().kind != client::ClientErrorKind::kStopped) {
     shard_->peer_log().write(base::LogLevel::kWarn,
                              "cannot ask broker {} about transactions that it coordinates: {}",

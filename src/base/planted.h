@@ -34,6 +34,14 @@ enum class PlantedBug : std::uint8_t {
   kOneAssignmentForAll,    // every member gets that of the first
   kStableCannotCommit,     // a stable group's commits are to be repeated, for ever
   kAssignedBeforeRevoked,  // a member gets a partition that another has not given up
+  // Of transactions.
+  kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
+  kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction
+  kLateCommitIsFatal,          // a commit after the timeout gets an error that producers die of
+  kOutdatedMarkerRetried,      // for ever, although the partition knows a later epoch
+  kBeginOnlyInMemory,          // the log of the coordinator does not say that a transaction is open
+  kOpenCountsAsStable,         // read_committed consumers get the records of open transactions
+  kCompressedAbortsNotListed,  // in a fetch that begins with a compressed batch
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small

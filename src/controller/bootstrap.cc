@@ -56,9 +56,14 @@ std::expected<BootstrapOptions, std::string> bootstrap_options(
     }
   }
   const std::string elr(metadata::kElrFeature);
-  if (!features.contains(elr) && options.metadata_version.elr_by_default()) {
-    options.features[elr] = 1;
-  }
+  const auto by_default = [&](std::string_view name, std::int16_t level, bool of_this_release) {
+    const std::string key(name);
+    if (of_this_release && !features.contains(key)) options.features[key] = level;
+  };
+  const metadata::MetadataVersion release = options.metadata_version;
+  by_default(elr, 1, release.elr_by_default());
+  by_default(metadata::kGroupFeature, 1, release.consumer_groups_by_default());
+  by_default(metadata::kTransactionFeature, 2, release.transaction_version_2_by_default());
   if (options.features.contains(elr) && !options.metadata_version.elr()) {
     return std::unexpected("Feature " + elr + " at level 1 needs metadata.version 4.0-IV1 or " +
                            "later: choose a later release version, or level 0.");

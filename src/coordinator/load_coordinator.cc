@@ -2,6 +2,7 @@
 #include "coordinator/load_coordinator.h"
 
 #include <cstdint>
+#include <optional>
 
 #include "base/result.h"
 #include "record/control.h"
@@ -27,8 +28,9 @@ Replayed replay_marker(const record::BatchView& batch, base::Offset high_waterma
                        RecordReplay& core) {
   const auto marker = record::read_end_txn(batch.header(), batch.body());
   if (!marker) return unreadable(batch, marker.error().message);
-  if (!*marker) return {};
-  core.replay_marker((*marker)->producer_id, (*marker)->committed,
+  const std::optional<record::EndTxnMarker>& end = *marker;
+  if (!end) return {};
+  core.replay_marker(end->producer_id, end->committed,
                      batch.header().last_offset() < high_watermark);
   return {};
 }
@@ -74,10 +76,11 @@ rt::Task<std::expected<base::Offset, std::string>> load_coordinator(ReplicaManag
     for (;;) {
       const auto batch = batches.next();
       if (!batch) co_return std::unexpected(batch.error().message);
-      if (!*batch) break;
-      CO_TRY(replay(**batch, at, partition->replica()->high_watermark(), replicas->codec_contexts(),
+      const std::optional<record::BatchView>& view = *batch;
+      if (!view) break;
+      CO_TRY(replay(*view, at, partition->replica()->high_watermark(), replicas->codec_contexts(),
                     *core));
-      in_turn += (*batch)->header().record_count;
+      in_turn += view->header().record_count;
       if (in_turn < kRecordsInTurnMax) continue;
       in_turn = 0;
       co_await rt::sleep_for(replicas->loop(), base::Duration(0));

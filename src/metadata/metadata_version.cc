@@ -29,19 +29,21 @@ static_assert(std::size(kLevels) == kKnownMetadataVersionMax - kKnownMetadataVer
 // Ordered by name.
 constexpr SupportedFeature kSupported[] = {
     {kElrFeature, {0, 1}},
+    {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kServedMetadataVersionMax}},
+    {kTransactionFeature, {0, 2}},
 };
 
 // Ordered by name. Of Feature.java and the enums that it names.
 constexpr SupportedFeature kKnown[] = {
     {kElrFeature, {0, 1}},
-    {"group.version", {0, 1}},
+    {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kKnownMetadataVersionMax}},
     {"share.version", {0, 2}},
     {"streams.version", {0, 1}},
-    {"transaction.version", {0, 2}},
+    {kTransactionFeature, {0, 2}},
 };
 
 FeatureRange find_range(std::span<const SupportedFeature> features, std::string_view name) {

@@ -19,6 +19,8 @@ namespace moldau::metadata {
 inline constexpr std::string_view kMetadataVersionFeature = "metadata.version";
 inline constexpr std::string_view kKraftVersionFeature = "kraft.version";
 inline constexpr std::string_view kElrFeature = "eligible.leader.replicas.version";
+inline constexpr std::string_view kGroupFeature = "group.version";
+inline constexpr std::string_view kTransactionFeature = "transaction.version";
 // Never finalized. A broker lists it in its registration, with levels 0 to 1, to say that all it
 // acknowledges is on its disk: after a crash its replicas stay eligible to lead.
 inline constexpr std::string_view kSyncedWritesFeature = "moldau.synced.writes";
@@ -40,7 +42,9 @@ class MetadataVersion {
   [[nodiscard]] constexpr bool delegation_tokens() const { return level_ >= 14; }
   [[nodiscard]] constexpr bool controller_registration() const { return level_ >= 15; }
   [[nodiscard]] constexpr bool directory_assignment() const { return level_ >= 17; }
+  [[nodiscard]] constexpr bool consumer_groups_by_default() const { return level_ >= 22; }
   [[nodiscard]] constexpr bool elr() const { return level_ >= 23; }
+  [[nodiscard]] constexpr bool transaction_version_2_by_default() const { return level_ >= 24; }
   [[nodiscard]] constexpr bool elr_by_default() const { return level_ >= 26; }
   [[nodiscard]] constexpr bool cordoned_log_dirs() const { return level_ >= 30; }
   [[nodiscard]] constexpr bool acl_networks() const { return level_ >= 32; }

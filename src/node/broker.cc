@@ -6,7 +6,6 @@
 #include "base/result.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
-#include "node/foreign_transactions.h"
 #include "node/load_acls.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
@@ -79,8 +78,8 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
   std::vector<LoopListeners> shards;
   std::vector<Quotas*> quotas;
   for (rt::Loop* loop : loops_) {
-    Shard& shard =
-        *shards_.emplace_back(std::make_unique<Shard>(*this, *loop, network, group_count_));
+    Shard& shard = *shards_.emplace_back(
+        std::make_unique<Shard>(*this, *loop, network, group_count_, transaction_bytes_));
     shard.slow_requests().set_threshold(config_.slow_request_time);
     shard.txn_verifier().set_enabled(config::resolve_txn_verification(config_.layers));
     processors_.push_back(&shard);
@@ -126,7 +125,6 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());
   CO_TRY(co_await audit_trail_->start());
-  CO_TRY(co_await refuse_open_transactions(loop0(), *storage_));
   const config::NetworkConfig& network = config_.network;
   CO_TRY(co_await listeners_.open(network.controller_listeners,
                                   network.advertised_controller_listeners,
@@ -363,7 +361,9 @@ rt::Task<StartResult<void>> Broker::start_broker() {
       std::make_unique<ProducerIds>(loop0(), channels_->assignments, config_.node_id, broker_epoch);
   replica_directories_ = std::make_unique<ReplicaDirectories>(loop0(), channels_->assignments,
                                                               config_.node_id, broker_epoch);
-  offsets_topic_ = std::make_unique<OffsetsTopic>(*this);
+  offsets_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kGroups);
+  transactions_topic_ =
+      std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kTransactions);
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
@@ -448,6 +448,7 @@ rt::Task<> Broker::stop() {
   for (const auto& shard : shards_) {
     co_await rt::call(loop0(), shard->loop(), stop_shard(*shard));
   }
+  for (const auto& shard : shards_) co_await rt::call(loop0(), shard->loop(), shard->join());
   co_await listeners_.stop(ListenerKind::kBroker);
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (channels_ != nullptr) channels_->shut();

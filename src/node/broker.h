@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "apis/broker_services.h"
-#include "apis/offsets_topic.h"
+#include "apis/coordinator_topic.h"
 #include "config/broker_config.h"
 #include "controller_server/controller_driver.h"
 #include "coordinator/group_count.h"
@@ -123,8 +123,9 @@ class Broker final : public BrokerServices {
                         const base::DirectoryId& directory) override {
     replica_directories_->tell(id, directory);
   }
-  [[nodiscard]] OffsetsTopic& offsets_topic() override { return *offsets_topic_; }
   [[nodiscard]] AuditTrail& audit_trail() const override { return *audit_trail_; }
+  [[nodiscard]] CoordinatorTopic& offsets_topic() override { return *offsets_topic_; }
+  [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
   // Groups whose offsets this start could not move to their coordinators (move_groups.h).
@@ -179,6 +180,7 @@ class Broker final : public BrokerServices {
   storage::LogStoreOptions store_options_;
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
+  std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
   ReplicationThrottles throttles_;
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;
@@ -192,7 +194,8 @@ class Broker final : public BrokerServices {
   std::unique_ptr<ControllerChannels> channels_;
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<ReplicaDirectories> replica_directories_;
-  std::unique_ptr<OffsetsTopic> offsets_topic_;
+  std::unique_ptr<CoordinatorTopic> offsets_topic_;
+  std::unique_ptr<CoordinatorTopic> transactions_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
   std::unique_ptr<AuditTrail> audit_trail_;
   std::unique_ptr<AuditCollector> audit_collector_;

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "apis/handlers.h"
+#include "apis/transactions.h"
 #include "apis/txn_markers.h"
 #include "node/node_test.h"
 #include "raft/wire_voters.h"
@@ -42,6 +43,9 @@ constexpr std::string_view kAdvertised =
     "21 DeleteRecords 0-2 broker\n"
     "22 InitProducerId 0-5 broker\n"
     "23 OffsetForLeaderEpoch 2-4 broker\n"
+    "24 AddPartitionsToTxn 0-5 broker\n"
+    "25 AddOffsetsToTxn 0-4 broker\n"
+    "26 EndTxn 0-5 broker\n"
     "27 WriteTxnMarkers 1-2 broker\n"
     "28 TxnOffsetCommit 0-6 broker\n"
     "29 DescribeAcls 1-3 broker controller\n"
@@ -74,6 +78,8 @@ constexpr std::string_view kAdvertised =
     "62 BrokerRegistration 0-4 controller\n"
     "63 BrokerHeartbeat 0-2 controller\n"
     "64 UnregisterBroker 0-0 broker controller\n"
+    "65 DescribeTransactions 0-0 broker\n"
+    "66 ListTransactions 0-2 broker\n"
     "67 AllocateProducerIds 0-0 controller\n"
     "68 ConsumerGroupHeartbeat 0-1 broker\n"
     "69 ConsumerGroupDescribe 0-1 broker\n"
@@ -283,6 +289,9 @@ void fill(wire::DeleteGroupsRequest& request, const Sample&) {
 void fill(wire::InitProducerIdRequest& request, const Sample&) {
   request.transactional_id = std::nullopt;
 }
+void fill(wire::DescribeTransactionsRequest& request, const Sample&) {
+  request.transactional_ids = {base::TransactionalId("payments")};
+}
 void fill(wire::ProduceRequest& request, const Sample& sample) {
   request.acks = -1;
   auto& topic = request.topic_data.emplace_back();
@@ -374,6 +383,11 @@ void ask_each(Test& test) {
   test.template each<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>();
   test.template each<wire::InitProducerIdRequest, wire::InitProducerIdResponse>();
   test.template each<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>();
+  test.template each<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>();
+  test.template each<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse>();
+  test.template each<wire::EndTxnRequest, wire::EndTxnResponse>();
+  test.template each<wire::DescribeTransactionsRequest, wire::DescribeTransactionsResponse>();
+  test.template each<wire::ListTransactionsRequest, wire::ListTransactionsResponse>();
   test.template each<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>();
   test.template each<wire::DescribeAclsRequest, wire::DescribeAclsResponse>();
   test.template each<wire::CreateAclsRequest, wire::CreateAclsResponse>();
@@ -501,6 +515,11 @@ constexpr std::string_view kRightsAsked =
     "DeleteTopics: 6 of 4 kafka-cluster, 8 of 2 unknown\n"
     "InitProducerId: 12 of 4 kafka-cluster, 4 of 2 any\n"
     "OffsetForLeaderEpoch: 8 of 2 topic, 9 of 4 kafka-cluster\n"
+    "AddPartitionsToTxn: 9 of 4 kafka-cluster\n"
+    "AddOffsetsToTxn: 4 of 5 \n"
+    "EndTxn: 4 of 5 \n"
+    "DescribeTransactions: 8 of 5 payments\n"
+    "ListTransactions: \n"
     "DescribeAcls: 8 of 4 kafka-cluster\n"
     "CreateAcls: 7 of 4 kafka-cluster\n"
     "DeleteAcls: 7 of 4 kafka-cluster\n"

@@ -1,6 +1,6 @@
 // A node whose disk is full up to the reserve: it refuses records, and everything by which one gets
 // out of that goes on. And partitions whose log finds no space: what they have is served.
-#include "apis/offsets_topic.h"
+#include "apis/coordinator_topic.h"
 #include "node/api_tests/node_test.h"
 #include "wire/delete_topics_request.h"
 #include "wire/delete_topics_response.h"

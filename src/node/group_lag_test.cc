@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "apis/offsets_topic.h"
+#include "apis/coordinator_topic.h"
 #include "coord/group_partition.h"
 #include "node/api_tests/node_test.h"
 #include "wire/delete_topics_request.h"

@@ -1,20 +1,39 @@
 #include "node/shard.h"
 
+#include <utility>
+
 #include "apis/broker_services.h"
+#include "apis/txn_markers.h"
+#include "rt/call.h"
 
 namespace moldau::broker {
 
 Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network,
-             GroupCount& groups)
-    : ApiContext(broker, loop, network, &replica_manager_, &group_host_),
+             GroupCount& groups, std::atomic<std::size_t>& transaction_bytes)
+    : ApiContext(broker, loop, network, &replica_manager_, &group_host_, &transaction_host_),
       replica_manager_(broker, loop, traffic()),
-      group_host_(replica_manager_, broker.config(), groups) {}
+      group_host_(replica_manager_, broker.config(), groups),
+      transaction_host_(replica_manager_, broker.config().transactions, *this, transaction_bytes) {}
 
 rt::Task<> Shard::stop() {
   txn_verifier().shut();
   co_await replica_manager_.stop();
-  co_await txn_verifier().stop();
   co_await group_host_.stop();
+  co_await transaction_host_.stop();
+}
+
+rt::Task<> Shard::join() {
+  co_await txn_verifier().stop();
+  co_await transaction_host_.join();
+}
+
+rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> Shard::unused_producer_id() {
+  co_return co_await rt::call(loop(), broker().loop0(), broker().producer_ids().next());
+}
+
+rt::Task<std::optional<wire::WriteTxnMarkersResponse>> Shard::deliver_markers(
+    base::BrokerId leader, wire::WriteTxnMarkersRequest request) {
+  co_return co_await send_markers(this, leader, std::move(request));
 }
 
 }  // namespace moldau::broker

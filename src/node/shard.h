@@ -4,24 +4,33 @@
 
 #include "apis/api_context.h"
 #include "coordinator/group_host.h"
+#include "coordinator/transaction_host.h"
 #include "membership/metadata_publisher.h"
 #include "replication/replica_manager.h"
 #include "rt/loop.h"
 
 namespace moldau::broker {
 
-class Shard final : public ApiContext {
+class Shard final : public ApiContext, private TransactionServices {
  public:
-  Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network, GroupCount& groups);
+  Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network, GroupCount& groups,
+        std::atomic<std::size_t>& transaction_bytes);
 
   [[nodiscard]] LoopListeners listeners() {
     return {.replicas = &replica_manager_, .groups = &group_host_, .quotas = &quotas()};
   }
   rt::Task<> stop();
+  // After all shards have stopped: until then its tasks may be waiting on another loop.
+  rt::Task<> join();
 
  private:
+  rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> unused_producer_id() override;
+  rt::Task<std::optional<wire::WriteTxnMarkersResponse>> deliver_markers(
+      base::BrokerId leader, wire::WriteTxnMarkersRequest request) override;
+
   ReplicaManager replica_manager_;
   GroupHost group_host_;
+  TransactionHost transaction_host_;
 };
 
 }  // namespace moldau::broker

@@ -1,7 +1,9 @@
-// OffsetsTopic creates __consumer_offsets when the first client asks for the coordinator of a
-// group, with the partitions, replicas and settings that offsets.topic.* name. Lives on loop 0.
-// Source: DefaultAutoTopicCreationManager.java, GroupCoordinatorService.java (4.4).
+// CoordinatorTopic creates __consumer_offsets or __transaction_state when the first client asks for
+// such a coordinator, with the partitions, replicas and settings that the node's configuration
+// names. Lives on loop 0. Source: DefaultAutoTopicCreationManager.java (4.4).
 #pragma once
+
+#include <cstdint>
 
 #include "base/time.h"
 #include "rt/sync.h"
@@ -11,9 +13,11 @@ namespace moldau::broker {
 
 class BrokerServices;
 
-class OffsetsTopic {
+class CoordinatorTopic {
  public:
-  explicit OffsetsTopic(BrokerServices& broker);
+  enum class Of : std::uint8_t { kGroups, kTransactions };
+
+  CoordinatorTopic(BrokerServices& broker, Of of);
 
   // Returns when the topic is in this broker's image, or cannot be created now, which the log
   // tells: most often there are fewer brokers than it shall have replicas.
@@ -21,6 +25,7 @@ class OffsetsTopic {
 
  private:
   BrokerServices* broker_;
+  Of of_;
   rt::Mutex creating_;
   base::Instant refused_until_;  // clients ask again at once: not each time the controller, too
 };

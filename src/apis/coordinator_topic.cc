@@ -1,0 +1,103 @@
+// The request for each topic, and what the log says when it fails.
+#include "apis/coordinator_topic.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "apis/broker_services.h"
+#include "apis/forward.h"
+#include "replication/topic_lookup.h"
+#include "wire/create_topics_request.h"
+#include "wire/create_topics_response.h"
+
+namespace moldau::broker {
+namespace {
+
+// Below the client's own request timeout, so that it gets an answer.
+constexpr base::Milliseconds32 kCoordinatorTopicTimeout{10'000};
+constexpr base::Duration kRefusalPause = std::chrono::seconds(2);
+
+struct WantedTopic {
+  wire::CreateTopicsRequest::CreatableTopic topic;
+  std::string_view log_name;
+  std::string_view users;
+  std::string_view factor_key;
+
+  void set(std::string name, std::string value) {
+    auto& config = topic.configs.emplace_back();
+    config.name = std::move(name);
+    config.value = std::move(value);
+  }
+};
+
+WantedTopic wanted_for(const config::OffsetsSettings& offsets) {
+  WantedTopic wanted{.log_name = "groups",
+                     .users = "consumer groups",
+                     .factor_key = "offsets.topic.replication.factor"};
+  wanted.topic.name = base::TopicName(std::string(kOffsetsTopic));
+  wanted.topic.num_partitions = offsets.topic_partitions;
+  wanted.topic.replication_factor = static_cast<std::int16_t>(offsets.topic_replication_factor);
+  wanted.set("cleanup.policy", "compact");
+  wanted.set("compression.type", "producer");
+  wanted.set("segment.bytes", std::to_string(offsets.topic_segment_bytes));
+  return wanted;
+}
+
+WantedTopic wanted_for(const config::TransactionSettings& settings) {
+  WantedTopic wanted{.log_name = "transactions",
+                     .users = "transactions",
+                     .factor_key = "transaction.state.log.replication.factor"};
+  wanted.topic.name = base::TopicName(std::string(kTransactionsTopic));
+  wanted.topic.num_partitions = settings.topic_partitions;
+  wanted.topic.replication_factor = static_cast<std::int16_t>(settings.topic_replication_factor);
+  wanted.set("cleanup.policy", "compact");
+  wanted.set("compression.type", "uncompressed");
+  wanted.set("min.insync.replicas", std::to_string(settings.topic_min_isr));
+  wanted.set("segment.bytes", std::to_string(settings.topic_segment_bytes));
+  wanted.set("unclean.leader.election.enable", "false");
+  return wanted;
+}
+
+}  // namespace
+
+CoordinatorTopic::CoordinatorTopic(BrokerServices& broker, Of of)
+    : broker_(&broker), of_(of), creating_(broker.loop0()) {}
+
+rt::Task<> CoordinatorTopic::create() {
+  const auto guard = co_await creating_.lock();
+  rt::Loop& loop = broker_->loop0();
+  const config::BrokerConfig& config = broker_->config();
+  const WantedTopic wanted =
+      of_ == Of::kGroups ? wanted_for(config.offsets) : wanted_for(config.transactions);
+  const base::TopicName& topic_name = wanted.topic.name;
+  if (broker_->image()->topic(topic_name.view()) != nullptr || loop.now() < refused_until_)
+    co_return;
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kCoordinatorTopicTimeout;
+  request.topics.push_back(wanted.topic);
+  const auto answer =
+      co_await broker_->controller_channel().call<wire::CreateTopicsResponse>(std::move(request));
+  const auto* topic = answer && !answer->topics.empty() ? &answer->topics.front() : nullptr;
+  if (topic != nullptr && (topic->error_code == wire::ErrorCode::kNone ||
+                           topic->error_code == wire::ErrorCode::kTopicAlreadyExists)) {
+    co_await catch_up(broker_);
+    co_return;
+  }
+  refused_until_ = loop.now() + kRefusalPause;
+  const std::string why = topic == nullptr ? "the controller does not answer"
+                                           : topic->error_message.value_or("") + " (" +
+                                                 std::string(name(topic->error_code)) + ")";
+  if (topic == nullptr || topic->error_code != wire::ErrorCode::kInvalidReplicationFactor) {
+    LOG_WARN(loop.log(), wanted.log_name,
+             "{users} have to wait: {topic} cannot be created: {error}", wanted.users, topic_name,
+             why);
+    co_return;
+  }
+  LOG_WARN(loop.log(), wanted.log_name,
+           "{users} have to wait: {topic} cannot be created: {error}; with fewer than {brokers} "
+           "brokers, set {key} to their number",
+           wanted.users, topic_name, why, wanted.topic.replication_factor, wanted.factor_key);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,192 @@
+// A transaction's partitions are split by leader; what fails is split anew after a pause.
+#include "coordinator/marker_sender.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/planted.h"
+#include "replication/replica_manager.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// To one leader, from one loop. With one only, a marker would wait for the disks twice.
+constexpr std::size_t kMarkerRequestsMax = 4;
+constexpr std::size_t kPartitionsInMarkerRequestMax = 10'000;
+constexpr base::Duration kMarkerPauseMin = std::chrono::milliseconds(10);
+constexpr base::Duration kMarkerPauseMax = std::chrono::milliseconds(500);
+// The log tells of markers that are not written after this: an election takes less.
+constexpr base::Duration kMarkerPatience = std::chrono::seconds(30);
+constexpr std::uint32_t kMarkerLinesMax = 5;
+
+void add_marker(wire::WriteTxnMarkersRequest& request, const txn::Markers& markers,
+                const std::vector<base::TopicPartition>& partitions, std::int32_t epoch) {
+  auto& marker = request.markers.emplace_back();
+  marker.producer_id = markers.producer.id;
+  marker.producer_epoch = markers.producer.epoch;
+  marker.transaction_result = markers.commit;
+  marker.coordinator_epoch = epoch;
+  marker.transaction_version = static_cast<std::int8_t>(markers.version);
+  for (const base::TopicPartition& each : partitions) {
+    if (marker.topics.empty() || marker.topics.back().name != each.topic) {
+      marker.topics.emplace_back().name = each.topic;
+    }
+    marker.topics.back().partition_indexes.push_back(each.partition);
+  }
+}
+
+}  // namespace
+
+MarkerSender::MarkerSender(ReplicaManager& replicas, TransactionServices& services)
+    : replicas_(&replicas),
+      services_(&services),
+      log_(replicas.loop(), "transactions", kMarkerLinesMax),
+      scope_(replicas.loop()) {}
+
+void MarkerSender::send(const std::shared_ptr<MarkerTerm>& term, txn::Markers markers) {
+  std::vector<base::TopicPartition> all(markers.partitions.begin(), markers.partitions.end());
+  route({.job = std::make_shared<Job>(term, std::move(markers), scope_.loop().now()),
+         .partitions = std::move(all)});
+}
+
+void MarkerSender::route(const Part& part) {
+  if (scope_.stop_requested() || part.job->term.expired()) return;
+  const ImagePtr image = replicas_->image();
+  std::map<base::BrokerId, std::vector<base::TopicPartition>> by_leader;
+  for (const base::TopicPartition& each : part.partitions) {
+    const metadata::Topic* topic = image->topic(each.topic.view());
+    const auto* partition = topic == nullptr ? nullptr : topic->partitions.find(each.partition);
+    if (partition == nullptr) {
+      written(*part.job, each);  // It was deleted, and the transaction's records with it.
+    } else {
+      by_leader[partition->leader].push_back(each);
+    }
+  }
+  for (auto& [leader, partitions] : by_leader) {
+    Part theirs{.job = part.job, .partitions = std::move(partitions), .pause = part.pause};
+    if (leader == base::kNoBroker) {
+      retry(std::move(theirs), wire::ErrorCode::kLeaderNotAvailable);
+    } else {
+      enqueue(leader, std::move(theirs));
+    }
+  }
+}
+
+void MarkerSender::enqueue(base::BrokerId leader, Part part) {
+  Lane& lane = lanes_[leader];
+  lane.queued.push_back(std::move(part));
+  // A sender starts on the next turn of the loop, and takes all that has come until then.
+  if (lane.sender_starting || lane.senders == kMarkerRequestsMax) return;
+  lane.sender_starting = true;
+  ++lane.senders;
+  scope_.spawn(drain(leader));
+}
+
+// A response names markers by their producer, so a request has one of each.
+std::vector<MarkerSender::Part> MarkerSender::fill(Lane& lane,
+                                                   wire::WriteTxnMarkersRequest& request) {
+  std::vector<Part> parts;
+  std::set<base::ProducerId> producers;
+  std::size_t partitions = 0;
+  while (!lane.queued.empty() && partitions < kPartitionsInMarkerRequestMax &&
+         producers.insert(lane.queued.front().job->markers.producer.id).second) {
+    Part part = std::move(lane.queued.front());
+    lane.queued.pop_front();
+    const std::shared_ptr<MarkerTerm> term = part.job->term.lock();
+    if (term == nullptr) continue;
+    const std::optional<std::int32_t> epoch = term->owner->coordinator_epoch();
+    if (!epoch) {
+      retry(std::move(part), wire::ErrorCode::kNotCoordinator);
+      continue;
+    }
+    add_marker(request, part.job->markers, part.partitions, *epoch);
+    partitions += part.partitions.size();
+    parts.push_back(std::move(part));
+  }
+  return parts;
+}
+
+rt::Task<> MarkerSender::drain(base::BrokerId leader) {
+  Lane& lane = lanes_[leader];
+  lane.sender_starting = false;
+  while (!lane.queued.empty() && !scope_.stop_requested()) {
+    wire::WriteTxnMarkersRequest request;
+    const std::vector<Part> parts = fill(lane, request);
+    if (parts.empty()) continue;
+    const auto response = co_await services_->deliver_markers(leader, std::move(request));
+    std::map<base::ProducerId, const wire::WriteTxnMarkersResponse::WritableTxnMarkerResult*>
+        results;
+    if (response) {
+      for (const auto& result : response->markers) results[result.producer_id] = &result;
+    }
+    for (const Part& part : parts) settle(part, results[part.job->markers.producer.id]);
+  }
+  --lane.senders;
+}
+
+void MarkerSender::settle(const Part& part,
+                          const wire::WriteTxnMarkersResponse::WritableTxnMarkerResult* result) {
+  if (result == nullptr) return retry(part, wire::ErrorCode::kNetworkException);
+  std::map<std::pair<std::string_view, base::PartitionIndex>, wire::ErrorCode> errors;
+  for (const auto& topic : result->topics) {
+    for (const auto& each : topic.partitions) {
+      errors[{topic.name.view(), each.partition_index}] = each.error_code;
+    }
+  }
+  Part failed{.job = part.job, .partitions = {}, .pause = part.pause};
+  wire::ErrorCode why = wire::ErrorCode::kNone;
+  for (const base::TopicPartition& each : part.partitions) {
+    const auto found = errors.find({each.topic.view(), each.partition});
+    wire::ErrorCode error =
+        found == errors.end() ? wire::ErrorCode::kUnknownServerError : found->second;
+    // The partition is ahead of the coordinator, which has lost records in an unclean election. It
+    // will never take this marker, and the id would be of no use for ever.
+    if (error == wire::ErrorCode::kInvalidProducerEpoch &&
+        !base::planted(base::PlantedBug::kOutdatedMarkerRetried)) {
+      log_.write(base::LogLevel::kWarn,
+                 "{} gets no marker for the transaction of {}: it knows a later epoch of producer "
+                 "{} than {}; look for a hanging transaction with: moldau txn list",
+                 {each.to_string(), part.job->markers.id, part.job->markers.producer.id,
+                  part.job->markers.producer.epoch});
+      error = wire::ErrorCode::kNone;
+    }
+    if (error == wire::ErrorCode::kNone) {
+      written(*part.job, each);
+    } else {
+      why = error;
+      failed.partitions.push_back(each);
+    }
+  }
+  if (!failed.partitions.empty()) retry(std::move(failed), why);
+}
+
+void MarkerSender::written(Job& job, const base::TopicPartition& partition) {
+  job.markers.partitions.erase(partition);
+  if (!job.markers.partitions.empty()) return;
+  if (const std::shared_ptr<MarkerTerm> term = job.term.lock()) {
+    term->owner->markers_written(job.markers.id);
+  }
+}
+
+void MarkerSender::retry(Part part, wire::ErrorCode why) {
+  if (scope_.stop_requested() || part.job->term.expired()) return;
+  retries_ += part.partitions.size();
+  if (scope_.loop().now() - part.job->began > kMarkerPatience) {
+    part.job->began = scope_.loop().now();
+    log_.write(base::LogLevel::kWarn,
+               "the transaction of {} has ended, and its marker cannot be written to {}: {}; "
+               "its producer and read_committed consumers wait until it can",
+               {part.job->markers.id, part.partitions.front().to_string(), name(why)});
+  }
+  part.pause = std::clamp(part.pause * 2, kMarkerPauseMin, kMarkerPauseMax);
+  scope_.spawn(route_later(std::move(part)));
+}
+
+rt::Task<> MarkerSender::route_later(Part part) {
+  co_await rt::sleep_for(scope_.loop(), part.pause, scope_.token());
+  route(part);
+}
+
+}  // namespace moldau::broker

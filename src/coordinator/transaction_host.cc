@@ -1,0 +1,104 @@
+// The drivers' comings and goings, and the rounds that one request may need.
+#include "coordinator/transaction_host.h"
+
+#include <utility>
+
+#include "replication/replica_manager.h"
+#include "replication/topic_lookup.h"
+
+namespace moldau::broker {
+
+TransactionHost::TransactionHost(ReplicaManager& replicas,
+                                 const config::TransactionSettings& settings,
+                                 TransactionServices& services,
+                                 std::atomic<std::size_t>& node_bytes)
+    : replicas_(&replicas),
+      services_(&services),
+      node_bytes_(&node_bytes),
+      settings_{.timeout_max = settings.timeout_max,
+                .id_expiration = settings.id_expiration,
+                .abort_check_interval = settings.abort_check_interval,
+                .expiration_check_interval = settings.expiration_check_interval,
+                .bytes_max = static_cast<std::size_t>(settings.bytes_max)},
+      kind_(replicas.loop(), "transactions", {}, static_cast<std::size_t>(settings.load_bytes)),
+      markers_(replicas, services) {
+  replicas.partitions().set_coordinators(kTransactionsTopic, *this);
+}
+
+void TransactionHost::hold(Partition& partition) {
+  drivers_.push_back(std::make_unique<TransactionDriver>(*this, *replicas_, partition));
+}
+
+namespace {
+
+rt::Task<> release_transaction_driver(std::vector<std::unique_ptr<TransactionDriver>>* drivers,
+                                      TransactionDriver* driver) {
+  if (driver == nullptr) co_return;
+  co_await driver->stop();
+  std::erase_if(*drivers, [&](const auto& each) { return each.get() == driver; });
+}
+
+}  // namespace
+
+[[clang::coro_wrapper]] rt::Task<> TransactionHost::release(Partition& partition) {
+  return release_transaction_driver(&drivers_,
+                                    static_cast<TransactionDriver*>(partition.observer()));
+}
+
+void TransactionHost::image_published() {
+  const ImagePtr image = replicas_->image();
+  for (const auto& driver : drivers_) driver->image_published(image);
+}
+
+rt::Task<> TransactionHost::stop() {
+  markers_.stop();
+  for (const auto& driver : drivers_) co_await driver->stop();
+}
+
+std::expected<TransactionDriver*, wire::ErrorCode> TransactionHost::active_driver(
+    const base::TopicIdPartition& id) const {
+  const Partition* partition = replicas_->partitions().find(id);
+  auto* driver =
+      partition == nullptr ? nullptr : static_cast<TransactionDriver*>(partition->observer());
+  const wire::ErrorCode error =
+      driver == nullptr ? wire::ErrorCode::kNotCoordinator : driver->refusal_error();
+  if (error != wire::ErrorCode::kNone) return std::unexpected(error);
+  return driver;
+}
+
+rt::Task<txn::Reply> TransactionHost::serve(base::TopicIdPartition id, txn::Request request) {
+  base::ProducerId unused_id = base::kNoProducerId;
+  for (;;) {
+    // In each round: the driver may be gone after any await.
+    const auto driver = active_driver(id);
+    if (!driver) co_return txn::Reply{.error = driver.error()};
+    TransactionWait wait(replicas_->loop());
+    (*driver)->ask(request, unused_id, wait);
+    co_await wait.done.wait();
+    if (wait.reply.next == txn::Next::kRespond) co_return std::move(wait.reply);
+    if (wait.reply.next == txn::Next::kAskAgain) continue;
+    const auto next = co_await services_->unused_producer_id();
+    if (!next) co_return txn::Reply{.error = next.error()};
+    unused_id = *next;
+  }
+}
+
+std::expected<const txn::TransactionCoordinator*, wire::ErrorCode> TransactionHost::coordinator(
+    const base::TopicIdPartition& id) const {
+  const auto driver = active_driver(id);
+  if (!driver) return std::unexpected(driver.error());
+  return &(*driver)->core();
+}
+
+bool TransactionHost::for_each(
+    const std::function<void(const txn::TransactionCoordinator&)>& visit) const {
+  bool all = true;
+  for (const auto& driver : drivers_) {
+    const wire::ErrorCode error = driver->refusal_error();
+    if (error == wire::ErrorCode::kNone) visit(driver->core());
+    if (error == wire::ErrorCode::kCoordinatorLoadInProgress) all = false;
+  }
+  return all;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,405 @@
+// Who waits for which commit or marker, and the timers. The decisions are in internal/transitions.
+#include "txn/transaction_coordinator.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <variant>
+
+#include "base/assert.h"
+#include "base/planted.h"
+#include "base/result.h"
+#include "txn/internal/transitions.h"
+#include "txn/transaction_record.h"
+
+namespace moldau::txn {
+namespace {
+
+using wire::ErrorCode;
+
+// Before the coordinator tries again what the log has refused.
+constexpr base::Duration kRefusedPause = std::chrono::milliseconds(200);
+// One tick looks at so many ids for expiration, and ends when its records have this size.
+constexpr std::size_t kIdsInTickMax = 10'000;
+constexpr std::size_t kTickBytesMax = std::size_t{128} << 10;
+// Kafka's sign for a transaction that an outside coordinator ends (KIP-939).
+constexpr base::Milliseconds32 kNoTimeout{std::numeric_limits<std::int32_t>::max()};
+
+// Estimates, with the nodes of the maps.
+constexpr std::size_t kEntryBytes = 360;
+constexpr std::size_t kPartitionBytes = 80;
+
+std::size_t memory_of(const base::TransactionalId& id, const Transaction* transaction) {
+  if (transaction == nullptr) return 0;
+  std::size_t bytes = kEntryBytes + id.view().size();
+  for (const auto& each : transaction->partitions)
+    bytes += kPartitionBytes + each.topic.view().size();
+  return bytes;
+}
+
+std::size_t partition_list_bytes(const Partitions& partitions) {
+  std::size_t bytes = 0;
+  const base::TopicName* topic = nullptr;
+  for (const auto& each : partitions) {
+    if (topic == nullptr || *topic != each.topic) bytes += 8 + each.topic.view().size();
+    topic = &each.topic;
+    bytes += sizeof(std::int32_t);
+  }
+  return bytes;
+}
+
+// An upper bound. A tick that has appended less than kTickBytesMax can take any record more.
+std::size_t record_bytes(const base::TransactionalId& id, const Transaction& transaction) {
+  return 128 + id.view().size() + partition_list_bytes(transaction.partitions);
+}
+
+ErrorCode told_of(ErrorCode log_error) {
+  using enum ErrorCode;
+  if (log_error == kNotLeaderOrFollower || log_error == kKafkaStorageError) return kNotCoordinator;
+  return log_error == kMessageTooLarge ? kUnknownServerError : kCoordinatorNotAvailable;
+}
+
+// In unsigned arithmetic: a record may have any time.
+bool older_than(base::Timestamp then, base::Milliseconds64 age, base::Timestamp now) {
+  if (then >= now) return false;
+  const auto passed =
+      static_cast<std::uint64_t>(now.value()) - static_cast<std::uint64_t>(then.value());
+  return std::cmp_greater(passed, age.count());
+}
+
+bool has_timed_out(const Transaction& transaction, base::Timestamp now) {
+  return transaction.state == State::kOngoing && transaction.timeout != kNoTimeout &&
+         older_than(transaction.started, transaction.timeout, now);
+}
+
+std::string transaction_text(const base::TransactionalId& id) {
+  constexpr std::size_t kShownMax = 200;
+  return "the transaction of " + std::string(id.view().substr(0, kShownMax));
+}
+
+}  // namespace
+
+std::expected<void, std::string> TransactionCoordinator::replay(const coord::RecordBytes& record) {
+  ASSERT(!loaded_);
+  std::optional<TransactionRecord> decoded = TRY(decode_record(record));
+  if (!decoded) return {};
+  const Place place = entries_.try_emplace(std::move(decoded->id)).first;
+  place->second.timeline.load(std::move(decoded->transaction));
+  account(place);
+  return {};
+}
+
+ErrorCode check_request(const Settings& settings, const Request& request) {
+  const std::size_t size = request.id.view().size();
+  if (size == 0 || size > kTransactionalIdBytesMax) return ErrorCode::kInvalidRequest;
+  const auto* init = std::get_if<Init>(&request.body);
+  if (init != nullptr && (init->timeout.count() <= 0 || init->timeout > settings.timeout_max)) {
+    return ErrorCode::kInvalidTransactionTimeout;
+  }
+  return ErrorCode::kNone;
+}
+
+ErrorCode TransactionCoordinator::check_room(Step& step, const Caller& caller,
+                                             const base::TransactionalId& id,
+                                             const Transaction* known,
+                                             const Transaction& next) const {
+  if (known != nullptr && next.partitions.size() <= known->partitions.size())
+    return ErrorCode::kNone;
+  if (partition_list_bytes(next.partitions) > kPartitionListBytesMax) {
+    step.output.notes.push_back(transaction_text(id) + " cannot have " +
+                                std::to_string(next.partitions.size()) +
+                                " partitions: write to fewer in one transaction");
+    return ErrorCode::kUnknownServerError;
+  }
+  const std::size_t limit = known == nullptr ? settings_.bytes_max / 4 * 3 : settings_.bytes_max;
+  if (caller.node_bytes + memory_of(id, &next) <= limit + memory_of(id, known)) {
+    return ErrorCode::kNone;
+  }
+  step.output.notes.push_back(
+      transaction_text(id) + " is refused: the transactional ids of this node take " +
+      std::to_string(caller.node_bytes) + " bytes, and moldau.transactions.bytes is " +
+      std::to_string(settings_.bytes_max) +
+      "; raise it or lower transactional.id.expiration.ms, and restart the node");
+  return ErrorCode::kCoordinatorNotAvailable;
+}
+
+Output TransactionCoordinator::step(const Caller& caller, const Request& request,
+                                    const coord::Moment& moment) {
+  Step step{.moment = moment, .output = {}};
+  const auto answer_now = [&](Reply reply) {
+    step.output.answers.push_back({.token = caller.token, .reply = std::move(reply)});
+    return std::move(step.output);
+  };
+  if (const ErrorCode error = check_request(settings_, request); error != ErrorCode::kNone) {
+    return answer_now({.error = error});
+  }
+  if (!loaded_) return answer_now({.error = ErrorCode::kCoordinatorLoadInProgress});
+  if (std::max(changes_.size(), waiting_) >= kChangesInFlightMax) {
+    return answer_now({.error = ErrorCode::kCoordinatorNotAvailable});
+  }
+  Place place = entries_.find(request.id);
+  const Transaction* known = place == entries_.end() ? nullptr : place->second.timeline.latest();
+  const Circumstances at{
+      .wall = moment.wall, .feature_level = feature_level_, .unused_id = caller.unused_id};
+  Verdict verdict =
+      std::visit([&](const auto& body) { return decide(known, body, at); }, request.body);
+  if (verdict.may_wait && moment.now < place->second.wait_until) {
+    place->second.waiting.push_back(caller.token);
+    ++waiting_;
+    waits_.emplace(place->second.wait_until, request.id);
+    return {};
+  }
+  if (verdict.changed) {
+    const ErrorCode error = check_room(step, caller, request.id, known, *verdict.changed);
+    if (error != ErrorCode::kNone) return answer_now({.error = error});
+    if (verdict.reply.error == ErrorCode::kConcurrentTransactions) {
+      step.output.notes.push_back(transaction_text(request.id) +
+                                  " is aborted: a producer has started with that id");
+    }
+    if (place == entries_.end()) place = entries_.try_emplace(request.id).first;
+    write(step, place, std::move(verdict.changed));
+  }
+  if (place == entries_.end() || verdict.reply.next != Next::kRespond) {
+    return answer_now(std::move(verdict.reply));
+  }
+  answer_after_commit(step, place->second,
+                      {.token = caller.token, .reply = std::move(verdict.reply)});
+  return std::move(step.output);
+}
+
+void TransactionCoordinator::write(Step& step, Place place, std::optional<Transaction> next) {
+  std::optional<coord::Append>& append = step.output.append;
+  if (!append) append = coord::Append{.batch = next_batch_++};
+  const base::Instant now = step.moment.now;
+  if (next) next->batch = append->batch;
+  const Transaction* written = next ? &*next : nullptr;
+  const bool in_memory_only = base::planted(base::PlantedBug::kBeginOnlyInMemory) &&
+                              written != nullptr && written->state == State::kOngoing;
+  append->records.push_back(encode_record(
+      place->first, in_memory_only ? place->second.timeline.committed() : written, feature_level_));
+  if (written != nullptr && written->prepared()) place->second.wait_until = now + kMarkerWaitMax;
+  place->second.timeline.change(std::move(next));
+  changes_.push_back({.batch = append->batch, .place = place, .deadline = now + kCommitTimeout});
+  account(place);
+  check_open_at_ = std::min(check_open_at_, now + settings_.abort_check_interval);
+  expire_at_ = std::min(expire_at_, now + settings_.expiration_check_interval);
+}
+
+void TransactionCoordinator::answer_after_commit(Step& step, const Entry& entry, Answer answer) {
+  if (!entry.timeline.settled()) {
+    const Transaction* latest = entry.timeline.latest();
+    const auto change = latest == nullptr
+                            ? std::prev(changes_.end())
+                            : std::ranges::lower_bound(changes_, latest->batch, {}, &Change::batch);
+    if (std::cmp_greater_equal(change - changes_.begin(), overdue_)) {
+      change->answers.push_back(std::move(answer));
+      ++waiting_;
+      return;
+    }
+    answer.reply = {.error = ErrorCode::kCoordinatorNotAvailable};
+  }
+  step.output.answers.push_back(std::move(answer));
+}
+
+void TransactionCoordinator::fail_answers(Output& output, Change& change, ErrorCode error) {
+  for (const Answer& answer : change.answers) {
+    output.answers.push_back({.token = answer.token, .reply = {.error = error}});
+  }
+  waiting_ -= change.answers.size();
+  change.answers.clear();
+}
+
+void TransactionCoordinator::release_waiting(Output& output, Place place, const Reply& reply) {
+  Entry& entry = place->second;
+  if (entry.waiting.empty()) return;
+  for (const coord::Token token : entry.waiting) {
+    output.answers.push_back({.token = token, .reply = reply});
+  }
+  waiting_ -= entry.waiting.size();
+  entry.waiting.clear();
+  waits_.erase({entry.wait_until, place->first});
+}
+
+void TransactionCoordinator::account(Place place) {
+  Entry& entry = place->second;
+  const Transaction* latest = entry.timeline.latest();
+  const std::size_t bytes = memory_of(place->first, latest);
+  bytes_ = bytes_ + bytes - std::exchange(entry.bytes, bytes);
+  if (latest != nullptr && latest->open()) {
+    open_.insert(place);
+  } else {
+    open_.erase(place);
+  }
+  if (entry.timeline.vacant()) entries_.erase(place);
+}
+
+// Takes a committed decision towards its end.
+void TransactionCoordinator::advance(Step& step, Place place) {
+  Entry& entry = place->second;
+  const Transaction* decided = entry.timeline.latest();
+  if (decided == nullptr || !decided->prepared() || !entry.timeline.settled()) return;
+  if (entry.marking == Marking::kDone || decided->partitions.empty()) {
+    write(step, place, completed(*decided, step.moment.wall));
+    release_waiting(step.output, place, {.next = Next::kAskAgain});
+  } else if (entry.marking == Marking::kNotBegun) {
+    entry.marking = Marking::kUnderWay;
+    step.output.markers.push_back({.id = place->first,
+                                   .producer = decided->producer,
+                                   .commit = decided->state == State::kPrepareCommit,
+                                   .version = decided->version,
+                                   .partitions = decided->partitions});
+  }
+}
+
+Output TransactionCoordinator::markers_written(const base::TransactionalId& id,
+                                               const coord::Moment& moment) {
+  Step step{.moment = moment, .output = {}};
+  const Place place = entries_.find(id);
+  ASSERT(place != entries_.end());
+  ASSERT(place->second.marking == Marking::kUnderWay);
+  place->second.marking = Marking::kDone;
+  advance(step, place);
+  return std::move(step.output);
+}
+
+Output TransactionCoordinator::committed(std::uint64_t batch, const coord::Moment& moment) {
+  Step step{.moment = moment, .output = {}};
+  if (!std::exchange(loaded_, true) && !entries_.empty()) {
+    check_open_at_ = moment.now;
+    expire_at_ = moment.now + settings_.expiration_check_interval;
+  }
+  while (!changes_.empty() && changes_.front().batch <= batch) {
+    Change change = std::move(changes_.front());
+    changes_.pop_front();
+    if (overdue_ > 0) --overdue_;
+    waiting_ -= change.answers.size();
+    std::ranges::move(change.answers, std::back_inserter(step.output.answers));
+    Entry& entry = change.place->second;
+    entry.timeline.settle();
+    entry.marking = Marking::kNotBegun;
+    const Transaction* now = entry.timeline.committed();
+    if (now == nullptr) {
+      account(change.place);
+    } else if (now->prepared()) {
+      ++(now->state == State::kPrepareCommit ? outcomes_->committed : outcomes_->aborted);
+      if (change.times_out) ++outcomes_->timed_out;
+      // Many may be committed at once, and their records might not fit into one batch.
+      if (now->partitions.empty() && step.output.append) {
+        check_open_at_ = moment.now;
+      } else {
+        advance(step, change.place);
+      }
+    }
+  }
+  return std::move(step.output);
+}
+
+Output TransactionCoordinator::append_refused(std::uint64_t batch, ErrorCode error,
+                                              const coord::Moment& moment) {
+  Output output;
+  while (!changes_.empty() && changes_.back().batch >= batch) {
+    Change change = std::move(changes_.back());
+    changes_.pop_back();
+    fail_answers(output, change, told_of(error));
+    release_waiting(output, change.place, {.error = told_of(error)});
+    change.place->second.timeline.undo();
+    change.place->second.wait_until = moment.now;
+    account(change.place);
+  }
+  overdue_ = std::min(overdue_, changes_.size());
+  // Also when a check is due: it would be refused again at once, and again.
+  check_open_at_ = moment.now + kRefusedPause;
+  return output;
+}
+
+Output TransactionCoordinator::resign() {
+  Output output;
+  for (Change& change : changes_) fail_answers(output, change, ErrorCode::kNotCoordinator);
+  for (const Place place : open_)
+    release_waiting(output, place, {.error = ErrorCode::kNotCoordinator});
+  ASSERT(waiting_ == 0);
+  return output;
+}
+
+Output TransactionCoordinator::step(coord::Tick, const coord::Moment& moment) {
+  Step step{.moment = moment, .output = {}};
+  for (; overdue_ < changes_.size() && changes_[overdue_].deadline <= moment.now; ++overdue_) {
+    fail_answers(step.output, changes_[overdue_], ErrorCode::kCoordinatorNotAvailable);
+  }
+  while (!waits_.empty() && waits_.begin()->first <= moment.now) {
+    release_waiting(step.output, entries_.find(waits_.begin()->second), {.next = Next::kAskAgain});
+  }
+  if (check_open_at_ <= moment.now) {
+    check_open(step);
+  } else if (expire_at_ <= moment.now) {
+    expire_ids(step);
+  }
+  return std::move(step.output);
+}
+
+base::Instant TransactionCoordinator::wake_at() const {
+  base::Instant at = std::min(check_open_at_, expire_at_);
+  if (overdue_ < changes_.size()) at = std::min(at, changes_[overdue_].deadline);
+  return waits_.empty() ? at : std::min(at, waits_.begin()->first);
+}
+
+// Aborts what has timed out, and goes on with what was loaded prepared or could not be completed.
+void TransactionCoordinator::check_open(Step& step) {
+  const coord::Moment& moment = step.moment;
+  check_open_at_ = open_.empty() ? base::kNever : moment.now + settings_.abort_check_interval;
+  std::size_t bytes = 0;
+  for (auto next = open_.begin(); next != open_.end();) {
+    if (bytes >= kTickBytesMax) {
+      check_open_at_ = moment.now;
+      return;
+    }
+    const Place place = *next++;  // A completed one leaves the set.
+    const coord::Timeline<Transaction>& timeline = place->second.timeline;
+    if (!timeline.settled()) continue;
+    const Transaction& open = *timeline.latest();
+    if (has_timed_out(open, moment.wall)) {
+      step.output.notes.push_back(transaction_text(place->first) +
+                                  " is aborted: it has been open for longer than its "
+                                  "transaction.timeout.ms, " +
+                                  std::to_string(open.timeout.count()));
+      write(step, place, fenced(open, {.wall = moment.wall, .feature_level = feature_level_}));
+      changes_.back().times_out = true;
+    } else {
+      advance(step, place);
+    }
+    if (!timeline.settled()) bytes += record_bytes(place->first, *timeline.latest());
+  }
+}
+
+void TransactionCoordinator::expire_ids(Step& step) {
+  const coord::Moment& moment = step.moment;
+  const base::Milliseconds64 age = settings_.id_expiration - base::Milliseconds64(1);
+  Place place = entries_.lower_bound(expire_from_);
+  std::size_t bytes = 0;
+  for (std::size_t seen = 0; place != entries_.end(); ++place, ++seen) {
+    if (seen == kIdsInTickMax || bytes >= kTickBytesMax) {
+      expire_from_ = place->first;
+      return;
+    }
+    if (!place->second.timeline.settled()) continue;
+    const Transaction& last = *place->second.timeline.latest();
+    if (last.open() || !older_than(last.updated, age, moment.wall)) continue;
+    bytes += record_bytes(place->first, last);
+    write(step, place, std::nullopt);
+  }
+  expire_from_ = {};
+  expire_at_ = entries_.empty() ? base::kNever : moment.now + settings_.expiration_check_interval;
+}
+
+const Transaction* TransactionCoordinator::find(const base::TransactionalId& id) const {
+  const auto place = entries_.find(id);
+  return place == entries_.end() ? nullptr : place->second.timeline.committed();
+}
+
+void TransactionCoordinator::for_each(const Visit& visit) const {
+  for (const auto& [id, entry] : entries_) {
+    if (const Transaction* transaction = entry.timeline.committed()) visit(id, *transaction);
+  }
+}
+
+}  // namespace moldau::txn
