@@ -40,7 +40,7 @@ add_test_binary(moldau_test TIER unit
 # Rules of `check`, and what else turns text into values.
 add_test_binary(moldau_rules_test TIER unit
   SOURCES common/profiles_test.cc common/profiles.cc cluster/samples_test.cc cluster/samples.cc
-    common/units_test.cc common/units.cc
+    common/units_test.cc common/units.cc admin/acl_words_test.cc admin/acl_words.cc
     check/settings_rules_test.cc check/settings_rules.cc check/file_rules.cc check/finding.cc
     check/cluster_rules_test.cc check/cluster_rules.cc check/topic_rules.cc
     cluster/cluster_facts.cc common/output.cc common/text_escape.cc

@@ -20,6 +20,7 @@ void add_log(CLI::App& app, Action& action);
 void add_group(CLI::App& app, Action& action);
 void add_config(CLI::App& app, Action& action);
 void add_quota(CLI::App& app, Action& action);
+void add_acl(CLI::App& app, Action& action);
 void add_cluster(CLI::App& app, Action& action);
 void add_quorum(CLI::App& app, Action& action);
 void add_metrics(CLI::App& app, Action& action);

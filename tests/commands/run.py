@@ -19,6 +19,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import acls
 import data
 import habits
 import health
@@ -479,7 +480,7 @@ def dump(commands):
 CHECKS = (first_steps, topics, keys_headers_partitions, where_to_begin, groups, codecs, acks,
           names_behind_options, usage,
           mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS, *habits.CHECKS,
-          *settings.CHECKS, benchmark, storage, raw_frames,
+          *settings.CHECKS, *acls.CHECKS, benchmark, storage, raw_frames,
           killed_before_a_commit, killed_while_a_group_is_watched, killed_while_producing,
           killed_with_disk_workers_on_three_loops, listeners, dump)
 

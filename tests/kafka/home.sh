@@ -24,6 +24,7 @@ tool_classes=(
   configs=kafka.admin.ConfigCommand
   console-producer=org.apache.kafka.tools.ConsoleProducer
   console-consumer=org.apache.kafka.tools.consumer.ConsoleConsumer
+  acls=org.apache.kafka.tools.AclCommand
   broker-api-versions=org.apache.kafka.tools.BrokerApiVersionsCommand
   consumer-groups=org.apache.kafka.tools.consumer.group.ConsumerGroupCommand
   client-metrics=org.apache.kafka.tools.ClientMetricsCommand

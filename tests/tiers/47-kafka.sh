@@ -38,6 +38,7 @@ start differential tests/kafka/differential/run.py "$MOLDAU" build/release/diffe
 # Whether each row gives figures, not which: two seconds a row, beside the others.
 start bench-smoke tests/bench/smoke.py "$MOLDAU" "$LOGS" "${choice[@]}"
 start tools tests/kafka/tools/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
+start refusals tests/kafka/refusals/run.py "$MOLDAU" "$newest" "$home" "$LOGS"
 start commands tests/commands/on_kafka.py "$LOGS" "$newest"
 start cleaners tests/kafka/directory/cleaners.py "$MOLDAU" "$newest" "$LOGS" --seed 6
 start fresh tests/kafka/directory/fresh.py "$MOLDAU" "$home" "$LOGS"

@@ -16,16 +16,22 @@
 #include "wire/fields/alter_partition_reassignments_response.h"
 #include "wire/fields/alter_replica_log_dirs_request.h"
 #include "wire/fields/alter_replica_log_dirs_response.h"
+#include "wire/fields/create_acls_request.h"
+#include "wire/fields/create_acls_response.h"
 #include "wire/fields/create_partitions_request.h"
 #include "wire/fields/create_partitions_response.h"
 #include "wire/fields/create_topics_request.h"
 #include "wire/fields/create_topics_response.h"
+#include "wire/fields/delete_acls_request.h"
+#include "wire/fields/delete_acls_response.h"
 #include "wire/fields/delete_groups_request.h"
 #include "wire/fields/delete_groups_response.h"
 #include "wire/fields/delete_records_request.h"
 #include "wire/fields/delete_records_response.h"
 #include "wire/fields/delete_topics_request.h"
 #include "wire/fields/delete_topics_response.h"
+#include "wire/fields/describe_acls_request.h"
+#include "wire/fields/describe_acls_response.h"
 #include "wire/fields/describe_client_quotas_request.h"
 #include "wire/fields/describe_client_quotas_response.h"
 #include "wire/fields/describe_cluster_request.h"
@@ -150,6 +156,29 @@ rt::Task<> ask_of_cluster(World& world) {
   remove.voter_id = add.voter_id;
   remove.voter_directory_id = add.voter_directory_id;
   co_await ask_each<wire::RemoveRaftVoterResponse>(world, remove);
+}
+
+// Neither broker has an authorizer; ../refusals asks those that have one.
+rt::Task<> ask_of_acls(World* world) {
+  constexpr std::int8_t kAny = 1;
+  constexpr std::int8_t kRead = 3;
+  constexpr std::int8_t kAllow = 3;
+  wire::CreateAclsRequest create;
+  auto& acl = create.creations.emplace_back();
+  acl.resource_type = kTopicResource;
+  acl.resource_name = "topic";
+  acl.principal = "User:somebody";
+  acl.host = "*";
+  acl.operation = kRead;
+  acl.permission_type = kAllow;
+  co_await ask_each<wire::CreateAclsResponse>(*world, create);
+  wire::DescribeAclsRequest describe;
+  describe.resource_type_filter = describe.operation = describe.permission_type = kAny;
+  co_await ask_each<wire::DescribeAclsResponse>(*world, describe);
+  wire::DeleteAclsRequest remove;
+  auto& filter = remove.filters.emplace_back();
+  filter.resource_type_filter = filter.operation = filter.permission_type = kAny;
+  co_await ask_each<wire::DeleteAclsResponse>(*world, remove);
 }
 
 // With one broker nothing can move: a cancel, the same replica, and each kind of mistake.
@@ -416,6 +445,7 @@ rt::Task<> ask_of_members(World& world) {
 rt::Task<> ask_unasked(World& world) {
   if (world.both.unasked().empty()) co_return;
   co_await ask_of_cluster(world);
+  co_await ask_of_acls(&world);
   const Topic topic = co_await make_topic(world);
   co_await ask_of_topics(world, topic);
   co_await ask_of_records(world, topic);

@@ -10,17 +10,19 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.quota.ClientQuotaAlteration;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
 import org.apache.kafka.common.quota.ClientQuotaFilterComponent;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * Runs Kafka's command-line tools one after the other in one process, since most of a tool's time
- * is the start of its JVM: Tools BOOTSTRAP. Each line of the input is {"class", "arguments",
- * "input"}; a line of the output is {"out", "err", "status"}.
+ * is the start of its JVM: Tools BOOTSTRAP [CLIENT_PROPERTIES]. Each line of the input is {"class",
+ * "arguments", "input"}; a line of the output is {"out", "err", "status"}.
  */
 public final class Tools {
   /** Stands for the end of the process: an Error, since most tools catch exceptions. */
@@ -133,7 +135,9 @@ public final class Tools {
     });
     Exit.setShutdownHookAdder((name, hook) -> tools.hooks.add(hook));
     ObjectMapper json = new ObjectMapper();
-    try (Admin admin = Admin.create(Map.of("bootstrap.servers", arguments[0]))) {
+    Properties settings = arguments.length > 1 ? Utils.loadProps(arguments[1]) : new Properties();
+    settings.put("bootstrap.servers", arguments[0]);
+    try (Admin admin = Admin.create(settings)) {
       for (String line = commands.readLine(); line != null; line = commands.readLine()) {
         tools.settle(admin);
         answers.println(json.writeValueAsString(tools.run(json.readTree(line))));

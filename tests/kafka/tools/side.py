@@ -17,7 +17,7 @@ class ToolError(RuntimeError):
 
 
 class Side:
-    def __init__(self, broker, home, classes):
+    def __init__(self, broker, home, classes, *client_properties):
         self.home, self.data = home, broker.folder / "data"
         self.work = broker.folder / "work"
         self.work.mkdir()
@@ -30,7 +30,8 @@ class Side:
         self.ports = {str(broker.port): "PORT", str(broker.port + 1): "PORT"}
         self.beside = None  # a tool in a process of its own
         self.tools = subprocess.Popen(
-            self.java(f"{classes}:{home}/libs/*", "Tools", self.names["{broker}"]),
+            self.java(f"{classes}:{home}/libs/*", "Tools", self.names["{broker}"],
+                      *client_properties),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def java(self, path, *words):

@@ -1,0 +1,432 @@
+// moldau acl list|allow|deny|remove|explain: who may do what. `explain` decides with the code of a
+// node, over the ACLs and the settings that the cluster tells.
+#include <algorithm>
+#include <iostream>
+#include <memory>
+#include <set>
+
+#include "client/settings_admin.h"
+#include "cmd/moldau/admin/acl_words.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "config/access_settings.h"
+#include "metadata/acl_set.h"
+#include "wire/create_acls_request.h"
+#include "wire/create_acls_response.h"
+#include "wire/delete_acls_request.h"
+#include "wire/delete_acls_response.h"
+#include "wire/describe_acls_request.h"
+#include "wire/describe_acls_response.h"
+
+namespace moldau::cmd {
+namespace {
+
+using metadata::Acl;
+using metadata::AclFilter;
+using metadata::AclPermission;
+using Acls = std::set<Acl>;
+
+struct AclOptions {
+  ClientOptions client;
+  AclWords words;
+  std::string resource;  // of list and explain
+  std::string address;   // of explain
+  AclPermission permission = AclPermission::kAny;
+  bool dry_run = false;
+};
+
+int wrong_acl_words(const std::string& why) {
+  print_error(why);
+  return kExitUsage;
+}
+
+client::ClientError acl_refusal(const std::string& what, wire::ErrorCode code,
+                                const std::optional<std::string>& message) {
+  std::string why = message.value_or("");
+  if (code == wire::ErrorCode::kSecurityDisabled) {
+    why =
+        "the cluster has no ACLs, so every client may do everything; start each node with "
+        "authorizer.class.name=" +
+        std::string(config::kStandardAuthorizer);
+  } else if (code == wire::ErrorCode::kClusterAuthorizationFailed) {
+    why = "reading ACLs needs describe on the cluster, and changing them needs alter";
+  }
+  return client::fail(code, what + ": " + why + (why.empty() ? "(" : " (") + to_string(code) + ")")
+      .error();
+}
+
+template <class Message>
+Message acl_filter_message(const AclFilter& filter) {
+  Message message;
+  message.resource_type_filter = static_cast<std::int8_t>(filter.type);
+  message.pattern_type_filter = static_cast<std::int8_t>(filter.pattern);
+  message.resource_name_filter = filter.name;
+  message.principal_filter = filter.principal;
+  message.host_filter = filter.host;
+  message.operation = static_cast<std::int8_t>(filter.operation);
+  message.permission_type = static_cast<std::int8_t>(filter.permission);
+  return message;
+}
+
+rt::Task<client::ClientResult<Acls>> read_acls(client::Cluster* cluster,
+                                               std::vector<AclFilter> filters) {
+  Acls acls;
+  for (const AclFilter& filter : filters) {
+    const auto response = CO_TRY(co_await cluster->call_any<wire::DescribeAclsResponse>(
+        acl_filter_message<wire::DescribeAclsRequest>(filter), cluster->default_deadline()));
+    if (response.error_code != wire::ErrorCode::kNone) {
+      co_return std::unexpected(
+          acl_refusal("cannot read the ACLs", response.error_code, response.error_message));
+    }
+    for (const auto& resource : response.resources) {
+      for (const auto& acl : resource.acls) {
+        acls.insert(
+            {.target = {metadata::AclResource{resource.resource_type},
+                        metadata::AclPattern{resource.pattern_type}, resource.resource_name},
+             .entry = {acl.principal, acl.host, metadata::AclOperation{acl.operation},
+                       AclPermission{acl.permission_type}}});
+      }
+    }
+  }
+  co_return acls;
+}
+
+boost::json::object acl_document(const Acl& acl) {
+  return {{"permission", name_of(acl.entry.permission)},
+          {"principal", acl.entry.principal},
+          {"operation", name_of(acl.entry.operation)},
+          {"type", name_of(acl.target.type)},
+          {"pattern", name_of(acl.target.pattern)},
+          {"name", acl.target.name},
+          {"host", acl.entry.host}};
+}
+
+void report_acls(const Acls& acls, const AclOptions& options, std::string_view verb) {
+  boost::json::array documents;
+  for (const Acl& acl : acls) {
+    boost::json::object document = acl_document(acl);
+    document["done"] = !options.dry_run;
+    documents.push_back(std::move(document));
+    if (!options.client.json) std::cout << verb << ": " << printable(to_text(acl)) << "\n";
+  }
+  if (options.client.json) print_json(documents);
+}
+
+// The ACLs that apply to a name; of a prefix or "*", those that are written so.
+AclFilter acls_about(const metadata::AclTarget& target) {
+  AclFilter filter;
+  filter.type = target.type;
+  filter.name = target.name;
+  const bool plain = target.pattern == metadata::AclPattern::kLiteral;
+  filter.pattern = plain ? metadata::AclPattern::kMatch : target.pattern;
+  return filter;
+}
+
+rt::Task<int> list_acls(client::Cluster* cluster, const AclOptions* options) {
+  AclFilter filter;
+  if (!options->resource.empty()) {
+    const auto target = acl_target_of(options->resource, options->words.literal);
+    if (!target) co_return wrong_acl_words(target.error());
+    filter = acls_about(*target);
+  }
+  std::vector<AclFilter> filters{filter};
+  if (!options->words.principal.empty()) {
+    const auto principal = acl_principal_of(options->words.principal);
+    if (!principal) co_return wrong_acl_words(principal.error());
+    filters[0].principal = *principal;
+    filters.emplace_back(filter).principal = metadata::kAclEveryone;
+  }
+  const auto acls = co_await read_acls(cluster, std::move(filters));
+  if (!acls) co_return failed(acls.error());
+  Table table({"RESOURCE", "PERMISSION", "PRINCIPAL", "OPERATION", "HOST"});
+  boost::json::array documents;
+  for (const auto& [target, entry] : *acls) {
+    table.add({to_text(target), std::string(name_of(entry.permission)), entry.principal,
+               std::string(name_of(entry.operation)), entry.host});
+    documents.push_back(acl_document({target, entry}));
+  }
+  if (options->client.json) {
+    print_json(documents);
+  } else if (acls->empty()) {
+    std::cout << "No such ACLs: `moldau acl allow alice read topic:orders` adds one.\n";
+  } else {
+    table.print();
+  }
+  co_return kExitDone;
+}
+
+rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
+  const auto wanted = acls_of(options->words, options->permission);
+  if (!wanted) co_return wrong_acl_words(wanted.error());
+  if (options->dry_run) {
+    report_acls({wanted->begin(), wanted->end()}, *options, "would add");
+    co_return kExitDone;
+  }
+  wire::CreateAclsRequest request;
+  for (const auto& [target, entry] : *wanted) {
+    auto& creation = request.creations.emplace_back();
+    creation.resource_type = static_cast<std::int8_t>(target.type);
+    creation.resource_pattern_type = static_cast<std::int8_t>(target.pattern);
+    creation.resource_name = target.name;
+    creation.principal = entry.principal;
+    creation.host = entry.host;
+    creation.operation = static_cast<std::int8_t>(entry.operation);
+    creation.permission_type = static_cast<std::int8_t>(entry.permission);
+  }
+  const auto response = co_await cluster->call_any<wire::CreateAclsResponse>(
+      std::move(request), cluster->default_deadline());
+  if (!response) co_return failed(response.error());
+  Acls added;
+  int status = response->results.size() == wanted->size() ? kExitDone : kExitFailed;
+  for (std::size_t i = 0; i < std::min(wanted->size(), response->results.size()); ++i) {
+    const auto& result = response->results[i];
+    if (result.error_code == wire::ErrorCode::kNone) {
+      added.insert((*wanted)[i]);
+    } else {
+      status = failed(acl_refusal("cannot add \"" + to_text((*wanted)[i]) + "\"", result.error_code,
+                                  result.error_message));
+    }
+  }
+  report_acls(added, *options, "added");
+  co_return status;
+}
+
+rt::Task<int> remove_acls(client::Cluster* cluster, const AclOptions* options) {
+  const auto filters = acl_filters_of(options->words, options->permission);
+  if (!filters) co_return wrong_acl_words(filters.error());
+  Acls gone;
+  int status = kExitDone;
+  if (options->dry_run) {
+    auto found = co_await read_acls(cluster, *filters);
+    if (!found) co_return failed(found.error());
+    gone = std::move(*found);
+  } else {
+    wire::DeleteAclsRequest request;
+    for (const AclFilter& filter : *filters) {
+      request.filters.push_back(
+          acl_filter_message<wire::DeleteAclsRequest::DeleteAclsFilter>(filter));
+    }
+    const auto response = co_await cluster->call_any<wire::DeleteAclsResponse>(
+        std::move(request), cluster->default_deadline());
+    if (!response) co_return failed(response.error());
+    const auto is_done = [&status](const auto& result) {
+      if (result.error_code == wire::ErrorCode::kNone) return true;
+      status = failed(acl_refusal("cannot remove ACLs", result.error_code, result.error_message));
+      return false;
+    };
+    for (const auto& result : response->filter_results) {
+      if (!is_done(result)) continue;
+      for (const auto& match : result.matching_acls) {
+        if (is_done(match)) gone.insert(metadata::acl_of(match));
+      }
+    }
+  }
+  report_acls(gone, *options, options->dry_run ? "would remove" : "removed");
+  if (!gone.empty() || status != kExitDone) co_return status;
+  // Who takes a right away must not believe that it is gone.
+  print_error("no ACL is written like that; `moldau acl list --principal NAME` shows what applies");
+  co_return kExitFailed;
+}
+
+// What decides beside the ACLs.
+struct AclSettings {
+  std::vector<std::string> super_users;
+  bool open_without_acls = false;
+  std::vector<std::string> notes;  // about what could not be read
+};
+
+rt::Task<AclSettings> read_acl_settings(client::Cluster* cluster) {
+  AclSettings read;
+  client::ClientResult<client::SettingsAdmin::Settings> settings =
+      client::fail(client::ClientErrorKind::kConnection, "the cluster names no broker");
+  const auto known = co_await cluster->refresh(std::nullopt, cluster->default_deadline());
+  if (known && !known->brokers.empty()) {
+    settings = co_await client::SettingsAdmin(*cluster).describe_one(
+        client::ConfigResource::kBroker, std::to_string(known->brokers[0].node_id.value()));
+  }
+  if (!settings) {
+    read.notes.push_back("super.users and allow.everyone.if.no.acl.found count as not set: " +
+                         settings.error().message);
+    co_return read;
+  }
+  for (const auto& setting : settings->configs) {
+    const bool of_users = setting.name == "super.users";
+    if (!of_users && setting.name != "allow.everyone.if.no.acl.found") continue;
+    if (!setting.value) {
+      read.notes.push_back(setting.name + " counts as not set: the broker hides its value");
+    } else if (of_users) {
+      read.super_users = config::parse_super_users(*setting.value);
+    } else {
+      read.open_without_acls = CLI::detail::to_lower(*setting.value) == "true";
+    }
+  }
+  co_return read;
+}
+
+struct AclAsked {
+  std::string principal;
+  metadata::AclOperation operation = metadata::AclOperation::kAll;
+  metadata::AclTarget target;
+};
+
+std::expected<AclAsked, std::string> acl_asked_by(const AclOptions& options) {
+  AclAsked asked;
+  asked.principal = TRY(acl_principal_of(options.words.principal));
+  asked.operation = TRY(acl_operation_of(options.words.operations));
+  asked.target = TRY(acl_target_of(options.resource, true));
+  TRY(check_acl_pair(asked.operation, asked.target.type));
+  if (asked.operation == metadata::AclOperation::kAll) {
+    return std::unexpected("no request asks for all: name one operation, such as read");
+  }
+  const std::string& address = options.address;
+  if (!address.empty() &&
+      (!metadata::is_acl_host(address) || address.contains('/') || address == "*")) {
+    return std::unexpected("--host " + address + " is not one address, such as 10.0.0.7");
+  }
+  return asked;
+}
+
+rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
+  const auto asked = acl_asked_by(*options);
+  if (!asked) co_return wrong_acl_words(asked.error());
+  std::vector<AclFilter> filters{acls_about(asked->target)};
+  const auto acls = co_await read_acls(cluster, std::move(filters));
+  if (!acls) co_return failed(acls.error());
+  AclSettings settings = co_await read_acl_settings(cluster);
+  metadata::AclSet set;
+  std::set<std::string> hosts;
+  for (const Acl& acl : *acls) {
+    set.add(acl, {});
+    if (options->address.empty()) hosts.insert(acl.entry.host);
+  }
+  const auto decide_from = [&](std::string_view address) {
+    return set.decide(
+        {.super_users = settings.super_users, .open_without_acls = settings.open_without_acls},
+        {asked->principal, address, asked->operation, asked->target.type, asked->target.name});
+  };
+  const metadata::AclDecision decision = decide_from(options->address);
+  for (const std::string& host : hosts) {
+    const metadata::AclDecision there = decide_from(host);
+    if (there.allowed == decision.allowed) continue;
+    settings.notes.push_back("from " + host + " it is " + (there.allowed ? "allowed" : "denied") +
+                             " by " + there.why());
+  }
+  if (options->client.json) {
+    boost::json::value rule;
+    if (decision.entry != nullptr) rule = acl_document({*decision.target, *decision.entry});
+    print_json(boost::json::object{
+        {"allowed", decision.allowed},
+        {"reason", decision.why()},
+        {"rule", rule},
+        {"notes", boost::json::array(settings.notes.begin(), settings.notes.end())}});
+  } else {
+    std::cout << (decision.allowed ? coloured("allowed", Colour::kGreen)
+                                   : coloured("denied", Colour::kRed))
+              << (decision.entry != nullptr ? " by " : ": ") << printable(decision.why()) << "\n";
+    for (const std::string& note : settings.notes) std::cout << "note: " << printable(note) << "\n";
+  }
+  co_return decision.allowed ? kExitDone : kExitFailed;
+}
+
+template <rt::Task<int> (*kTask)(client::Cluster*, const AclOptions*)>
+[[clang::coro_wrapper]] rt::Task<int> acl_task(client::Cluster& cluster,
+                                               const AclOptions& options) {
+  return kTask(&cluster, &options);
+}
+
+void add_acl_words(CLI::App& command, AclOptions& options, const std::string& any) {
+  AclWords& words = options.words;
+  command.add_option("principal", words.principal, "alice or User:alice; '*' is everybody" + any)
+      ->required();
+  command
+      .add_option("operations", words.operations,
+                  "read, write, create, delete, alter, describe, describe-configs, alter-configs, "
+                  "all, ...; several with commas" +
+                      any)
+      ->required();
+  command
+      .add_option("resource", words.resources,
+                  "topic:NAME, group:NAME, transactional-id:NAME, cluster; NAME may be a prefix "
+                  "with a star behind it, or a star" +
+                      any)
+      ->required();
+  command.add_option("--host", words.hosts, "Only for clients at this address; may be repeated")
+      ->allow_extra_args(false);
+  command.add_flag("--literal", words.literal, "A star in a name is part of the name");
+  command.add_flag("--dry-run", options.dry_run, "Only say what would change");
+}
+
+void add_acl_changes(CLI::App& acl, Action& action) {
+  auto allowed = std::make_shared<AclOptions>();
+  allowed->permission = AclPermission::kAllow;
+  CLI::App* command =
+      add_client_command(acl, "allow", "Add ACLs that allow", allowed, &acl_task<add_acls>, action);
+  add_acl_words(*command, *allowed, "");
+  command->footer(
+      "Examples:\n"
+      "  moldau acl allow alice write topic:orders\n"
+      "  moldau acl allow bob read 'topic:orders-*' group:billing");
+
+  auto denied = std::make_shared<AclOptions>();
+  denied->permission = AclPermission::kDeny;
+  command = add_client_command(acl, "deny", "Add ACLs that deny; they win over those that allow",
+                               denied, &acl_task<add_acls>, action);
+  add_acl_words(*command, *denied, "");
+  command->footer("Example:\n  moldau acl deny '*' all topic:orders-eu --host 10.0.0.7");
+
+  auto gone = std::make_shared<AclOptions>();
+  command = add_client_command(acl, "remove", "Remove the ACLs that are written like this", gone,
+                               &acl_task<remove_acls>, action);
+  add_acl_words(*command, *gone, "; or any");
+  AclOptions* options = gone.get();
+  CLI::Option* allowing = command->add_flag_callback(
+      "--allow", [options] { options->permission = AclPermission::kAllow; },
+      "Only ACLs that allow");
+  command
+      ->add_flag_callback(
+          "--deny", [options] { options->permission = AclPermission::kDeny; },
+          "Only ACLs that deny")
+      ->excludes(allowing);
+  command->footer(
+      "Examples:\n"
+      "  moldau acl remove alice write topic:orders\n"
+      "  moldau acl remove bob any any --allow --dry-run");
+}
+
+}  // namespace
+
+void add_acl(CLI::App& app, Action& action) {
+  CLI::App* acl = app.add_subcommand("acl", "Who may do what");
+  acl->require_subcommand(1);
+  acl->footer(
+      "Examples:\n"
+      "  moldau acl allow alice write topic:orders\n"
+      "  moldau acl list\n"
+      "  moldau acl explain alice read topic:orders");
+
+  auto listed = std::make_shared<AclOptions>();
+  CLI::App* command =
+      add_client_command(*acl, "list", "Show ACLs", listed, &acl_task<list_acls>, action);
+  command->add_option("resource", listed->resource, "Only those that apply to it: topic:orders");
+  command->add_option("--principal", listed->words.principal, "Only those that apply to this one");
+  command->add_flag("--literal", listed->words.literal, "A star in a name is part of the name");
+  command->footer("Examples:\n  moldau acl list topic:orders\n  moldau acl list --principal alice");
+
+  add_acl_changes(*acl, action);
+
+  auto asked = std::make_shared<AclOptions>();
+  command = add_client_command(*acl, "explain",
+                               "Name the rule that allows or denies something; 1 when it is denied",
+                               asked, &acl_task<explain_acl>, action);
+  command->add_option("principal", asked->words.principal, "alice or User:alice")->required();
+  command->add_option("operation", asked->words.operations, "read, write, describe, ...")
+      ->required();
+  command->add_option("resource", asked->resource, "topic:NAME, group:NAME, cluster, ...")
+      ->required();
+  command->add_option("--host", asked->address,
+                      "The client's address (default: one that no ACL names)");
+  command->footer("Example:\n  moldau acl explain alice read topic:orders --host 10.0.0.7");
+}
+
+}  // namespace moldau::cmd

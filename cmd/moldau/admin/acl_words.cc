@@ -1,0 +1,175 @@
+// Reads the words of `moldau acl`. What could never match a request is refused: a denial that
+// matches nothing looks like protection.
+#include "cmd/moldau/admin/acl_words.h"
+
+#include <algorithm>
+#include <cctype>
+#include <optional>
+
+#include "base/result.h"
+
+namespace moldau::cmd {
+namespace {
+
+using metadata::AclOperation;
+using metadata::AclResource;
+
+constexpr std::string_view kAnyAclWord = "any";
+
+std::vector<AclOperation> acl_operations_on(AclResource type) {
+  using enum AclOperation;
+  switch (type) {
+    case AclResource::kTopic:
+      return {kRead, kWrite, kCreate, kDelete, kAlter, kDescribe, kDescribeConfigs, kAlterConfigs};
+    case AclResource::kGroup:
+      return {kRead, kDelete, kDescribe, kDescribeConfigs, kAlterConfigs};
+    case AclResource::kCluster:
+      return {kCreate,        kDelete,          kAlter,        kDescribe,
+              kClusterAction, kDescribeConfigs, kAlterConfigs, kIdempotentWrite};
+    case AclResource::kTransactionalId:
+      return {kWrite, kDescribe, kTwoPhaseCommit};
+    case AclResource::kDelegationToken:
+      return {kDescribe};
+    case AclResource::kUser:
+      return {kCreateTokens, kDescribeTokens};
+    case AclResource::kAny:
+      break;
+  }
+  return {};
+}
+
+std::expected<std::vector<AclOperation>, std::string> acl_operations_of(std::string_view words) {
+  std::vector<AclOperation> operations;
+  for (;;) {
+    const std::size_t comma = words.find(',');
+    const std::string_view word = words.substr(0, comma);
+    operations.push_back(word == kAnyAclWord ? AclOperation::kAny : TRY(acl_operation_of(word)));
+    if (comma == std::string_view::npos) return operations;
+    words.remove_prefix(comma + 1);
+  }
+}
+
+}  // namespace
+
+std::expected<std::string, std::string> acl_principal_of(std::string_view word) {
+  const std::size_t colon = word.find(':');
+  if (word.empty() || colon == 0 || colon == word.size() - 1) {
+    return std::unexpected("\"" + std::string(word) +
+                           "\" is no principal: write alice or User:alice");
+  }
+  if (colon == std::string_view::npos) return "User:" + std::string(word);
+  const std::string_view type = word.substr(0, colon);
+  const auto lower = [](unsigned char c) { return std::tolower(c); };
+  if (type != "User" && std::ranges::equal(type, std::string_view("user"), {}, lower, lower)) {
+    return std::unexpected(std::string(word) + " is nobody: write User" +
+                           std::string(word.substr(colon)));
+  }
+  return std::string(word);
+}
+
+std::expected<AclOperation, std::string> acl_operation_of(std::string_view word) {
+  const auto operation = metadata::acl_operation_named(word);
+  if (operation && *operation != AclOperation::kAny) return *operation;
+  std::string names;
+  for (int number = static_cast<int>(AclOperation::kAll);; ++number) {
+    const std::string_view name = name_of(static_cast<AclOperation>(number));
+    if (name.empty()) break;
+    names += (names.empty() ? "" : ", ") + std::string(name);
+  }
+  return std::unexpected("\"" + std::string(word) + "\" is no operation; they are " + names);
+}
+
+std::expected<metadata::AclTarget, std::string> acl_target_of(std::string_view word, bool literal) {
+  const std::size_t colon = word.find(':');
+  const auto type = metadata::acl_resource_named(word.substr(0, colon));
+  std::string_view name = colon == std::string_view::npos ? "" : word.substr(colon + 1);
+  if (type == AclResource::kCluster && name.empty()) name = metadata::kAclCluster;
+  if (!type || *type == AclResource::kAny || name.empty() ||
+      (*type == AclResource::kCluster && name != metadata::kAclCluster)) {
+    return std::unexpected("\"" + std::string(word) +
+                           "\" is no resource: write topic:NAME, group:NAME, cluster, "
+                           "transactional-id:NAME, delegation-token:ID or user:PRINCIPAL");
+  }
+  const bool prefixed = !literal && name.size() > 1 && name.ends_with('*');
+  if (prefixed) name.remove_suffix(1);
+  if (!literal && name.contains('*') && (prefixed || name.size() > 1)) {
+    return std::unexpected(std::string(word) +
+                           ": a star may only end a name, which makes it a prefix; with --literal "
+                           "it is part of the name");
+  }
+  return metadata::AclTarget{
+      .type = *type,
+      .pattern = prefixed ? metadata::AclPattern::kPrefixed : metadata::AclPattern::kLiteral,
+      .name = std::string(name)};
+}
+
+std::expected<void, std::string> check_acl_pair(AclOperation operation, AclResource type) {
+  const std::vector<AclOperation> known = acl_operations_on(type);
+  if (operation == AclOperation::kAll || std::ranges::count(known, operation) > 0) return {};
+  std::string names;
+  for (const AclOperation each : known) names += std::string(name_of(each)) + ", ";
+  return std::unexpected(std::string(name_of(operation)) + " means nothing for a " +
+                         std::string(name_of(type)) + "; its operations are " + names + "all");
+}
+
+std::expected<std::vector<metadata::Acl>, std::string> acls_of(const AclWords& words,
+                                                               metadata::AclPermission permission) {
+  const std::vector<AclOperation> operations = TRY(acl_operations_of(words.operations));
+  if (words.principal == kAnyAclWord || std::ranges::count(operations, AclOperation::kAny) > 0) {
+    return std::unexpected(
+        "\"any\" only selects ACLs: everybody is '*', and each operation is all");
+  }
+  const std::string principal = TRY(acl_principal_of(words.principal));
+  std::vector<std::string> hosts = words.hosts;
+  if (hosts.empty()) hosts.emplace_back(metadata::kAclWildcard);
+  for (const std::string& host : hosts) {
+    if (metadata::is_acl_host(host)) continue;
+    return std::unexpected("--host " + host +
+                           ": brokers compare addresses and look up no names; write 10.0.0.7");
+  }
+  std::vector<metadata::Acl> acls;
+  std::vector<AclOperation> unused = operations;
+  for (const std::string& resource : words.resources) {
+    const metadata::AclTarget target = TRY(acl_target_of(resource, words.literal));
+    const std::size_t before = acls.size();
+    for (const AclOperation operation : operations) {
+      if (!check_acl_pair(operation, target.type)) continue;
+      std::erase(unused, operation);
+      for (const std::string& host : hosts) {
+        acls.push_back({.target = target, .entry = {principal, host, operation, permission}});
+      }
+    }
+    if (acls.size() == before) TRY(check_acl_pair(operations.front(), target.type));
+  }
+  if (!unused.empty() && !acls.empty()) TRY(check_acl_pair(unused[0], acls[0].target.type));
+  return acls;
+}
+
+std::expected<std::vector<metadata::AclFilter>, std::string> acl_filters_of(
+    const AclWords& words, metadata::AclPermission permission) {
+  const std::vector<AclOperation> operations = TRY(acl_operations_of(words.operations));
+  std::vector<std::optional<std::string>> hosts(words.hosts.begin(), words.hosts.end());
+  if (hosts.empty()) hosts.emplace_back();
+  std::vector<metadata::AclFilter> filters;
+  for (const std::string& resource : words.resources) {
+    metadata::AclFilter filter;
+    filter.permission = permission;
+    if (words.principal != kAnyAclWord) filter.principal = TRY(acl_principal_of(words.principal));
+    if (resource != kAnyAclWord) {
+      const metadata::AclTarget target = TRY(acl_target_of(resource, words.literal));
+      filter.type = target.type;
+      filter.pattern = target.pattern;
+      filter.name = target.name;
+    }
+    for (const AclOperation operation : operations) {
+      filter.operation = operation;
+      for (const auto& host : hosts) {
+        filter.host = host;
+        filters.push_back(filter);
+      }
+    }
+  }
+  return filters;
+}
+
+}  // namespace moldau::cmd
