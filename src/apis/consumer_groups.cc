@@ -76,7 +76,7 @@ std::string_view why_no_consumer_protocol(const ApiContext& shard) {
     return "The consumer protocol is turned off. Add consumer to "
            "group.coordinator.rebalance.protocols and restart the node.";
   }
-  if (shard.image()->feature_level("group.version") < 1) {
+  if (shard.image()->feature_level(metadata::kGroupFeature) < 1) {
     return "The consumer protocol is turned off. Raise the cluster's feature group.version to 1.";
   }
   return {};

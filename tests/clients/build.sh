@@ -13,6 +13,7 @@ mkdir -p "$out/java"
 "$home/bin/javac.sh" -d "$out/java" java/*.java
 (cd go && go build -mod=readonly -o "$out/go-client" . &&
   go build -mod=readonly -o "$out/go-matrix" ./matrix)
+(cd go && go build -mod=readonly -o "$out/go-members" ./members)
 
 # made_from FOLDER FILE...: whether a folder was finished from these files as they are now.
 made_from() { cat "${@:2}" | cmp --silent - "$1/made-from"; }

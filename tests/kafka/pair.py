@@ -16,7 +16,7 @@ import ports  # noqa: E402
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"  # start.sh's
 RELEASE = "4.3"  # the metadata.version that Moldau formats
 # What Moldau does not serve yet is switched off in Apache Kafka too.
-LATER_FEATURES = ["group", "share", "streams", "transaction"]
+LATER_FEATURES = ["share", "streams", "transaction"]
 # Instead of brief.jvm's plain logger: tools change a broker's loggers, and print through theirs.
 WHOLE_LOG4J = "-Dlog4j.provider=org.apache.logging.log4j.core.impl.Log4jProvider"
 READY_SECONDS_MAX = 60
@@ -27,6 +27,8 @@ STOP_SECONDS_MAX = 20
 PROPERTIES = [
     "auto.create.topics.enable=false",
     "controller.quorum.append.linger.ms=0",
+    "group.consumer.assignment.interval.ms=0",
+    "group.consumer.assignor.offload.enable=false",
     "group.initial.rebalance.delay.ms=0",
     "log.retention.ms=-1",
     "offsets.topic.num.partitions=3",

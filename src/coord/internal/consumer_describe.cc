@@ -44,7 +44,11 @@ void describe_consumers(const Shard& shard, const ConsumerGroup& group,
     one.client_host = subscription.client_host;
     one.subscribed_topic_names = subscription.subscribed_topic_names;
     one.subscribed_topic_regex = subscription.subscribed_topic_regex;
-    one.assignment = named_assignment(places_of(member.current().assigned), *shard.image);
+    // What it is to give up is still its own.
+    Places held = places_of(member.current().assigned);
+    for (const Holding& holding : member.current().revoking) held.push_back(holding.place);
+    normalize(held);
+    one.assignment = named_assignment(held, *shard.image);
     one.target_assignment = named_assignment(member.target(), *shard.image);
     one.member_type = member.classic() == nullptr ? 1 : 0;
   }

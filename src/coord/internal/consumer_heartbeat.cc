@@ -82,7 +82,7 @@ OrGroupError<void> check_beat(const Shard& shard, const Caller& caller,
   const auto& asked = request.server_assignor;
   if (!asked || std::ranges::find(served, *asked) != served.end()) return {};
   std::string list;
-  for (const std::string& name : served) list += (list.empty() ? "" : ",") + name;
+  for (const std::string& name : served) list += (list.empty() ? "" : ", ") + name;
   return group_error(
       ErrorCode::kUnsupportedAssignor,
       "ServerAssignor " + *asked + " is not supported. Supported assignors: " + list + ".");

@@ -32,6 +32,7 @@ TEST_F(Consumers, APartitionMovesOnlyAfterItsOwnerHasGivenItUp) {
   pulse("b");
   EXPECT_EQ(owned("b"), Numbers{});
   EXPECT_EQ(consumers().group_state, "Reconciling");
+  EXPECT_EQ(places_in(consumers().members.at(0).assignment.topic_partitions).size(), 6U);
   expect_same_after_load();
   EXPECT_EQ(pulse("a").member_epoch, 3);
   pulse("b");

@@ -64,7 +64,17 @@ class Rewriter {
 class ToAliases : public Rewriter<ToAliases> {
  public:
   ToAliases(Aliases& aliases, base::Timestamp now, wire::ApiKey api)
-      : aliases_(aliases), now_(now), metadata_log_(api == wire::ApiKey::kDescribeQuorum) {}
+      : aliases_(aliases),
+        now_(now),
+        metadata_log_(api == wire::ApiKey::kDescribeQuorum),
+        of_consumers_(api == wire::ApiKey::kConsumerGroupHeartbeat ||
+                      api == wire::ApiKey::kConsumerGroupDescribe) {}
+
+  using Rewriter::value;
+  // A member's partitions are a set.
+  void value(std::string_view, std::vector<base::PartitionIndex>& partitions, bool) {
+    if (of_consumers_) std::ranges::sort(partitions);
+  }
 
   template <class T>
   void rewrite(std::string_view, T&) {}
@@ -102,6 +112,7 @@ class ToAliases : public Rewriter<ToAliases> {
   Aliases& aliases_;
   base::Timestamp now_;
   bool metadata_log_;
+  bool of_consumers_;
 };
 
 class ToActual : public Rewriter<ToActual> {

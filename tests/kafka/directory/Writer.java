@@ -77,8 +77,11 @@ final class Writer implements AutoCloseable {
     if (!onKafka || round == 0) trim(round);
     configure(round);
     commit(round);
+    if (admin.describeFeatures().featureMetadata().get().finalizedFeatures()
+        .containsKey("group.version")) {
+      join("modern", round, Map.of("group.protocol", "consumer"));
+    }
     if (!onKafka) return;
-    join("modern", round, Map.of("group.protocol", "consumer"));
     if (admin.describeFeatures().featureMetadata().get().finalizedFeatures()
         .containsKey("share.version")) {
       share(round);
