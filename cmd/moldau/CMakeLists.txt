@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group log moves node records usage)
+glob_parts(sources ".cc" admin bench check cluster common group log moves node records txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -34,7 +34,7 @@ add_test_binary(moldau_test TIER unit
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc group/group_lag_test.cc group/group_lag.cc
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
-    group/offsets_file_test.cc group/offsets_file.cc
+    group/offsets_file_test.cc group/offsets_file.cc group/first_unread.cc
   DEPS client sim_runtime)
 
 # Rules of `check`, and what else turns text into values.

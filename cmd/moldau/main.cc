@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
   add_storage(app, action);
   add_topic(app, action);
   add_group(app, action);
+  add_txn(app, action);
   add_produce(app, action);
   add_consume(app, action);
   add_config(app, action);

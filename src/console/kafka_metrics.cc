@@ -90,6 +90,9 @@ constexpr KafkaPartitionMetric kKafkaPartitionMetrics[] = {
     {"kafka_cluster_partition_atminisr", "kafka_server_replicamanager_atminisrpartitioncount",
      "Whether as many replicas are in sync as min.insync.replicas.", true,
      [](const PartitionSnapshot& p) { return p.in_sync == p.in_sync_min ? 1.0 : 0.0; }},
+    {"kafka_cluster_partition_laststableoffsetlag", "",
+     "Offsets from the last stable offset to the high watermark.", true,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.unstable_offsets); }},
 };
 
 void partition_metric(MetricsText& text, const NodeMetrics& metrics,

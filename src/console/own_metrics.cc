@@ -389,6 +389,30 @@ void replica_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
               static_cast<double>(under_min));
 }
 
+void held_back_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
+  constexpr std::size_t kHeldPartitionsToldMax = 1000;
+  std::vector<std::pair<const TopicSnapshot*, const PartitionSnapshot*>> held;
+  for (const TopicSnapshot& topic : topics.topics) {
+    for (const PartitionSnapshot& part : topic.partitions) {
+      if (part.holder != base::kNoProducerId) held.emplace_back(&topic, &part);
+    }
+  }
+  text.single("moldau_partitions_held_back", "gauge",
+              "Partitions that this node leads and that have an open transaction.",
+              static_cast<double>(held.size()));
+  std::ranges::sort(held, std::ranges::greater(),
+                    [](const auto& one) { return one.second->held_for; });
+  held.resize(std::min(held.size(), kHeldPartitionsToldMax));
+  text.describe("moldau_stable_offset_held_seconds", "gauge",
+                "Age of the open transaction that holds the last stable offset back.");
+  for (const auto& [topic, part] : held) {
+    text.value(
+        "moldau_stable_offset_held_seconds",
+        {{"topic", topic->topic}, {"partition", part->partition}, {"producer_id", part->holder}},
+        seconds(part->held_for));
+  }
+}
+
 void limit_part(MetricsText& text, const NodeSnapshot& node) {
   const auto write = [&](std::string_view metric, std::size_t broker::LimitUse::* field) {
     for (const broker::LimitUse& limit : node.limits) {
@@ -459,6 +483,7 @@ void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMe
   commit_part(text, metrics.node);
   request_part(text, admin, metrics.node);
   replica_part(text, metrics.topics);
+  held_back_part(text, metrics.topics);
   topic_part(text, metrics.topics);
   group_part(text, metrics.groups);
   audit_part(text, metrics.node.audit);

@@ -114,6 +114,11 @@ struct PartitionSnapshot {
   base::Offset log_start{0};
   base::Offset log_end{0};
   std::uint64_t bytes = 0;  // on disk
+  // Of a leader: from the last stable offset to the high watermark, and the oldest open
+  // transaction.
+  std::int64_t unstable_offsets = 0;
+  base::ProducerId holder = base::kNoProducerId;
+  base::Duration held_for{0};
 };
 
 // A topic as far as this node holds it.

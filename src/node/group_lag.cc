@@ -41,14 +41,19 @@ rt::Task<> look(Partition& partition, Standing& standing) {
   standing.end = partition.readable_end(false);
   // Retention, or DeleteRecords, may have passed the group by; and a log that was cut may end
   // before what the group has read.
-  const base::Offset oldest = std::max(standing.committed, log.log_start_offset());
+  base::Offset oldest = std::max(standing.from, log.log_start_offset());
   // Compaction may take the record that the group stands before.
   const bool known = standing.oldest == oldest && !partition.config().cleanup_compact;
   standing.oldest.reset();
   if (oldest >= standing.end) co_return;
-  standing.oldest = oldest;
-  if (known) co_return;
   // A log that cannot be read says so where it is served.
+  const base::Offset stable = partition.readable_end(true);
+  if (!known) oldest = (co_await log.first_record_from(oldest)).value_or(oldest);
+  standing.from = std::min(oldest, standing.end);
+  if (oldest >= standing.end) co_return;
+  standing.oldest = oldest;
+  standing.settled = oldest < stable && oldest < partition.readable_end(true);
+  if (known) co_return;
   standing.time = (co_await log.time_at(oldest)).value_or(std::nullopt);
 }
 
@@ -110,10 +115,12 @@ rt::Task<GroupLags> GroupLagReader::read() {
     const base::TopicIdPartition id{.topic_id = topic->id, .partition = one.partition.partition};
     const metadata::Partition* registered = image->partition(id);
     if (registered == nullptr || !registered->has_leader()) continue;
-    Standing standing{.number = i, .id = id, .committed = one.offset};
+    Standing standing{.number = i, .id = id, .committed = one.offset, .from = one.offset};
     const auto known = known_.find({one.group, one.partition});
-    if (known != known_.end() && known->second.topic_id == topic->id) {
-      standing.oldest = known->second.offset;
+    if (known != known_.end() && known->second.topic_id == topic->id &&
+        known->second.committed == one.offset) {
+      standing.from = known->second.offset;
+      if (known->second.time) standing.oldest = known->second.offset;
       standing.time = known->second.time;
     }
     const bool led_here = registered->leader == broker_->node_id();
@@ -138,9 +145,12 @@ rt::Task<GroupLags> GroupLagReader::read() {
                              .committed = standing.committed,
                              .records = records_of(standing),
                              .age = age_of(standing, now)});
-      if (!standing.oldest || !standing.time) continue;
+      if (standing.from > standing.end) continue;  // The log was cut.
       known[{one.group, one.partition}] = {
-          .topic_id = standing.id.topic_id, .offset = *standing.oldest, .time = *standing.time};
+          .topic_id = standing.id.topic_id,
+          .committed = standing.committed,
+          .offset = standing.from,
+          .time = standing.oldest && standing.settled ? standing.time : std::nullopt};
     }
   }
   known_ = std::move(known);

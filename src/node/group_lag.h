@@ -32,8 +32,9 @@ class GroupLagReader {
   // not move, unless the topic is compacted.
   struct Oldest {
     base::TopicId topic_id;
+    base::Offset committed;
     base::Offset offset;
-    base::Timestamp time;
+    std::optional<base::Timestamp> time;  // none at the end, and while the record may be aborted
   };
 
   Broker* broker_;

@@ -45,6 +45,12 @@ rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
   if (log == nullptr) co_return;
   seen.log_start = log->log_start_offset();
   seen.log_end = log->end_offset();
+  if (seen.leads)
+    seen.unstable_offsets = partition.readable_end(false) - partition.readable_end(true);
+  if (const auto holder = partition.stable_offset_holder()) {
+    seen.holder = holder->producer_id;
+    seen.held_for = holder->age;
+  }
   seen.bytes = log->prepared() ? log->size_bytes() : co_await log->bytes_on_disk();
 }
 

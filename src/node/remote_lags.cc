@@ -49,14 +49,20 @@ rt::Task<LeaderOffsets> list_leader_offsets(client::Channel* channel,
   co_return offsets;
 }
 
-// The time of the batch that holds the offset, as Log::time_at() has it.
-rt::Task<std::optional<base::Timestamp>> fetch_batch_time(client::Channel* channel,
-                                                          base::TopicPartition named,
-                                                          base::Offset offset,
-                                                          base::Instant deadline) {
+struct FetchedBatch {
+  record::BatchHeader header;
+  bool aborted = false;
+};
+
+// The batch that holds the offset, if the isolation level shows it.
+rt::Task<std::optional<FetchedBatch>> fetch_one_batch(client::Channel* channel,
+                                                      base::TopicPartition named,
+                                                      base::Offset offset, bool committed,
+                                                      base::Instant deadline) {
   wire::FetchRequest request;
   request.max_wait_ms = {};
   request.max_bytes = 1;
+  request.isolation_level = committed ? 1 : 0;
   auto& topic = request.topics.emplace_back();
   topic.topic = named.topic;
   auto& asked = topic.partitions.emplace_back();
@@ -76,11 +82,38 @@ rt::Task<std::optional<base::Timestamp>> fetch_batch_time(client::Channel* chann
   const auto& batch = *next;
   if (!batch) co_return std::nullopt;
   const record::BatchHeader& header = batch->header();
+  const auto& aborts = response->responses[0].partitions[0].aborted_transactions;
+  const bool aborted =
+      aborts && std::ranges::any_of(*aborts, [&](const auto& txn) {
+        return txn.producer_id == header.producer_id && txn.first_offset <= header.last_offset();
+      });
+  co_return FetchedBatch{.header = header, .aborted = aborted};
+}
+
+// As Log::time_at() has it.
+std::optional<base::Timestamp> time_of_batch(const record::BatchHeader& header) {
   const bool only_largest =
       header.delete_horizon().has_value() ||
       header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime;
   const base::Timestamp time = only_largest ? header.max_timestamp : header.base_timestamp;
-  co_return time < base::Timestamp(0) ? std::nullopt : std::optional(time);
+  return time < base::Timestamp(0) ? std::nullopt : std::optional(time);
+}
+
+// Moves `from` past markers and aborted records, and learns the time of the record there.
+rt::Task<> fetch_oldest(client::Channel* channel, base::TopicPartition named, Standing* one,
+                        std::size_t* fetches, base::Instant deadline) {
+  while (one->from < one->end && ++*fetches <= kRemoteLagFetchesMax) {
+    auto batch = co_await fetch_one_batch(channel, named, one->from, true, deadline);
+    one->settled = batch.has_value();
+    if (!batch) batch = co_await fetch_one_batch(channel, named, one->from, false, deadline);
+    if (!batch) break;
+    const record::BatchHeader& header = batch->header;
+    if (!batch->aborted && !header.attributes.control() && header.record_count > 0) {
+      one->time = time_of_batch(header);
+      break;
+    }
+    one->from = std::min(header.next_offset(), one->end);
+  }
 }
 
 }  // namespace
@@ -116,11 +149,11 @@ rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId le
     const base::TopicPartition named = name_of(one);
     if (!starts.contains(named) || !ends.contains(named)) continue;
     one.end = ends.at(named);
-    const base::Offset oldest = std::max(one.committed, starts.at(named));
-    if (one.oldest != oldest) one.time.reset();
-    one.oldest = oldest < one.end ? std::optional(oldest) : std::nullopt;
-    if (!one.oldest || one.time || ++fetches > kRemoteLagFetchesMax) continue;
-    one.time = co_await fetch_batch_time(channel, named, oldest, deadline);
+    one.from = std::max(one.from, starts.at(named));
+    if (one.oldest != one.from) one.time.reset();
+    one.settled = one.time.has_value();
+    if (!one.time) co_await fetch_oldest(channel, named, &one, &fetches, deadline);
+    one.oldest = one.from < one.end ? std::optional(one.from) : std::nullopt;
   }
   co_await channel->close_and_join();
   co_return standings;

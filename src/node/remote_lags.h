@@ -25,8 +25,10 @@ struct Standing {
   std::size_t number = 0;  // of the listed offset
   base::TopicIdPartition id;
   base::Offset committed;
+  base::Offset from;  // before it, from `committed` on, are only markers and aborted records
   std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
   std::optional<base::Timestamp> time;
+  bool settled = false;                // no abort can take the oldest record away any more
   base::Offset end = base::kNoOffset;  // -1: the partition does not serve
 };
 

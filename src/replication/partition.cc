@@ -204,7 +204,10 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
-  if (output.role_changed && transactions_ != nullptr) transactions_->verifications.clear();
+  if (output.role_changed && transactions_ != nullptr) {
+    transactions_->verifications.clear();
+    if (!is_leader()) transactions_->open_since.clear();
+  }
   if (output.isr_changed && is_leader()) {
     const auto before =
         std::exchange(isr_size_, static_cast<std::uint16_t>(replica_->isr().size()));
@@ -465,6 +468,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     outcome.log_start_offset = log_->log_start_offset();
     return;
   }
+  const base::ProducerId producer = validation->batch.header.producer_id;
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
                                            logstate::AppendOrigin::kClient, verified);
   if (!info) {
@@ -477,6 +481,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     append_failed(info.error());
     return;
   }
+  if (verified) note_opened(producer);
   outcome.base_offset = info->base_offset;
   outcome.log_start_offset = info->log_start_offset;
   // A retry is told what its first copy was told, or, with CreateTime, that copy's timestamp.

@@ -256,6 +256,13 @@ class Partition final : public storage::LogListener {
   // The guard to take before the coordinator is asked. Only when the log is prepared.
   [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
       const logstate::TxnOpening& opening);
+  // The oldest open transaction. Records carry the producer's times, so its age is by this node's
+  // clock; for one that began under another leader, from the first call on.
+  struct Holder {
+    base::ProducerId producer_id;
+    base::Duration age;
+  };
+  [[nodiscard]] std::optional<Holder> stable_offset_holder();
   // A batch that waits for its coordinator holds no ticket, or all producers would wait with it.
   // It keeps its order in a line of its producer, which the producer's later batches have to join.
   [[nodiscard]] bool has_line(base::ProducerId producer) const;
@@ -334,6 +341,7 @@ class Partition final : public storage::LogListener {
     };
     logstate::Verifications verifications;
     std::map<base::ProducerId, Line> lines;
+    std::map<base::ProducerId, base::Instant> open_since;  // until its marker
   };
 
   // Only while the log is open.
@@ -350,6 +358,7 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] Transactions& transactions();
   [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
   [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
+  void note_opened(base::ProducerId producer);
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 

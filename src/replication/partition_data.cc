@@ -12,11 +12,13 @@ using PartitionData = wire::FetchResponse::PartitionData;
 void add_aborted(PartitionData& data, const std::vector<logstate::AbortedTxn>& aborted) {
   if (!data.aborted_transactions) data.aborted_transactions.emplace();
   auto& entries = *data.aborted_transactions;
+  const auto earlier = static_cast<std::ptrdiff_t>(entries.size());
   for (const auto& txn : aborted) {
     // A transaction that spans two reads comes with both.
-    const bool known = std::ranges::any_of(entries, [&](const auto& entry) {
-      return entry.producer_id == txn.producer_id && entry.first_offset == txn.first_offset;
-    });
+    const bool known =
+        std::any_of(entries.begin(), entries.begin() + earlier, [&](const auto& entry) {
+          return entry.producer_id == txn.producer_id && entry.first_offset == txn.first_offset;
+        });
     if (known) continue;
     auto& entry = entries.emplace_back();
     entry.producer_id = txn.producer_id;

@@ -39,6 +39,21 @@ bool Partition::overtakes_unverified(const record::BatchHeader& header) const {
                                                 header.base_sequence);
 }
 
+void Partition::note_opened(base::ProducerId producer) {
+  const logstate::ProducerEntry* entry = log_->producers().find(producer);
+  if (entry == nullptr || !entry->current_txn_first_offset) return;
+  transactions().open_since.try_emplace(producer, now());
+}
+
+std::optional<Partition::Holder> Partition::stable_offset_holder() {
+  if (!is_leader() || !log_->prepared() || !log_->producers().has_open_transactions()) {
+    return std::nullopt;
+  }
+  const base::ProducerId producer = log_->producers().open_transactions().begin()->second;
+  const base::Instant since = transactions().open_since.try_emplace(producer, now()).first->second;
+  return Holder{.producer_id = producer, .age = now() - since};
+}
+
 bool Partition::has_line(base::ProducerId producer) const {
   return transactions_ != nullptr && transactions_->lines.contains(producer);
 }
@@ -73,12 +88,15 @@ std::expected<storage::AppendInfo, wire::ErrorCode> Partition::append_for_coordi
     if (!checked) return std::unexpected(checked.error().code);
   }
   const bool verified = marker || is_verified(batch.header, terms.guard);
+  const base::ProducerId producer = batch.header.producer_id;
   const auto info = log_->append_as_leader(std::move(batch), core().leader_epoch(),
                                            logstate::AppendOrigin::kCoordinator, verified);
   if (!info) return std::unexpected(static_cast<wire::ErrorCode>(info.error().code));
   if (marker && transactions_ != nullptr) {
     transactions_->verifications.marker_appended(marker->producer_id, marker->producer_epoch);
+    transactions_->open_since.erase(producer);
   }
+  if (verified && !marker) note_opened(producer);
   return *info;
 }
 

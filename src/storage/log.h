@@ -169,6 +169,10 @@ class Log {
   // The time of the oldest record in the batch that holds `offset`, or in the next one when that is
   // gone; nothing at the end, and when the batch has no times. Reads no more than batch headers.
   [[nodiscard]] rt::Task<Result<std::optional<base::Timestamp>>> time_at(base::Offset offset);
+  // The first offset from `offset` on that is not in a marker, an aborted or an empty batch;
+  // end_offset() when there is none. It stops earlier after kBatchesPassedMax of these.
+  [[nodiscard]] rt::Task<Result<base::Offset>> first_record_from(base::Offset offset);
+  static constexpr std::size_t kBatchesPassedMax = 256;
   // The first offset with a local segment (ListOffsets -4); without tiers the log start.
   [[nodiscard]] base::Offset local_log_start_offset() const;
 

@@ -37,14 +37,17 @@ rt::Task<Result<ReadResult>> Log::read(ReadRequest request) {
 
 rt::Task<Result<ReadResult>> Log::read_committed(ReadRequest request) {
   const internal::UseOfLog use(*state_);
-  ReadResult result = CO_TRY(co_await read(request));
-  if (result.batches.empty()) co_return std::move(result);
   internal::Mending mending(*state_);
   for (;;) {
+    const std::uint64_t replacements = state_->replacements;
+    ReadResult result = CO_TRY(co_await read(request));
+    if (result.batches.empty()) co_return std::move(result);
     auto aborted = state_->outage().checked(
         co_await internal::aborted_txns(*state_, request.from, result.next_offset));
     if (!aborted && co_await mending.helps(aborted.error().code)) continue;
     result.aborted = CO_TRY(std::move(aborted));
+    // Compaction drops aborted records and their entries: both must be of the same segments.
+    if (replacements != state_->replacements) continue;
     // Retention may have taken what the index said of these records: the answer is that of a read
     // now.
     if (request.from < state_->log_start) co_return co_await read(request);
@@ -152,6 +155,28 @@ rt::Task<Result<std::optional<base::Timestamp>>> Log::time_at(base::Offset offse
       header->attributes.delete_horizon();
   const base::Timestamp time = only_largest ? header->max_timestamp : header->base_timestamp;
   co_return time < base::Timestamp(0) ? std::nullopt : std::optional(time);
+}
+
+rt::Task<Result<base::Offset>> Log::first_record_from(base::Offset offset) {
+  const internal::UseOfLog use(*state_);
+  CO_TRY(co_await prepare());
+  for (std::size_t passed = 0; passed < kBatchesPassedMax; ++passed) {
+    offset = std::max(offset, state_->log_start);
+    const auto header =
+        CO_TRY(state_->outage().checked(co_await internal::read_header(*state_, offset)));
+    if (!header) co_return std::max(offset, state_->end);
+    if (header->record_count > 0 && !header->attributes.control()) {
+      if (!header->attributes.transactional()) break;
+      const auto aborted = CO_TRY(state_->outage().checked(
+          co_await internal::aborted_txns(*state_, header->base_offset, header->next_offset())));
+      if (std::ranges::count(aborted, header->producer_id, &logstate::AbortedTxn::producer_id) ==
+          0) {
+        break;
+      }
+    }
+    offset = header->next_offset();
+  }
+  co_return offset;
 }
 
 rt::Task<Result<std::optional<FoundOffset>>> Log::look_for_max_timestamp() {

@@ -5,6 +5,7 @@
 
 #include "client/settings_admin.h"
 #include "cmd/moldau/admin/config.h"
+#include "cmd/moldau/group/first_unread.h"
 #include "config/describe.h"
 #include "config/layers.h"
 #include "wire/describe_log_dirs_request.h"
@@ -128,7 +129,12 @@ class TopicEnds {
     if (!ends.ranges[index]) co_return std::nullopt;
     const client::OffsetRange range = *ends.ranges[index];
     const base::Offset young = ends.young[index]->value_or(range.latest);
-    const base::Offset first_unread = std::max(committed.offset, range.earliest);
+    base::Offset first_unread = std::max(committed.offset, range.earliest);
+    if (first_unread < young) {
+      UnreadByPartition unread{{committed.partition, {.offset = first_unread}}};
+      if (co_await find_first_unread(cluster_, &unread))
+        first_unread = unread.begin()->second.offset;
+    }
     co_return GroupPosition{.partition = committed.partition,
                             .committed = committed.offset,
                             .offsets = range,
@@ -185,13 +191,25 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
   co_return {};
 }
 
+rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, CheckFacts& facts) {
+  auto open = CO_TRY(co_await client::TxnAdmin(cluster).open_on(facts.cluster.topics));
+  facts.open_transactions = std::move(open.found);
+  facts.now = cluster.loop().wall_now();
+  // Partitions without a leader, and brokers that do not respond, are findings already.
+  const auto untold = std::ranges::find_if(open.not_seen, [](const client::ClientError& error) {
+    return !client::Cluster::worth_retrying(error);
+  });
+  if (untold != open.not_seen.end()) facts.not_seen.push_back("transactions of " + untold->message);
+  co_return {};
+}
+
 }  // namespace
 
 rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
   CheckFacts facts;
   facts.cluster = CO_TRY(co_await cluster_facts(cluster));
-  for (const auto add :
-       {&add_health, &add_settings, &add_unused_settings, &add_voters, &add_groups}) {
+  for (const auto add : {&add_health, &add_settings, &add_unused_settings, &add_voters, &add_groups,
+                         &add_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
   }

@@ -10,6 +10,7 @@
 
 #include "apis/health.h"
 #include "client/group_admin.h"
+#include "client/txn_admin.h"
 #include "cmd/moldau/cluster/cluster_facts.h"
 #include "config/properties.h"
 #include "config/value.h"
@@ -55,6 +56,8 @@ struct CheckFacts {
   std::map<base::BrokerId, broker::Health> health;           // as the brokers report it themselves
   std::vector<VoterFacts> voters;
   std::vector<GroupFacts> groups;
+  std::vector<client::OpenTransaction> open_transactions;
+  base::Timestamp now{0};             // when they were seen
   std::vector<std::string> not_seen;  // why something is missing here
 };
 

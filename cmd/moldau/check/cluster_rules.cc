@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <set>
 
 #include <fmt/core.h>
 
@@ -276,11 +277,52 @@ void groups_left_behind(const CheckFacts& facts, Findings& found) {
   }
 }
 
+// Only the first transaction of a partition holds it back, but one that hangs is going to.
+void transactions_held(const CheckFacts& facts, Findings& found) {
+  constexpr base::Duration kLongTransaction = std::chrono::minutes(5);
+  std::set<base::TransactionalId> told;
+  const base::TopicPartition* before = nullptr;
+  for (const client::OpenTransaction& txn : facts.open_transactions) {
+    const bool first = before == nullptr || *before != txn.partition;
+    before = &txn.partition;
+    const base::Duration age = std::chrono::milliseconds(
+        txn.since < base::Timestamp(0)
+            ? 0
+            : std::clamp<std::int64_t>(facts.now - txn.since, 0, facts.now.value()));
+    const std::string producer = "producer " + std::to_string(txn.producer_id.value());
+    const std::string offset = std::to_string(txn.first_offset.value());
+    if (!txn.owner) {
+      found.push_back({.gravity = Gravity::kDanger,
+                       .rule = "transaction-hangs",
+                       .where = txn.partition.to_string(),
+                       .what = producer + " has a transaction open from offset " + offset +
+                               " that no coordinator will end; its last record is " +
+                               human_duration(age) + " old",
+                       .why = "Consumers with read_committed never get past that offset, and "
+                              "compaction stops there.",
+                       .fix = "moldau txn abort --topic " + txn.partition.topic.value() +
+                              " --partition " + std::to_string(txn.partition.partition.value()) +
+                              " --offset " + offset});
+    } else if (first && age >= kLongTransaction && told.insert(*txn.owner).second) {
+      found.push_back({.gravity = Gravity::kWarning,
+                       .rule = "transaction-long",
+                       .where = "transactional id " + txn.owner->value(),
+                       .what = producer + " has held " + txn.partition.to_string() + " at offset " +
+                               offset + " for " + human_duration(age),
+                       .why = "Consumers with read_committed wait there until the transaction ends "
+                              "or reaches its timeout of " +
+                              human_duration(txn.timeout) + ".",
+                       .fix = "look at its producer; `moldau txn abort " + txn.owner->value() +
+                              "` ends it now"});
+    }
+  }
+}
+
 using ClusterRule = void (*)(const CheckFacts&, Findings&);
 constexpr ClusterRule kClusterRules[] = {
-    brokers_away,        health_of_brokers,   disks,
-    brokers_that_differ, settings_of_brokers, settings_without_effect,
-    quorum_health,       old_features,        groups_left_behind};
+    brokers_away,        health_of_brokers,       disks,         brokers_that_differ,
+    settings_of_brokers, settings_without_effect, quorum_health, old_features,
+    groups_left_behind,  transactions_held};
 
 }  // namespace
 

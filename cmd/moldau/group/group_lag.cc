@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <map>
 
-#include "client/consumer.h"
+#include "cmd/moldau/group/first_unread.h"
 
 namespace moldau::cmd {
 namespace {
 
-// How long to wait for the first unread records; ages that did not come are left out.
-constexpr auto kAgesTime = std::chrono::seconds(3);
+// So few may be nothing but the markers of transactions.
+constexpr std::int64_t kFewUnreadOffsets = 8;
 
 using Lags = std::map<base::TopicPartition, PartitionLag>;
 
@@ -32,37 +32,19 @@ rt::Task<client::ClientResult<void>> add_ends(client::Cluster& cluster, Lags& la
   co_return {};
 }
 
-rt::Task<client::ClientResult<void>> read_ages(client::Cluster& cluster, client::Consumer& consumer,
-                                               Lags& lags) {
-  std::size_t missing = 0;
-  for (auto& [id, lag] : lags) {
-    if (lag.records().value_or(0) == 0) continue;
-    const base::Offset from = std::max(*lag.committed, lag.offsets->earliest);
-    CO_TRY(co_await consumer.assign(
-        id.topic, {id.partition}, {.kind = client::StartAt::Kind::kOffset, .value = from.value()}));
-    ++missing;
+rt::Task<client::ClientResult<void>> add_ages(client::Cluster& cluster, Lags& lags, bool of_all) {
+  UnreadByPartition unread;
+  for (const auto& [id, lag] : lags) {
+    const std::int64_t offsets = lag.records().value_or(0);
+    if (offsets == 0 || (!of_all && offsets > kFewUnreadOffsets)) continue;
+    unread[id].offset = std::max(*lag.committed, lag.offsets->earliest);
   }
-  const base::Instant deadline = cluster.loop().now() + kAgesTime;
-  while (missing > 0) {
-    auto batch = CO_TRY(co_await consumer.poll(deadline));
-    if (!batch) break;
-    PartitionLag& lag = lags.at(batch->partition());
-    record::RecordView record;
-    if (lag.unread_since || !CO_TRY(batch->next(record))) continue;
-    lag.unread_since = record.timestamp;
-    --missing;
+  CO_TRY(co_await find_first_unread(&cluster, &unread));
+  for (const auto& [id, first] : unread) {
+    lags[id].first_unread = first.offset;
+    lags[id].unread_since = first.time;
   }
   co_return {};
-}
-
-rt::Task<client::ClientResult<void>> add_ages(client::Cluster& cluster, Lags& lags) {
-  // Small answers: one batch of each partition is enough.
-  client::Consumer consumer(cluster, {.wait_max = std::chrono::milliseconds(100),
-                                      .partition_bytes_max = 1,
-                                      .out_of_range = client::OutOfRange::kEarliest});
-  const auto read = co_await read_ages(cluster, consumer, lags);
-  co_await consumer.close();
-  co_return read;
 }
 
 }  // namespace
@@ -70,7 +52,7 @@ rt::Task<client::ClientResult<void>> add_ages(client::Cluster& cluster, Lags& la
 std::optional<std::int64_t> PartitionLag::records() const {
   if (!committed || !offsets) return std::nullopt;
   // The log may have lost its beginning, or its end, since.
-  const base::Offset from = std::max(*committed, offsets->earliest);
+  const base::Offset from = std::max(first_unread.value_or(*committed), offsets->earliest);
   return std::max<std::int64_t>(0, offsets->latest.value() - from.value());
 }
 
@@ -88,7 +70,7 @@ rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, bas
     }
   }
   CO_TRY(co_await add_ends(cluster, lags));
-  if (with_ages) CO_TRY(co_await add_ages(cluster, lags));
+  CO_TRY(co_await add_ages(cluster, lags, with_ages));
   for (auto& [partition, lag] : lags) {
     lag.partition = partition;
     result.partitions.push_back(lag);

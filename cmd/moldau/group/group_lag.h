@@ -19,6 +19,7 @@ struct PartitionLag {
   std::optional<client::OffsetRange> offsets;   // none when gone, or without a leader
   std::optional<base::Timestamp> unread_since;  // of the first record not read; none without lag
   std::optional<std::size_t> member;            // in GroupLag::group
+  std::optional<base::Offset> first_unread;     // behind markers and aborted records
 
   // Records left in the log that the group has not read. Nothing without a committed offset.
   [[nodiscard]] std::optional<std::int64_t> records() const;
@@ -29,7 +30,7 @@ struct GroupLag {
   std::vector<PartitionLag> partitions;
 };
 
-// Without ages nothing is fetched: quick enough to look often.
+// Without ages only the smallest lags cost a fetch: quick enough to look often.
 [[nodiscard]] rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster,
                                                                  base::GroupId group,
                                                                  bool with_ages = true);

@@ -24,6 +24,7 @@ struct ConsumeOptions {
   std::string group;
   std::string from = "end";
   std::string until;
+  std::string isolation = "read_uncommitted";
   std::optional<std::uint64_t> count;
   std::vector<std::string> keys;
   std::vector<std::string> headers;
@@ -55,6 +56,7 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
                    .partitions = {options.partitions.begin(), options.partitions.end()},
                    .group = options.group};
   plan.count = options.count;
+  plan.read_committed = options.isolation == "read_committed";
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
   plan.say_waiting = !options.quiet && is_terminal(STDERR_FILENO);
   plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
@@ -117,6 +119,12 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
       "--until,-u", options.until,
       "Stop before this, written as for --from; end is the one that the topic has at the start");
   command.add_flag("--exit,-e", options.exit, "The same as --until end")->excludes(until);
+  command
+      .add_option("--isolation,--isolation-level", options.isolation,
+                  "With read_committed, records of aborted transactions are left out, and a "
+                  "partition ends where its first open transaction begins")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"read_uncommitted", "read_committed"}));
   command.add_option("--count,--max-messages,-n", options.count, "Stop after so many records");
   command
       .add_option("--key,-k", options.keys,
@@ -159,6 +167,7 @@ void add_consume(CLI::App& app, Action& action) {
       "  moldau consume orders --from -10 --exit --json\n"
       "  moldau consume orders -p 0 --from 2026-01-31T12:00:00Z --format '%o %k: %s\\n'\n"
       "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"
+      "  moldau consume orders --from beginning --exit --isolation read_committed\n"
       "  moldau consume orders --group billing --from beginning >>orders.txt\n"
       "  moldau consume orders --from beginning --exit --json >orders.json  # a copy of the topic\n"
       "  moldau produce copy orders.json --json-lines                       # and back");

@@ -54,7 +54,7 @@ rt::Task<ClientResult<void>> ConsumeRun::check_plan() {
 }
 
 rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
-  client::Consumer consumer(*cluster_, {});
+  client::Consumer consumer(*cluster_, {.read_committed = plan_.read_committed});
   Result result;
   for (const base::TopicName& topic : plan_.topics) {
     if (result) result = co_await consumer.assign(topic, plan_.partitions, plan_.from);
@@ -93,8 +93,10 @@ rt::Task<ClientResult<void>> ConsumeRun::read_assigned(client::GroupMember& memb
   client::Cluster cluster(cluster_->loop(), cluster_->options());
   client::Consumer consumer(
       cluster, {.out_of_range = plan_.from.kind == Start::kLatest ? client::OutOfRange::kLatest
-                                                                  : client::OutOfRange::kEarliest});
+                                                                  : client::OutOfRange::kEarliest,
+                .read_committed = plan_.read_committed});
   positions_.clear();
+  passed_.clear();
   end_known_ = false;
   Result result = co_await assign_committed(member, consumer);
   if (result) result = co_await set_end(consumer);
@@ -102,11 +104,13 @@ rt::Task<ClientResult<void>> ConsumeRun::read_assigned(client::GroupMember& memb
   while (result && !member.must_join() && !over(consumer)) {
     result = co_await step(consumer);
     if (!result || cluster.loop().now() < commit_at) continue;
+    pass_markers(consumer);
     const Result committed = co_await commit(member);
     // The next commit says the same and more.
     if (!committed && !client::Cluster::worth_retrying(committed.error())) result = committed;
     commit_at = cluster.loop().now() + kCommitInterval;
   }
+  if (result) pass_markers(consumer);
   const Result committed = co_await commit_last(member);
   co_await cluster.close();
   co_await consumer.close();
@@ -123,8 +127,18 @@ rt::Task<ClientResult<void>> ConsumeRun::assign_committed(client::GroupMember& m
     CO_TRY(co_await consumer.assign(said.partition.topic, {said.partition.partition}, start));
     // Committed even if nothing comes: what is written until the next time is not passed over.
     if (!known) positions_[said.partition] = *consumer.position(said.partition);
+    passed_[said.partition] = *consumer.position(said.partition);
   }
   co_return {};
+}
+
+// A commit goes beyond the markers and aborted records that follow what was printed: other tools
+// would count them as lag.
+void ConsumeRun::pass_markers(const client::Consumer& consumer) {
+  for (auto& [partition, passed] : passed_) {
+    const base::Offset position = consumer.position(partition).value_or(passed);
+    if (std::exchange(passed, position) != position) positions_[partition] = position;
+  }
 }
 
 // What was printed, once it is written. It stays in `positions_` while another attempt may help.
@@ -213,6 +227,7 @@ ClientResult<void> ConsumeRun::print(client::ConsumedBatch& batch) {
     }
     if (++printed_ != plan_.count) continue;
     next = record.offset + 1;
+    if (next < batch.next_offset()) passed_.erase(batch.partition());
     break;
   }
   if (!plan_.group.empty()) positions_[batch.partition()] = next;

@@ -25,6 +25,7 @@ struct ConsumePlan {
   client::StartAt from;                          // of a group: where it has committed nothing
   std::optional<client::StartAt> until;
   std::optional<std::uint64_t> count;
+  bool read_committed = false;
   RecordFilter filter;
   std::optional<RecordFormat> format;  // nothing: JSON
   bool progress = false;
@@ -48,6 +49,7 @@ class ConsumeRun {
   rt::Task<Result> read_as_member();
   rt::Task<Result> read_assigned(client::GroupMember& member);
   rt::Task<Result> assign_committed(client::GroupMember& member, client::Consumer& consumer);
+  void pass_markers(const client::Consumer& consumer);
   rt::Task<Result> commit(client::GroupMember& member);
   rt::Task<Result> commit_last(client::GroupMember& member);
 
@@ -69,6 +71,8 @@ class ConsumeRun {
   Transferred read_;
   std::uint64_t printed_ = 0;
   std::map<base::TopicPartition, base::Offset> positions_;  // of a member: not committed yet
+  // The consumer's positions as pass_markers() saw them. None for a batch that is partly printed.
+  std::map<base::TopicPartition, base::Offset> passed_;
 };
 
 }  // namespace moldau::cmd

@@ -1,4 +1,5 @@
 // moldau produce: lines, or whole files, as records of a topic.
+#include <algorithm>
 #include <charconv>
 #include <iostream>
 #include <memory>
@@ -24,6 +25,8 @@ struct ProduceOptions {
   std::vector<std::string> headers;
   std::optional<std::int32_t> partition;
   std::string timestamp;
+  std::optional<std::string> transactional_id;
+  double transaction_seconds = 60;
   int acks = -1;
   bool plain = false;
   bool quiet = false;
@@ -67,6 +70,14 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
   plan.progress = !options.quiet;
   if (plan.inputs.empty() && plan.files.empty()) plan.inputs.emplace_back("-");
   if (options.partition) plan.partition = base::PartitionIndex(*options.partition);
+  if (options.transactional_id) {
+    if (options.transactional_id->empty()) return std::unexpected("--transactional-id is empty");
+    if (options.acks != -1) return std::unexpected("--transactional-id works only with --acks all");
+    const double milliseconds = std::clamp<double>(options.transaction_seconds * 1000, 1,
+                                                   base::Milliseconds32::max().count());
+    plan.transaction = {.id = base::TransactionalId(*options.transactional_id),
+                        .timeout = base::Milliseconds32(static_cast<std::int32_t>(milliseconds))};
+  }
   for (const std::string& pair : options.headers) {
     const std::size_t equals = pair.find('=');
     if (equals == std::string::npos || equals == 0) {
@@ -192,6 +203,25 @@ void add_sending_options(CLI::App& command, ProduceOptions& options) {
   command.add_flag("--quiet,-q", options.quiet, "No progress and no summary");
 }
 
+void add_transaction_options(CLI::App& command, ProduceOptions& options) {
+  CLI::Option* id = command
+                        .add_option("--transactional-id", options.transactional_id,
+                                    "Write all records or none, in a transaction; fences another "
+                                    "producer with this id")
+                        ->excludes("--no-idempotence");
+  command
+      .add_option("--commit-every", options.plan.commit_every,
+                  "Records of each transaction (default: all are one)")
+      ->check(above_zero())
+      ->needs(id);
+  command
+      .add_option("--transaction-timeout", options.transaction_seconds,
+                  "Seconds after which the cluster aborts a transaction that is still open")
+      ->capture_default_str()
+      ->check(above_zero())
+      ->needs(id);
+}
+
 }  // namespace
 
 void add_produce(CLI::App& app, Action& action) {
@@ -201,10 +231,12 @@ void add_produce(CLI::App& app, Action& action) {
   add_input_options(*command, *options);
   add_record_options(*command, *options);
   add_sending_options(*command, *options);
+  add_transaction_options(*command, *options);
   command->footer(
       "Examples:\n"
       "  echo world | moldau produce hello\n"
       "  moldau produce orders monday.txt tuesday.txt --key-separator : --codec zstd\n"
+      "  moldau produce orders monday.txt --transactional-id import-monday\n"
       "  moldau produce images --file photo.jpg --file map.png --file-names --header type=image\n"
       "  moldau consume orders --from beginning --exit --json | moldau produce copy --json-lines\n"
       "  echo '{\"key\":\"a\",\"value\":\"1\",\"headers\":{\"type\":\"new\"}}' | "

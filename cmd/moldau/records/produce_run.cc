@@ -33,27 +33,75 @@ ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
     : cluster_(&cluster),
       loop_(&cluster.loop()),
       plan_(std::move(plan)),
-      producer_(cluster, plan_.producer,
-                [this](const client::Delivery& delivery) {
-                  (delivery.base_offset ? result_.delivered : result_.failed) +=
-                      delivery.tags.size();
-                }),
       progress_(*loop_, plan_.progress),
-      began_(loop_->now()) {}
+      began_(loop_->now()) {
+  if (plan_.transaction) {
+    transactional_ = std::make_unique<client::TransactionalProducer>(cluster, *plan_.transaction,
+                                                                     plan_.producer);
+    return;
+  }
+  producer_ = std::make_unique<client::Producer>(
+      cluster, plan_.producer, [this](const client::Delivery& delivery) {
+        (delivery.base_offset ? result_.delivered : result_.failed) += delivery.tags.size();
+      });
+}
 
 rt::Task<ClientResult<void>> ProduceRun::run() {
   Result sent = co_await send_all();
-  const Result flushed = co_await producer_.flush();
-  co_await producer_.close();
+  if (transactional_ != nullptr) {
+    sent = co_await end_transactions(std::move(sent));
+  } else {
+    const Result flushed = co_await producer_->flush();
+    co_await producer_->close();
+    if (sent) sent = flushed;
+  }
   progress_.clear();
   result_.took = loop_->now() - began_;
-  co_return sent ? flushed : sent;
+  co_return sent;
+}
+
+rt::Task<ClientResult<void>> ProduceRun::commit() {
+  CO_TRY(co_await transactional_->commit());
+  result_.delivered = result_.sent.records;
+  co_return {};
+}
+
+rt::Task<ClientResult<void>> ProduceRun::end_transactions(Result sent) {
+  if (sent) sent = co_await commit();
+  result_.failed = result_.sent.records - result_.delivered;
+  if (!sent && transactional_->in_doubt()) {
+    sent.error().message += "; the last transaction may be committed all the same";
+  } else if (!sent && result_.failed > 0) {
+    // If this fails too, the coordinator aborts it at its timeout.
+    static_cast<void>(co_await transactional_->abort());
+    sent.error().message += "; nothing of the last transaction is committed";
+  }
+  co_await transactional_->close();
+  co_return sent;
+}
+
+// False also for the record after which a commit is due.
+bool ProduceRun::try_send(const InputRecord& record) {
+  if (producer_ != nullptr)
+    return producer_->try_send(plan_.topic, record.record, record.partition);
+  return result_.sent.records - result_.delivered != plan_.commit_every &&
+         transactional_->try_send(plan_.topic, record.record, record.partition);
+}
+
+rt::Task<ClientResult<void>> ProduceRun::send(InputRecord record) {
+  if (producer_ != nullptr) {
+    co_return co_await producer_->send(plan_.topic, record.record, record.partition);
+  }
+  CO_TRY(co_await transactional_->send(plan_.topic, record.record, record.partition));
+  if (result_.sent.records - result_.delivered == plan_.commit_every) CO_TRY(co_await commit());
+  co_return {};
 }
 
 rt::Task<ClientResult<void>> ProduceRun::send_all() {
   CO_TRY(all_readable(plan_.inputs));
   CO_TRY(all_readable(plan_.files));
   CO_TRY(co_await find_or_create_topic(cluster_, plan_.topic));
+  if (transactional_ != nullptr) CO_TRY(co_await transactional_->init());
   for (const std::string& path : plan_.inputs) CO_TRY(co_await send_lines(path));
   for (const std::string& path : plan_.files) CO_TRY(co_await send_file(path));
   co_return {};
@@ -73,8 +121,8 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
       }
       count(*record);
       // Most records need no coroutine of their own.
-      if (producer_.try_send(plan_.topic, record->record, record->partition)) continue;
-      CO_TRY(co_await producer_.send(plan_.topic, record->record, record->partition));
+      if (try_send(*record)) continue;
+      CO_TRY(co_await send(*record));
       look_at_clock();
     }
     show_progress();
@@ -101,7 +149,7 @@ rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   record.record.headers = plan_.headers;
   if (plan_.empty_is_null && content->empty()) record.record.value.reset();
   count(record);
-  CO_TRY(co_await producer_.send(plan_.topic, record.record, record.partition));
+  CO_TRY(co_await send(record));
   show_progress();
   co_return {};
 }

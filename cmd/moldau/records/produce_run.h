@@ -3,12 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "client/producer.h"
+#include "client/transactional_producer.h"
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/records/line_input.h"
 #include "cmd/moldau/records/record_json.h"
@@ -31,12 +32,14 @@ struct ProducePlan {
   base::Timestamp timestamp = base::kNoTimestamp;  // that of sending
   double rate = 0;                                 // records a second; 0: no limit
   client::ProducerOptions producer;
+  std::optional<client::TransactionOptions> transaction;
+  std::uint64_t commit_every = 0;  // records; 0: all are one transaction
   bool progress = false;
 };
 
 struct ProduceResult {
   Transferred sent;
-  std::uint64_t delivered = 0;
+  std::uint64_t delivered = 0;  // with a transactional id: committed
   std::uint64_t failed = 0;
   base::Duration took{0};
 };
@@ -45,7 +48,8 @@ class ProduceRun {
  public:
   ProduceRun(client::Cluster& cluster, ProducePlan plan);
 
-  // The first failure; records that were taken before it are delivered all the same.
+  // The first failure; records that were taken before it are delivered all the same, unless
+  // their transaction is still open.
   rt::Task<client::ClientResult<void>> run();
   [[nodiscard]] const ProduceResult& result() const { return result_; }
 
@@ -55,7 +59,10 @@ class ProduceRun {
   rt::Task<Result> send_all();
   rt::Task<Result> send_lines(std::string path);
   rt::Task<Result> send_file(std::string path);
+  [[nodiscard]] bool try_send(const InputRecord& record);
   rt::Task<Result> send(InputRecord record);
+  rt::Task<Result> commit();
+  rt::Task<Result> end_transactions(Result sent);
   [[nodiscard]] std::expected<InputRecord, std::string> record_of(std::string_view line);
   void check_separator(const LineInput& input, std::string_view line);
   void count(const InputRecord& record);
@@ -67,7 +74,9 @@ class ProduceRun {
   rt::Loop* loop_;
   ProducePlan plan_;
   JsonRecordReader json_;
-  client::Producer producer_;
+  // One of the two.
+  std::unique_ptr<client::Producer> producer_;
+  std::unique_ptr<client::TransactionalProducer> transactional_;
   ProgressLine progress_;
   base::Instant began_;
   base::Timestamp now_;  // asked once for many records: the clock costs more than all else

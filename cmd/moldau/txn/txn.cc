@@ -1,0 +1,318 @@
+// moldau txn list|describe|abort.
+#include <algorithm>
+#include <iostream>
+#include <memory>
+
+#include "client/admin.h"
+#include "client/transactional_producer.h"
+#include "client/txn_admin.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/usage/value_checks.h"
+
+namespace moldau::cmd {
+namespace {
+
+struct TxnOptions {
+  ClientOptions client;
+  std::vector<std::string> ids;
+  std::string state;
+  std::string topic;
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+};
+
+std::string txn_age(std::optional<base::Timestamp> since, base::Timestamp now) {
+  if (!since || *since < base::Timestamp(0)) return "-";
+  return human_duration(std::chrono::milliseconds(std::max<std::int64_t>(0, now - *since)));
+}
+
+boost::json::value txn_time(std::optional<base::Timestamp> since) {
+  if (!since || *since < base::Timestamp(0)) return nullptr;
+  return boost::json::value(iso_time(*since));
+}
+
+boost::json::object txn_document(const client::TxnDescription& txn) {
+  boost::json::array partitions;
+  for (const base::TopicPartition& one : txn.partitions) {
+    partitions.push_back(
+        boost::json::object{{"topic", one.topic.value()}, {"partition", one.partition.value()}});
+  }
+  return {{"transactional_id", txn.id.value()},           {"state", txn.state},
+          {"coordinator", txn.coordinator.value()},       {"producer_id", txn.producer_id.value()},
+          {"producer_epoch", txn.producer_epoch.value()}, {"timeout_ms", txn.timeout.count()},
+          {"open_since", txn_time(txn.open_since)},       {"partitions", std::move(partitions)}};
+}
+
+rt::Task<int> list_txns(client::Cluster* cluster, const TxnOptions* options) {
+  const auto listed = co_await client::TxnAdmin(*cluster).list();
+  if (!listed) co_return failed(listed.error());
+  const base::Timestamp now = cluster->loop().wall_now();
+  const std::string wanted = CLI::detail::to_lower(options->state);
+  boost::json::array documents;
+  Table table({"TRANSACTIONAL-ID", "STATE", ">PRODUCER", ">EPOCH", ">OPEN-FOR", ">PARTITIONS",
+               ">COORDINATOR"});
+  for (const client::TxnDescription& txn : *listed) {
+    if (!CLI::detail::to_lower(txn.state).starts_with(wanted)) continue;
+    table.add({txn.id.value(), txn.state, std::to_string(txn.producer_id.value()),
+               std::to_string(txn.producer_epoch.value()), txn_age(txn.open_since, now),
+               std::to_string(txn.partitions.size()), std::to_string(txn.coordinator.value())});
+    documents.push_back(txn_document(txn));
+  }
+  options->client.json ? print_json(documents) : table.print();
+  co_return kExitDone;
+}
+
+// `open` is sorted, so the first transaction of a partition begins at its last stable offset.
+bool holds_partition(const std::vector<client::OpenTransaction>& open, std::size_t i) {
+  return i == 0 || open[i - 1].partition != open[i].partition;
+}
+
+bool is_wanted_txn(const client::OpenTransaction& txn, const TxnOptions& options) {
+  return options.ids.empty() ||
+         (txn.owner && std::ranges::count(options.ids, txn.owner->value()) > 0);
+}
+
+boost::json::array open_documents(const std::vector<client::OpenTransaction>& open,
+                                  const TxnOptions& options) {
+  boost::json::array documents;
+  for (std::size_t i = 0; i < open.size(); ++i) {
+    const client::OpenTransaction& txn = open[i];
+    if (!is_wanted_txn(txn, options)) continue;
+    boost::json::object entry{{"topic", txn.partition.topic.value()},
+                              {"partition", txn.partition.partition.value()},
+                              {"first_offset", txn.first_offset.value()},
+                              {"end", txn.high_watermark.value()},
+                              {"holds_last_stable_offset", holds_partition(open, i)},
+                              {"producer_id", txn.producer_id.value()},
+                              {"producer_epoch", txn.producer_epoch.value()},
+                              {"since", txn_time(txn.since)},
+                              {"hanging", !txn.owner.has_value()},
+                              {"transactional_id", nullptr}};
+    if (txn.owner) entry["transactional_id"] = txn.owner->value();
+    documents.push_back(std::move(entry));
+  }
+  return documents;
+}
+
+void print_open(const std::vector<client::OpenTransaction>& open, const TxnOptions& options,
+                base::Timestamp now) {
+  Table table({"TOPIC", ">PARTITION", ">FROM", ">END", ">HOLDS-BACK", ">OPEN-FOR", ">PRODUCER",
+               "TRANSACTIONAL-ID"});
+  const client::OpenTransaction* hanging = nullptr;
+  bool any = false;
+  for (std::size_t i = 0; i < open.size(); ++i) {
+    const client::OpenTransaction& txn = open[i];
+    if (!is_wanted_txn(txn, options)) continue;
+    any = true;
+    if (!txn.owner && hanging == nullptr) hanging = &txn;
+    const std::int64_t held = std::max<std::int64_t>(0, txn.high_watermark - txn.first_offset);
+    table.add({txn.partition.topic.value(), std::to_string(txn.partition.partition.value()),
+               std::to_string(txn.first_offset.value()), std::to_string(txn.high_watermark.value()),
+               holds_partition(open, i) ? std::to_string(held) : "-", txn_age(txn.since, now),
+               std::to_string(txn.producer_id.value()),
+               txn.owner ? txn.owner->value() : "(none: it hangs)"});
+  }
+  if (any) table.print();
+  if (!any && options.ids.empty()) std::cout << "No transaction holds readers back.\n";
+  if (hanging == nullptr) return;
+  std::cout << "No coordinator will end a transaction that hangs. To drop its records there:\n"
+            << "  moldau txn abort --topic " << escaped(hanging->partition.topic.value())
+            << " --partition " << hanging->partition.partition.value() << " --offset "
+            << hanging->first_offset.value() << "\n";
+}
+
+void print_txn(const client::TxnDescription& txn, base::Timestamp now) {
+  std::cout << escaped(txn.id.value()) << "  " << escaped(txn.state);
+  if (txn.open_since) std::cout << " for " << txn_age(txn.open_since, now);
+  std::cout << ", timeout " << human_duration(txn.timeout) << ", producer "
+            << txn.producer_id.value() << ", epoch " << txn.producer_epoch.value()
+            << ", coordinator " << txn.coordinator.value() << "\n";
+}
+
+// The one of --topic; else those that the transactions have, or all.
+rt::Task<client::ClientResult<std::vector<client::TopicInfo>>> topics_of_txns(
+    client::Cluster* cluster, const TxnOptions* options,
+    const std::vector<client::TxnDescription>* txns) {
+  std::vector<client::TopicInfo> topics;
+  if (!options->topic.empty()) {
+    auto topic = CO_TRY(co_await find_topic(cluster, base::TopicName(options->topic)));
+    topics.push_back(std::move(topic));
+    co_return topics;
+  }
+  topics = CO_TRY(co_await client::Admin(*cluster).list_topics());
+  if (options->ids.empty()) co_return topics;
+  std::erase_if(topics, [&](const client::TopicInfo& topic) {
+    return std::ranges::none_of(*txns, [&](const client::TxnDescription& txn) {
+      return std::ranges::count(txn.partitions, topic.name, &base::TopicPartition::topic) > 0;
+    });
+  });
+  co_return topics;
+}
+
+rt::Task<int> describe_txns(client::Cluster* cluster, const TxnOptions* options) {
+  client::TxnAdmin admin(*cluster);
+  std::vector<client::TxnDescription> txns;
+  bool well = true;
+  for (const std::string& id : options->ids) {
+    auto txn = co_await admin.describe(base::TransactionalId(id));
+    if (txn) {
+      txns.push_back(std::move(*txn));
+    } else {
+      well = false;
+      print_error(txn.error().message);
+    }
+  }
+  auto topics = co_await topics_of_txns(cluster, options, &txns);
+  if (!topics) co_return failed(topics.error());
+  const auto open = co_await admin.open_on(std::move(*topics));
+  if (!open) co_return failed(open.error());
+  const base::Timestamp now = cluster->loop().wall_now();
+  if (options->client.json) {
+    boost::json::array documents;
+    for (const client::TxnDescription& txn : txns) documents.push_back(txn_document(txn));
+    print_json(boost::json::object{{"transactions", std::move(documents)},
+                                   {"open", open_documents(open->found, *options)}});
+  } else {
+    for (const client::TxnDescription& txn : txns) print_txn(txn, now);
+    if (!open->found.empty() || open->not_seen.empty()) print_open(open->found, *options, now);
+  }
+  for (const client::ClientError& error : open->not_seen) print_error("not seen: " + error.message);
+  co_return well && open->not_seen.empty() ? kExitDone : kExitFailed;
+}
+
+// Taking the id is the only way to end a transaction on all its partitions from outside.
+rt::Task<int> abort_by_id(client::Cluster* cluster, const TxnOptions* options) {
+  const base::TransactionalId id(options->ids.front());
+  const auto txn = co_await client::TxnAdmin(*cluster).describe(id);
+  if (!txn) co_return failed(txn.error());
+  if (txn->state != "Ongoing") {
+    print_error("transactional id " + id.value() + " has no transaction to abort: its state is " +
+                txn->state + "; nothing was changed");
+    co_return kExitFailed;
+  }
+  client::TransactionalProducer successor(*cluster, {.id = id, .timeout = txn->timeout});
+  const auto taken = co_await successor.init();
+  co_await successor.close();
+  if (!taken) co_return failed(taken.error());
+  if (options->client.json) {
+    print_json(boost::json::object{{"transactional_id", id.value()},
+                                   {"fenced_producer_id", txn->producer_id.value()}});
+  } else {
+    std::cout << "The producer of " << escaped(id.value())
+              << " is fenced, and what it had not committed is aborted.\n";
+  }
+  co_return kExitDone;
+}
+
+rt::Task<int> abort_at_offset(client::Cluster* cluster, const TxnOptions* options) {
+  auto topic = co_await find_topic(cluster, base::TopicName(options->topic));
+  if (!topic) co_return failed(topic.error());
+  const base::TopicPartition partition{.topic = topic->name,
+                                       .partition = base::PartitionIndex(options->partition)};
+  client::TxnAdmin admin(*cluster);
+  const auto open = co_await admin.open_on({std::move(*topic)});
+  if (!open) co_return failed(open.error());
+  const auto txn = std::ranges::find_if(open->found, [&](const client::OpenTransaction& one) {
+    return one.partition == partition && one.first_offset.value() == options->offset;
+  });
+  const std::string where =
+      "at offset " + std::to_string(options->offset) + " of " + partition.to_string();
+  if (txn == open->found.end()) {
+    if (!open->not_seen.empty()) co_return failed(open->not_seen.front());
+    print_error("no open transaction begins " + where + "; `moldau txn describe --topic " +
+                options->topic + "` shows those that are open");
+    co_return kExitFailed;
+  }
+  if (const auto& owner = txn->owner) {
+    print_error("the transaction " + where + " does not hang, and to abort it on one partition " +
+                "would tear it; `moldau txn abort " + owner->value() + "` aborts all of it");
+    co_return kExitFailed;
+  }
+  const auto aborted = co_await admin.abort_hanging(*txn);
+  if (!aborted) co_return failed(aborted.error());
+  if (options->client.json) {
+    print_json(boost::json::object{{"topic", options->topic},
+                                   {"partition", options->partition},
+                                   {"first_offset", options->offset},
+                                   {"producer_id", txn->producer_id.value()}});
+  } else {
+    std::cout << "The transaction of producer " << txn->producer_id.value() << " " << where
+              << " is aborted.\n";
+  }
+  co_return kExitDone;
+}
+
+rt::Task<int> abort_txn(client::Cluster* cluster, const TxnOptions* options) {
+  if (!options->ids.empty()) co_return co_await abort_by_id(cluster, options);
+  if (!options->topic.empty()) co_return co_await abort_at_offset(cluster, options);
+  print_error(
+      "name a transactional id, or a hanging transaction by --topic, --partition, --offset");
+  co_return kExitUsage;
+}
+
+template <rt::Task<int> (*kTask)(client::Cluster*, const TxnOptions*)>
+[[clang::coro_wrapper]] rt::Task<int> txn_task(client::Cluster& cluster,
+                                               const TxnOptions& options) {
+  return kTask(&cluster, &options);
+}
+
+void add_txn_abort(CLI::App& txn, Action& action) {
+  const auto options = std::make_shared<TxnOptions>();
+  CLI::App* command =
+      add_client_command(txn, "abort", "Abort a transaction, so that readers can go on", options,
+                         &txn_task<&abort_txn>, action);
+  CLI::Option* id =
+      command->add_option("id", options->ids, "Transactional id; its producer is fenced")
+          ->expected(1);
+  CLI::Option* topic =
+      command->add_option("--topic,-t", options->topic, "Topic of a transaction that hangs")
+          ->excludes(id);
+  CLI::Option* partition =
+      command->add_option("--partition,-p", options->partition, "Its partition")
+          ->check(zero_or_more())
+          ->needs(topic);
+  CLI::Option* offset = command->add_option("--offset", options->offset, "Its first offset there")
+                            ->check(zero_or_more())
+                            ->needs(topic);
+  topic->needs(partition)->needs(offset);
+  command->footer(
+      "Examples:\n"
+      "  moldau txn abort billing-1\n"
+      "  moldau txn abort --topic orders --partition 2 --offset 18204");
+}
+
+}  // namespace
+
+void add_txn(CLI::App& app, Action& action) {
+  CLI::App* txn = app.add_subcommand("txn", "Transactions: which are open, who holds readers back");
+  txn->require_subcommand(1);
+  txn->footer(
+      "Examples:\n"
+      "  moldau txn list\n"
+      "  moldau txn describe --topic orders\n"
+      "  moldau txn abort billing-1");
+
+  const auto listed = std::make_shared<TxnOptions>();
+  CLI::App* command = add_client_command(*txn, "list", "List transactional ids", listed,
+                                         &txn_task<&list_txns>, action);
+  listed->client.add_watch_to(*command);
+  command->add_option("--state", listed->state, "Only ids in this state, for example ongoing");
+  command->footer("Example:\n  moldau txn list --state ongoing");
+
+  const auto told = std::make_shared<TxnOptions>();
+  command = add_client_command(*txn, "describe",
+                               "Show which producers hold last stable offsets back, and since when",
+                               told, &txn_task<&describe_txns>, action);
+  told->client.add_watch_to(*command);
+  command->add_option("id", told->ids, "Only these transactional ids");
+  command->add_option("--topic,-t", told->topic, "Only partitions of this topic");
+  command->footer("Examples:\n  moldau txn describe\n  moldau txn describe billing-1 --json");
+
+  add_txn_abort(*txn, action);
+}
+
+}  // namespace moldau::cmd
