@@ -41,6 +41,16 @@ std::string api_name(wire::ApiKey key) {
   return info == nullptr ? "a request" : std::string(info->name);
 }
 
+std::unexpected<ClientError> failed_handshake(const rt::Endpoint& with, const rt::TlsError& error) {
+  using Kind = rt::TlsError::Kind;
+  ClientErrorKind kind = ClientErrorKind::kConnection;
+  if (error.kind == Kind::kStopped) kind = ClientErrorKind::kStopped;
+  if (error.kind == Kind::kRejected || error.kind == Kind::kNotTls) {
+    kind = ClientErrorKind::kAuthentication;
+  }
+  return fail(kind, "TLS with " + with.to_string() + " failed: " + error.message);
+}
+
 }  // namespace
 
 struct Channel::Watchdog : rt::Timer {
@@ -86,6 +96,13 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
     failed.error().refused = connection.error().code == rt::IoErrorCode::kRefused;
     co_return failed;
   }
+  if (options.security.tls != nullptr) {
+    auto secured = co_await loop.net().start_tls(
+        std::move(*connection), options.security.tls,
+        {.host = endpoint.host, .timeout = options.connect_timeout}, token);
+    if (!secured) co_return failed_handshake(endpoint, secured.error());
+    *connection = std::move(*secured);
+  }
   auto channel = std::make_unique<Channel>(loop, std::move(*connection), std::move(options));
   channel->scope_.spawn(channel->read_answers());
   ClientResult<void> negotiated;
@@ -95,6 +112,10 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
   }
   if (!negotiated) {
     co_await channel->close_and_join();
+    if (const rt::TlsPeer* tls = channel->connection_->tls(); tls && !tls->failure.empty()) {
+      co_return failed_handshake(endpoint,
+                                 {.kind = rt::TlsError::Kind::kRejected, .message = tls->failure});
+    }
     co_return std::unexpected(negotiated.error());
   }
   co_return channel;
@@ -217,6 +238,10 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
   auto received = co_await receive_all(*connection_, prefix);
   if (!received) co_return ended(received.error());
   const auto size = base::load_be<std::int32_t>(prefix.data());
+  // The first bytes of an alert, with which Kafka's TLS listeners refuse plain requests.
+  if (size >> 16 == 0x1503) {
+    co_return fail(ClientErrorKind::kMalformed, "the broker speaks TLS on that port");
+  }
   if (size < static_cast<std::int32_t>(sizeof(std::int32_t)) ||
       static_cast<std::size_t>(size) > kResponseBytesMax) {
     co_return fail(ClientErrorKind::kMalformed,

@@ -32,17 +32,22 @@ namespace moldau::client {
 inline constexpr std::size_t kRequestsInFlightMax = 64;
 inline constexpr std::size_t kResponseBytesMax = std::size_t{256} << 20;
 
+struct ChannelSecurity {
+  rt::TlsContextRef tls = nullptr;
+};
+
 struct ChannelOptions {
   std::string client_id = "moldau";
   base::Duration connect_timeout = std::chrono::seconds(10);
   base::Duration request_timeout = std::chrono::seconds(30);
+  ChannelSecurity security = {};
 };
 
 class Channel {
  public:
   using Connected = ClientResult<std::unique_ptr<Channel>>;
 
-  // Connects and exchanges ApiVersions.
+  // Connects, shakes hands if the options have TLS, and exchanges ApiVersions.
   static rt::Task<Connected> connect(rt::Loop& loop, rt::Endpoint endpoint, ChannelOptions options,
                                      rt::StopToken token = {});
   Channel(rt::Loop& loop, rt::ConnectionPtr connection, ChannelOptions options);

@@ -20,6 +20,7 @@ enum class ClientErrorKind : std::uint8_t {
   kBroker,       // the broker's own error code
   kUsage,        // the request contradicts itself
   kStopped,
+  kAuthentication,  // one side does not accept the other's certificate or login
 };
 
 struct ClientError {

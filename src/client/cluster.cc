@@ -242,6 +242,7 @@ bool Cluster::worth_retrying(const ClientError& error) {
     case ClientErrorKind::kUnsupported:
     case ClientErrorKind::kMalformed:
     case ClientErrorKind::kUsage:
+    case ClientErrorKind::kAuthentication:
     case ClientErrorKind::kStopped:
       return false;
   }

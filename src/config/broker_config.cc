@@ -10,6 +10,7 @@
 #include "config/internal/values_reader.h"
 #include "config/memory_budget.h"
 #include "config/table.h"
+#include "config/tls_settings.h"
 
 namespace moldau::config {
 namespace {
@@ -70,7 +71,7 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
   for (const Values* layer : {&layers.file, &layers.dynamic_default, &layers.dynamic_broker}) {
     for (const auto& [name, text] : *layer) {
       const auto split = split_listener_key(name);
-      if (!split || no_listener_effect(*split)) continue;
+      if (!split || !is_connection_limit(split->key) || no_listener_effect(*split)) continue;
       const auto value = parse_value(*find_key(Scope::kBroker, split->key), text);
       const auto* number = value ? std::get_if<std::int64_t>(&*value) : nullptr;
       if (number == nullptr) continue;
@@ -84,7 +85,7 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
 
 // What is to be said about a line of the file, other than that its value is wrong.
 std::optional<Problem> judge(const std::string& name, const Property& property,
-                             const std::vector<Listener>& broker_listeners, bool suggest) {
+                             const NetworkConfig& network, bool suggest) {
   const Key* key = find_broker_key(name);
   if (key == nullptr) return judge_unknown(name, property.line, suggest);
   // A reference that nothing depends on need not resolve.
@@ -102,7 +103,15 @@ std::optional<Problem> judge(const std::string& name, const Property& property,
   const auto is_meant = [&](const Listener& listener) {
     return listener.name == listener_name(split->listener);
   };
-  if (std::ranges::any_of(broker_listeners, is_meant)) return std::nullopt;
+  if (std::ranges::any_of(network.broker_listeners, is_meant)) return std::nullopt;
+  if (is_security_key(split->key)) {
+    const std::string meant = listener_name(split->listener);
+    const bool known = std::ranges::count(network.controller_listener_names, meant) > 0 ||
+                       meant == network.inter_broker_listener ||
+                       (network.http_tls && is_meant(http_tls_listener()));
+    if (known) return std::nullopt;
+    return no_effect(name, "no listener has that name", property.line);
+  }
   return no_effect(name, "no listener for clients has that name", property.line);
 }
 
@@ -344,6 +353,7 @@ LoadedConfig load(const Properties& properties) {
   read_replication(values, config.replication, config.fetch);
   read_quotas(values, config.quotas);
   internal::read_access(values, config);
+  internal::read_tls(values, config);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
   internal::read_consumer_groups(values, config.consumer_groups);
@@ -354,8 +364,7 @@ LoadedConfig load(const Properties& properties) {
   loaded.problems = values.take_problems();
   for (const auto& [name, property] : properties.entries()) {
     if (!values.is_good(name)) continue;
-    auto problem = judge(name, property, config.network.broker_listeners,
-                         loaded.problems.size() < kSuggestionsMax);
+    auto problem = judge(name, property, config.network, loaded.problems.size() < kSuggestionsMax);
     if (problem) loaded.problems.push_back(std::move(*problem));
   }
   if (auto problem = zookeeper_file(properties)) loaded.problems = {std::move(*problem)};

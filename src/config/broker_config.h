@@ -96,7 +96,10 @@ struct NetworkConfig {
   std::vector<std::string> controller_listener_names;  // the first is the one brokers talk to
   SecurityProtocol controller_protocol = SecurityProtocol::kPlaintext;
   std::string inter_broker_listener;
+  SecurityProtocol inter_broker_protocol = SecurityProtocol::kPlaintext;
   std::optional<HostPort> http;  // moldau.http.listener; nothing when it is empty
+  bool http_tls = false;
+  Milliseconds64 tls_reload_interval{0};  // 0: files are not watched
 
   std::int32_t send_buffer_bytes = 0;  // -1: what the system has
   std::int32_t receive_buffer_bytes = 0;

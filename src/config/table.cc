@@ -9,6 +9,7 @@
 
 #include "base/nearest_word.h"
 #include "config/internal/rows.h"
+#include "config/tls_settings.h"
 
 namespace moldau::config {
 namespace {
@@ -271,7 +272,8 @@ bool is_connection_limit(std::string_view broker_key) {
 
 std::optional<std::string_view> no_listener_effect(const ListenerKey& key) {
   const bool routes = key.key.starts_with("moldau.routing");
-  if (!routes && !is_connection_limit(key.key)) return "it cannot differ between listeners";
+  if (!routes && !is_security_key(key.key) && !is_connection_limit(key.key))
+    return "it cannot differ between listeners";
   const bool has_capitals =
       std::ranges::any_of(key.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
   if (has_capitals) return "the listener's name has to be in lower case";

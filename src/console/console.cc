@@ -35,8 +35,8 @@ rt::Task<std::expected<void, std::string>> Console::start() {
                               "; set moldau.http.listener to another address, or empty for none");
   }
   listener_ = std::move(*listener);
-  LOG_INFO(loop_->log(), "console", "metrics on http://{address}/metrics",
-           listener_->local().to_string());
+  LOG_INFO(loop_->log(), "console", "metrics on {scheme}://{address}/metrics",
+           options_.tls == nullptr ? "http" : "https", listener_->local().to_string());
   scope_.spawn(accept_loop());
   co_return {};
 }
@@ -64,7 +64,36 @@ rt::Task<> Console::accept_loop() {
   }
 }
 
+// Null when it fails. Meanwhile the connection counts as silent, and may have to give way.
+rt::Task<rt::ConnectionPtr> Console::shake_hands(rt::ConnectionPtr connection) {
+  rt::Connection* wire = connection.get();
+  const std::string peer = wire->peer().to_string();
+  silent_.push_back(wire);
+  auto secured =
+      co_await loop_->net().start_tls(std::move(connection), options_.tls,
+                                      {.host = {}, .timeout = kRequestTimeMax}, scope_.token());
+  silent_.remove(wire);
+  if (secured) {
+    rt::TlsPeer* tls = (*secured)->tls();
+    if (options_.name_of != nullptr) tls->principal = options_.name_of(tls->subject);
+    co_return std::move(*secured);
+  }
+  const rt::TlsError::Kind kind = secured.error().kind;
+  const bool told = told_of_tls_ != base::kNever && loop_->now() - told_of_tls_ < 30s;
+  if (!told && kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
+    told_of_tls_ = loop_->now();
+    LOG_WARN(loop_->log(), "console",
+             "closing the connection from {peer} on the HTTP listener, which uses TLS: {error}",
+             peer, secured.error().message);
+  }
+  co_return nullptr;
+}
+
 rt::Task<> Console::serve(rt::ConnectionPtr connection) {
+  if (options_.tls != nullptr) {
+    connection = co_await shake_hands(std::move(connection));
+    if (connection == nullptr) co_return;
+  }
   rt::TimedEvent done(*loop_, loop_->now() + kRequestTimeMax);
   rt::Scope closer(*loop_);
   closer.spawn(close_late(done, *connection, scope_.token()));

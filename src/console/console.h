@@ -34,6 +34,9 @@ struct ConsoleOptions {
   std::string metric_names = "moldau";  // when a request does not say which: metrics.h
   // Asked off the loop; null: the process tells nothing of itself.
   std::function<rt::ProcessStats()> process = nullptr;
+  rt::TlsContextRef tls = nullptr;
+  // The principal's name for the subject of a client's certificate; empty for none.
+  std::function<std::string(const std::string&)> name_of = nullptr;
 };
 
 class Console {
@@ -48,6 +51,7 @@ class Console {
  private:
   rt::Task<> accept_loop();
   rt::Task<> serve(rt::ConnectionPtr connection);
+  rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection);
   rt::Task<> exchange(rt::Connection& connection);
   rt::Task<std::string> respond(std::string target);
   rt::Task<std::string> metrics(std::string names);
@@ -59,6 +63,7 @@ class Console {
   RecentLoad recent_;
   std::unique_ptr<rt::Listener> listener_;
   std::list<rt::Connection*> silent_;  // their request has not arrived yet; the oldest first
+  base::Instant told_of_tls_ = base::kNever;
   rt::Scope scope_;
 };
 

@@ -61,11 +61,12 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
       config_(std::move(config)),
       guards_(guards),
       store_options_(store),
+      security_(*loops.front(), config_),
       admissions_(*loops.front(), config_.network.connections,
                   {.count = config_.quotas.window_count, .length = config_.quotas.window_length}),
       group_count_(static_cast<std::size_t>(config_.groups.count_max),
                    static_cast<std::size_t>(config_.groups.bytes_max)),
-      listeners_(*loops.front(), processors_),
+      listeners_(*loops.front(), processors_, security_),
       scope_(*loops.front()) {
   if (guards_.authorizer == nullptr) guards_.authorizer = &allow_all_;
   admissions_.set_exempt_listener([this] {
@@ -122,6 +123,8 @@ rt::Task<StartResult<void>> Broker::start() {
 
 rt::Task<StartResult<void>> Broker::bring_up() {
   incarnation_ = random_uuid(loop0());
+  CO_TRY(co_await security_.load());
+  scope_.spawn(security_.watch(scope_.token()));
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());
   CO_TRY(co_await audit_trail_->start());
@@ -189,7 +192,8 @@ rt::Task<StartResult<void>> Broker::open_quorum() {
                     .listeners = listeners_.advertised(ListenerKind::kController)};
   raft_ = CO_TRY(co_await broker::open_quorum(loop0(), *storage_, config_, std::move(parts)));
   quorum_check_ = std::make_unique<QuorumCheck>(loop0(), config_, *raft_, cluster_id_,
-                                                storage_->metadata_directory().id());
+                                                storage_->metadata_directory().id(),
+                                                peer_security().to_controllers);
   CO_TRY(co_await quorum_check_->before_start(scope_.token()));
   storage::JournalEvidence evidence = CO_TRY(co_await raft_->journal_evidence(config_.node_id));
   evidence.incarnation = incarnation_;
@@ -220,11 +224,13 @@ void Broker::start_quorum() {
   channel.client_id = "moldau-" + std::to_string(config_.node_id.value());
   channel.request_timeout = config_.network.request_timeout;
   channel.connect_timeout = config_.network.connection_setup_timeout;
+  channel.security = peer_security().to_controllers;
   quorum_connections_ = std::make_unique<QuorumConnections>(
       loop0(), QuorumConnectionOptions{.cluster_id = cluster_id_,
                                        .listener = config_.network.controller_listener_names[0],
                                        .client_id = channel.client_id,
-                                       .request_timeout = config_.quorum.request_timeout});
+                                       .request_timeout = config_.quorum.request_timeout,
+                                       .security = channel.security});
   channels_ = std::make_unique<ControllerChannels>(
       loop0(),
       [this]() -> std::optional<rt::Endpoint> {
@@ -476,6 +482,7 @@ rt::Task<> Broker::stop() {
 
 void Broker::follow_configs(const config::Layers& layers) {
   admissions_.set_limits(config::resolve_connections(layers));
+  security_.follow(layers);
   throttles_.leader.set_rate(config::resolve_leader_throttle(layers));
   throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
   const auto slow = config::resolve_slow_request_time(layers);

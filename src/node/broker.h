@@ -25,6 +25,7 @@
 #include "membership/metadata_publisher.h"
 #include "membership/producer_ids.h"
 #include "membership/replica_directories.h"
+#include "node/node_security.h"
 #include "node/shard.h"
 #include "peers/controller_channel.h"
 #include "quorum/quorum_check.h"
@@ -89,6 +90,7 @@ class Broker final : public BrokerServices {
     return kraft_level_.load(std::memory_order_acquire);
   }
   [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
+  [[nodiscard]] const PeerSecurity& peer_security() const override { return security_.peers(); }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
   [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
   [[nodiscard]] bool serving() const override { return serving_.load(std::memory_order_acquire); }
@@ -111,6 +113,10 @@ class Broker final : public BrokerServices {
   [[nodiscard]] ControllerDriver& controller() const override { return *controller_; }
   [[nodiscard]] ControllerChannel& controller_channel() override { return channels_->forwarding; }
   [[nodiscard]] MetadataPublisher& publisher() const override { return *publisher_; }
+  [[nodiscard]] NodeSecurity& security() { return security_; }
+  [[nodiscard]] rt::Task<StartResult<void>> try_tls(config::Layers layers) override {
+    co_return co_await security_.try_out(std::move(layers));
+  }
   [[nodiscard]] Lifecycle& lifecycle() const { return *lifecycle_; }
   [[nodiscard]] ProducerIds& producer_ids() override { return *producer_ids_; }
   [[nodiscard]] base::BrokerEpoch broker_epoch() const override {
@@ -178,6 +184,7 @@ class Broker final : public BrokerServices {
   AllowAll allow_all_;
   Guards guards_;
   storage::LogStoreOptions store_options_;
+  NodeSecurity security_;
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise

@@ -137,7 +137,8 @@ rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId le
       broker->loop0(), {.host = endpoint->host, .port = endpoint->port},
       {.client_id = "moldau-metrics",
        .connect_timeout = kRemoteLagTimeout,
-       .request_timeout = kRemoteLagTimeout});
+       .request_timeout = kRemoteLagTimeout,
+       .security = broker->peer_security().to_brokers});
   if (!connected) co_return standings;
   client::Channel* channel = connected->get();
   std::set<base::TopicPartition> partitions;

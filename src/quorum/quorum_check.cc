@@ -47,12 +47,14 @@ rt::Task<std::optional<NodeIds>> configured_voters(client::Channel* channel, bas
 }  // namespace
 
 QuorumCheck::QuorumCheck(rt::Loop& loop, const config::BrokerConfig& config, const RaftDriver& raft,
-                         std::string cluster_id, base::DirectoryId directory)
+                         std::string cluster_id, base::DirectoryId directory,
+                         client::ChannelSecurity security)
     : loop_(&loop),
       config_(&config),
       raft_(&raft),
       cluster_id_(std::move(cluster_id)),
-      directory_(directory) {}
+      directory_(directory),
+      security_(std::move(security)) {}
 
 QuorumStanding QuorumCheck::standing() const {
   QuorumStanding own{.self = {.id = config_->node_id, .directory = directory_},
@@ -91,7 +93,8 @@ rt::Task<> QuorumCheck::ask(PeerReport* report, rt::StopToken token) {
       *loop_, report->node.address,
       {.client_id = "moldau-" + std::to_string(config_->node_id.value()),
        .connect_timeout = kPeerPatience,
-       .request_timeout = kPeerPatience},
+       .request_timeout = kPeerPatience,
+       .security = security_},
       token);
   if (!channel) {
     report->silence = channel.error().refused ? "nothing listens there" : channel.error().message;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/channel.h"
 #include "config/broker_config.h"
 #include "quorum/quorum_rules.h"
 #include "quorum/raft_driver.h"
@@ -22,7 +23,8 @@ class QuorumCheck {
  public:
   // Settings and driver outlive it.
   QuorumCheck(rt::Loop& loop, const config::BrokerConfig& config, const RaftDriver& raft,
-              std::string cluster_id, base::DirectoryId directory);
+              std::string cluster_id, base::DirectoryId directory,
+              client::ChannelSecurity security);
 
   // Before RaftDriver::start(), and before the controller listeners serve.
   [[nodiscard]] rt::Task<std::expected<void, std::string>> before_start(rt::StopToken token);
@@ -48,6 +50,7 @@ class QuorumCheck {
   const RaftDriver* raft_;
   std::string cluster_id_;
   base::DirectoryId directory_;
+  client::ChannelSecurity security_;
   std::vector<NamedNode> named_;
   std::optional<std::string> failed_;
   std::string waiting_;

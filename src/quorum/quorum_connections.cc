@@ -142,7 +142,8 @@ rt::Task<client::Channel::Connected> QuorumConnections::take(raft::HostPort addr
   co_return co_await client::Channel::connect(*loop_, {.host = address.host, .port = address.port},
                                               {.client_id = options_.client_id,
                                                .connect_timeout = options_.request_timeout,
-                                               .request_timeout = options_.request_timeout},
+                                               .request_timeout = options_.request_timeout,
+                                               .security = options_.security},
                                               token);
 }
 

@@ -20,6 +20,7 @@ struct QuorumConnectionOptions {
   std::string listener;  // the name of the listener that peers are dialled on
   std::string client_id;
   base::Duration request_timeout{};  // connecting included
+  client::ChannelSecurity security = {};
 };
 
 class QuorumConnections final : public QuorumChannel {

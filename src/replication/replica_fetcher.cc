@@ -162,7 +162,8 @@ rt::Task<bool> ReplicaFetcher::connect() {
       {.client_id = "broker-" + std::to_string(config.node_id.value()) + "-fetcher-" +
                     std::to_string(replicas_->loop().index()),
        .connect_timeout = config.network.connection_setup_timeout,
-       .request_timeout = config.replication.socket_timeout},
+       .request_timeout = config.replication.socket_timeout,
+       .security = replicas_->node().peer_security().to_brokers},
       scope_.token());
   if (!opened) {
     report_connection(opened.error().message);

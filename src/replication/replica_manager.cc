@@ -36,6 +36,7 @@ client::ChannelOptions inter_broker_options(const ReplicationServices& node) {
   options.client_id = "broker-" + std::to_string(config.node_id.value()) + "-transactions";
   options.connect_timeout = config.network.connection_setup_timeout;
   options.request_timeout = config.replication.socket_timeout;
+  options.security = node.peer_security().to_brokers;
   return options;
 }
 

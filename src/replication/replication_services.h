@@ -8,6 +8,7 @@
 #include "config/broker_config.h"
 #include "metadata/image.h"
 #include "peers/controller_channel.h"
+#include "peers/peer_security.h"
 #include "replication/throttle.h"
 #include "rt/loop.h"
 #include "storage/storage.h"
@@ -23,6 +24,7 @@ class ReplicationServices {
   [[nodiscard]] virtual rt::Loops loops() const = 0;
   [[nodiscard]] virtual ImagePtr image() const = 0;
   [[nodiscard]] virtual ReplicationThrottles& throttles() = 0;
+  [[nodiscard]] virtual const PeerSecurity& peer_security() const = 0;
   // Once storage is open.
   [[nodiscard]] virtual storage::Storage& storage() const = 0;
   [[nodiscard]] rt::Loop& loop0() const { return *loops().front(); }

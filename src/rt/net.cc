@@ -27,4 +27,13 @@ std::optional<std::string> address_text(base::Bytes raw) {
   return std::string(text.data());
 }
 
+Task<std::expected<TlsContextRef, std::string>> Net::load_tls(TlsSettings) {
+  co_return std::unexpected("this runtime has no TLS");
+}
+
+Task<std::expected<ConnectionPtr, TlsError>> Net::start_tls(ConnectionPtr, TlsContextRef,
+                                                            TlsHandshake, StopToken) {
+  co_return std::unexpected(TlsError{.message = "this runtime has no TLS"});
+}
+
 }  // namespace moldau::rt

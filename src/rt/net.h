@@ -21,6 +21,7 @@
 #include "rt/job.h"
 #include "rt/stop.h"
 #include "rt/task.h"
+#include "rt/tls.h"
 
 namespace moldau::rt {
 
@@ -129,6 +130,8 @@ class Connection {
   virtual void close() = 0;
   [[nodiscard]] virtual const Endpoint& peer() const = 0;
   [[nodiscard]] virtual const Endpoint& local() const = 0;
+  // Null without TLS.
+  [[nodiscard]] virtual TlsPeer* tls() { return nullptr; }
 
   // For NetAwait only, as Disk::submit and Disk::abandon.
   [[nodiscard]] virtual bool submit(NetOperation& operation) = 0;
@@ -172,6 +175,15 @@ class Net {
   [[nodiscard]] virtual Task<IoResult<std::vector<Endpoint>>> resolve(Endpoint endpoint) = 0;
   // This machine's host name, for advertised listeners that name none.
   [[nodiscard]] virtual std::string host_name() = 0;
+
+  // Reads and checks the stores, off the loop. The error is a sentence that names the setting. Only
+  // the real runtime has TLS.
+  [[nodiscard]] virtual Task<std::expected<TlsContextRef, std::string>> load_tls(
+      TlsSettings settings);
+  // Shakes hands in the context's role; the cryptography of that runs off the loop. The connection
+  // that it yields encrypts what is sent, also by send_file().
+  [[nodiscard]] virtual Task<std::expected<ConnectionPtr, TlsError>> start_tls(
+      ConnectionPtr connection, TlsContextRef context, TlsHandshake handshake, StopToken token);
 };
 
 }  // namespace moldau::rt

@@ -1,1 +1,1 @@
-add_module(security DEPS base wire)
+add_module(security DEPS base wire PRIVATE_LIBS dep::crypto dep::re2)

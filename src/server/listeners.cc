@@ -33,8 +33,13 @@ rt::Task<> stop_here(Server& server) { co_await server.stop(); }
 
 }  // namespace
 
-Listeners::Listeners(rt::Loop& loop, const std::vector<Processor*>& processors)
-    : loop_(&loop), processors_(&processors), changing_(loop), closing_(loop) {}
+Listeners::Listeners(rt::Loop& loop, const std::vector<Processor*>& processors,
+                     ListenerSecurity& security)
+    : loop_(&loop),
+      processors_(&processors),
+      security_(&security),
+      changing_(loop),
+      closing_(loop) {}
 
 rt::Task<std::expected<void, std::string>> Listeners::open(Settings listeners, Settings advertised,
                                                            ListenerKind kind) {
@@ -54,6 +59,8 @@ rt::Task<std::expected<void, std::string>> Listeners::open_one(config::Listener 
                     .advertised = {}};
   info.routed = listener.routing.routed;
   info.view = listener.routing.view;
+  info.protocol = listener.protocol;
+  CO_TRY(co_await security_->secure(&info));
   Open opened{.asked = listener, .servers = {}};
   for (const auto& processor : *processors_) {
     auto server = std::make_unique<Server>(*processor, info);

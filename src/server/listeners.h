@@ -23,11 +23,21 @@ namespace moldau::broker {
 
 class Processor;
 
+class ListenerSecurity {
+ public:
+  // Gives a listener what its protocol needs, before it is bound.
+  [[nodiscard]] virtual rt::Task<std::expected<void, std::string>> secure(
+      ListenerInfo* listener) = 0;
+
+ protected:
+  ~ListenerSecurity() = default;
+};
+
 class Listeners {
  public:
   using Settings = std::vector<config::Listener>;
 
-  Listeners(rt::Loop& loop, const std::vector<Processor*>& processors);
+  Listeners(rt::Loop& loop, const std::vector<Processor*>& processors, ListenerSecurity& security);
 
   // Binds them; connections wait until serve(). The error is a sentence for the operator. Others
   // are told the address of the same name in `advertised`, else the one that is bound.
@@ -68,6 +78,7 @@ class Listeners {
 
   rt::Loop* loop_;
   const std::vector<Processor*>* processors_;
+  ListenerSecurity* security_;
   std::vector<Open> open_;
   bool stopped_ = false;
   rt::Mutex changing_;

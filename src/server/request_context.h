@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/ids.h"
+#include "config/broker_config.h"
 #include "config/routing_settings.h"
 #include "rt/net.h"
 #include "rt/stop.h"
@@ -20,11 +22,15 @@ namespace moldau::broker {
 
 enum class ListenerKind : std::uint8_t { kBroker, kController };
 
+struct ListenerTls;
+
 struct ListenerInfo {
   std::string name;  // "PLAINTEXT", "CONTROLLER"
   ListenerKind kind = ListenerKind::kBroker;
   rt::Endpoint bind;
   rt::Endpoint advertised;
+  config::SecurityProtocol protocol = config::SecurityProtocol::kPlaintext;
+  std::shared_ptr<ListenerTls> tls = nullptr;
   // Its requests may be for any node (moldau.routing=any).
   bool routed = false;
   config::RoutingView view = config::RoutingView::kAuto;

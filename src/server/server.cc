@@ -26,6 +26,7 @@ constexpr std::size_t kAdmittingMax = 16;
 Server::Server(Processor& processor, ListenerInfo listener)
     : processor_(&processor),
       listener_(std::move(listener)),
+      tls_gate_(processor, listener_),
       log_(processor.loop(), "network", 1),
       admitted_(processor.loop()),
       scope_(processor.loop()) {}
@@ -49,12 +50,14 @@ void Server::close_port() {
 
 rt::Task<> Server::stop() {
   close_port();
+  tls_gate_.close();
   for (ClientConnection& connection : connections_) connection.close();
   co_await scope_.stop_and_join();
 }
 
 rt::Task<> Server::accept_loop() {
   while (!scope_.stop_requested()) {
+    if (tls_gate_.is_full()) co_await tls_gate_.wait_for_room(scope_.token());
     auto connection = co_await acceptor_->accept(scope_.token());
     if (!connection) {
       const bool closed = connection.error().code == rt::IoErrorCode::kStopped;
@@ -96,6 +99,10 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection) {
 }
 
 rt::Task<> Server::run_connection(rt::ConnectionPtr connection) {
+  if (listener_.tls != nullptr) {
+    connection = co_await tls_gate_.pass(std::move(connection));
+    if (connection == nullptr) co_return;
+  }
   connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
   if (scope_.stop_requested()) here->close();
@@ -110,6 +117,7 @@ rt::Task<> Server::watch() {
   const bool never = idle_max.count() < 0;
   while (co_await rt::sleep_for(processor_->loop(), kLookPause, scope_.token())) {
     const base::Instant now = processor_->loop().now();
+    tls_gate_.end_slow_handshakes(now);
     // To close one gives back only what it holds itself: frames or answers.
     const bool frames_wait = processor_->frame_budget().contended();
     const bool answers_wait = processor_->answer_budget().full();

@@ -15,6 +15,7 @@
 #include "rt/sync.h"
 #include "server/client_connection.h"
 #include "server/paced_log.h"
+#include "server/tls_gate.h"
 
 namespace moldau::broker {
 
@@ -54,6 +55,7 @@ class Server {
   Processor* processor_;
   ListenerInfo listener_;
   std::unique_ptr<rt::Listener> acceptor_;
+  TlsGate tls_gate_;
   std::list<ClientConnection> connections_;
   PacedLog log_;  // of accepting
   std::atomic<std::size_t> place_ = 0;

@@ -11,6 +11,7 @@
 
 #include "config/broker_config.h"
 #include "rt/loop.h"
+#include "rt/net.h"
 #include "rt/task.h"
 
 namespace moldau::cmd {

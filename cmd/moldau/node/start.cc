@@ -133,10 +133,20 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
   broker::NodeAdmin admin(node);
   std::optional<console::Console> console;
   if (const auto& http = node.config().network.http) {
+    const auto tls = co_await node.security().http();
+    if (!tls) {
+      LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
+      co_return false;
+    }
+    const auto name_of = [of = *tls](const std::string& subject) {
+      return of->principal_rules.name_of(subject).value_or("");
+    };
     console.emplace(admin, loop,
                     console::ConsoleOptions{.endpoint = {.host = http->host, .port = http->port},
                                             .metric_names = node.config().metric_names,
-                                            .process = process});
+                                            .process = process,
+                                            .tls = *tls == nullptr ? nullptr : (*tls)->context,
+                                            .name_of = name_of});
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.

@@ -98,10 +98,11 @@ void check_addresses(ValuesReader& values, const BrokerConfig& config) {
                  "routable IP address.");
   for (const auto* listeners : {&network.broker_listeners, &network.controller_listeners}) {
     for (const auto& listener : *listeners) {
-      values.require(listener.protocol == SecurityProtocol::kPlaintext, kListeners,
+      values.require(listener.protocol == SecurityProtocol::kPlaintext ||
+                         listener.protocol == SecurityProtocol::kSsl,
+                     kListeners,
                      "Listener " + listener.name + " has protocol " +
-                         std::string(to_string(listener.protocol)) +
-                         ": only PLAINTEXT is served yet.");
+                         std::string(to_string(listener.protocol)) + ": SASL is not served yet.");
     }
   }
 }

@@ -196,6 +196,11 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Audit entries a second, of each kind on each core, with bursts of 100 times as many; more "
      "are dropped and counted."},
+    {"moldau.http.tls", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured, "Whether the HTTP listener uses TLS, with listener.name.http.ssl.* or ssl.*."},
+    {"moldau.tls.reload.ms", Type::kLong, "10000", between(0, 86'400'000), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "How often key and trust stores are read to see whether they have changed; 0 for never."},
     {"moldau.http.data", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured,
      "Whether a node without logins serves the /v1 routes on an HTTP listener that other machines "

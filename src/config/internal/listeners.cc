@@ -290,6 +290,9 @@ void read_listeners(ValuesReader& values, BrokerConfig& config) {
     }
   }
   read_inter_broker(values, protocols, network);
+  if (const auto found = protocols.find(network.inter_broker_listener); found != protocols.end()) {
+    network.inter_broker_protocol = found->second;
+  }
 }
 
 }  // namespace internal

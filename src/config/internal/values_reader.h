@@ -62,6 +62,8 @@ void read_routing(ValuesReader& values, BrokerConfig& config);
 void read_quorum(ValuesReader& values, BrokerConfig& config);
 // The authorizer and the audit trail; after the listeners.
 void read_access(ValuesReader& values, BrokerConfig& config);
+// After the listeners and the authorizer.
+void read_tls(ValuesReader& values, BrokerConfig& config);
 // What must hold between keys.
 void check_settings(ValuesReader& values, const BrokerConfig& config);
 

@@ -15,10 +15,16 @@
 #include "io/internal/event_loop.h"
 #include "io/internal/shared.h"
 #include "io/internal/tcp_connection.h"
+#include "io/internal/tls_connection.h"
+#include "io/internal/tls_context.h"
+#include "rt/work.h"
 
 namespace moldau::io::internal {
 
 namespace {
+
+// Steps of handshakes that a loop has off the loop at a time. Other work waits behind no more.
+constexpr std::size_t kHandshakeStepsMax = 4;
 
 void set_buffers(int socket, const RuntimeOptions& options) {
   if (options.send_buffer_bytes > 0) {
@@ -133,6 +139,25 @@ class Writable final : private Watch {
 rt::IoError stopped() { return {.code = rt::IoErrorCode::kStopped}; }
 
 }  // namespace
+
+LoopNet::LoopNet(EventLoop& loop) : loop_(&loop), handshake_steps_(loop, kHandshakeStepsMax) {}
+
+rt::Task<std::expected<rt::TlsContextRef, std::string>> LoopNet::load_tls(
+    rt::TlsSettings settings) {
+  const rt::TlsSettings read =
+      CO_TRY(co_await rt::read_tls_stores(&loop_->disk(), std::move(settings)));
+  co_return co_await rt::run_work(*loop_, [&read] { return make_tls_context(read); });
+}
+
+rt::Task<std::expected<rt::ConnectionPtr, rt::TlsError>> LoopNet::start_tls(
+    rt::ConnectionPtr connection, rt::TlsContextRef context, rt::TlsHandshake handshake,
+    rt::StopToken token) {
+  ASSERT(loop_->is_current());
+  auto secured = std::make_unique<TlsConnection>(*loop_, std::move(connection));
+  CO_TRY(
+      co_await secured->shake_hands(context.get(), std::move(handshake), &handshake_steps_, token));
+  co_return rt::ConnectionPtr(std::move(secured));
+}
 
 rt::Task<rt::IoResult<std::vector<Address>>> LoopNet::addresses(rt::Endpoint endpoint,
                                                                 base::Instant deadline,

@@ -1,5 +1,5 @@
 // LoopNet is rt::Net of one event loop: listeners that share acceptors with other loops, outgoing
-// connections, and names resolved on threads of their own.
+// connections, names resolved on threads of their own, and TLS.
 #pragma once
 
 #include <memory>
@@ -8,6 +8,7 @@
 
 #include "io/internal/address.h"
 #include "rt/net.h"
+#include "rt/sync.h"
 
 namespace moldau::io::internal {
 
@@ -15,7 +16,7 @@ class EventLoop;
 
 class LoopNet final : public rt::Net {
  public:
-  explicit LoopNet(EventLoop& loop) : loop_(&loop) {}
+  explicit LoopNet(EventLoop& loop);
 
   [[nodiscard]] rt::Task<rt::IoResult<std::unique_ptr<rt::Listener>>> listen(
       rt::Endpoint endpoint) override;
@@ -25,6 +26,11 @@ class LoopNet final : public rt::Net {
   [[nodiscard]] rt::Task<rt::IoResult<std::vector<rt::Endpoint>>> resolve(
       rt::Endpoint endpoint) override;
   [[nodiscard]] std::string host_name() override;
+  [[nodiscard]] rt::Task<std::expected<rt::TlsContextRef, std::string>> load_tls(
+      rt::TlsSettings settings) override;
+  [[nodiscard]] rt::Task<std::expected<rt::ConnectionPtr, rt::TlsError>> start_tls(
+      rt::ConnectionPtr connection, rt::TlsContextRef context, rt::TlsHandshake handshake,
+      rt::StopToken token) override;
 
  private:
   [[nodiscard]] rt::Task<rt::IoResult<std::vector<Address>>> addresses(rt::Endpoint endpoint,
@@ -36,6 +42,7 @@ class LoopNet final : public rt::Net {
                                                                      rt::StopToken token);
 
   EventLoop* loop_;
+  rt::Semaphore handshake_steps_;
 };
 
 }  // namespace moldau::io::internal

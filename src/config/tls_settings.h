@@ -1,0 +1,36 @@
+// Which ssl.* values are in force for a listener, and which of them stop a start. The stores
+// themselves are opened by the node. Pure; any loop. Source: ChannelBuilders.java (4.4).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "config/broker_config.h"
+
+namespace moldau::config {
+
+// The HTTP listener, as far as its ssl.* keys go: listener.name.http.ssl.keystore.location.
+[[nodiscard]] inline Listener http_tls_listener() {
+  return {.name = "HTTP", .protocol = SecurityProtocol::kSaslSsl, .host = {}, .port = 0};
+}
+
+[[nodiscard]] constexpr bool has_tls(SecurityProtocol protocol) {
+  return protocol == SecurityProtocol::kSsl || protocol == SecurityProtocol::kSaslSsl;
+}
+
+struct NamedValue {
+  std::string name;  // as it is written, with the listener's prefix if it has one
+  std::string value;
+};
+
+// The listener's own value, else that for all listeners, else the default. As in Kafka, a SASL_SSL
+// listener asks for client certificates only under its own prefix.
+[[nodiscard]] std::optional<NamedValue> listener_value(const Layers& layers,
+                                                       const Listener& listener,
+                                                       std::string_view key);
+
+// Keys that each listener with TLS or SASL may have for itself.
+[[nodiscard]] bool is_security_key(std::string_view broker_key);
+
+}  // namespace moldau::config

@@ -1,0 +1,30 @@
+// Makes keys and certificates for a cluster that has no authority of its own: EC keys on P-256, as
+// PEM text. Any thread; it takes some milliseconds.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+
+namespace moldau::io {
+
+struct CertificateOrder {
+  std::string common_name;
+  std::vector<std::string> hosts;  // names and addresses; with one at least it may serve, too
+  base::Timestamp valid_from;
+  base::Timestamp valid_until;
+};
+
+struct IssuedCertificate {
+  std::string key;
+  std::string certificate;
+};
+
+[[nodiscard]] std::expected<IssuedCertificate, std::string> make_authority(
+    const CertificateOrder& order);
+[[nodiscard]] std::expected<IssuedCertificate, std::string> issue_certificate(
+    const IssuedCertificate& authority, const CertificateOrder& order);
+
+}  // namespace moldau::io

@@ -1,0 +1,140 @@
+#include "io/internal/certificate.h"
+
+#include <array>
+#include <ctime>
+
+#include <openssl/x509v3.h>
+
+#include "rt/net.h"
+
+namespace moldau::io::internal {
+namespace {
+
+std::string_view text_of(const unsigned char* data, int size) {
+  return {reinterpret_cast<const char*>(data), static_cast<std::size_t>(std::max(size, 0))};
+}
+
+std::string_view text_of(const ASN1_STRING* string) {
+  return text_of(ASN1_STRING_get0_data(string), ASN1_STRING_length(string));
+}
+
+std::string hex_digits(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  for (const char byte : bytes) {
+    text += kDigits[static_cast<unsigned char>(byte) >> 4];
+    text += kDigits[static_cast<unsigned char>(byte) & 15U];
+  }
+  return text;
+}
+
+std::string_view name_keyword(int nid) {
+  switch (nid) {
+    case NID_commonName:
+      return "CN";
+    case NID_countryName:
+      return "C";
+    case NID_localityName:
+      return "L";
+    case NID_stateOrProvinceName:
+      return "ST";
+    case NID_organizationName:
+      return "O";
+    case NID_organizationalUnitName:
+      return "OU";
+    case NID_streetAddress:
+      return "STREET";
+    case NID_domainComponent:
+      return "DC";
+    case NID_userId:
+      return "UID";
+    default:
+      return {};
+  }
+}
+
+std::string escaped_name_value(std::string_view value) {
+  const std::size_t first = value.find_first_not_of(" \r");
+  const std::size_t last = value.find_last_not_of(" \r");
+  std::string text;
+  for (std::size_t i = 0; i < value.size(); ++i) {
+    if (value[i] == '\0') {
+      text += "\\00";
+      continue;
+    }
+    if (i < first || i > last || std::string_view(",=+<>#;\"\\").contains(value[i])) text += '\\';
+    text += value[i];
+  }
+  return text;
+}
+
+std::string name_part(const X509_NAME_ENTRY* entry) {
+  const ASN1_OBJECT* object = X509_NAME_ENTRY_get_object(entry);
+  const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
+  std::string text(name_keyword(OBJ_obj2nid(object)));
+  unsigned char* bytes = nullptr;
+  if (const int size = text.empty() ? -1 : ASN1_STRING_to_UTF8(&bytes, value); size >= 0) {
+    text += "=" + escaped_name_value(text_of(bytes, size));
+  } else {
+    std::array<char, 128> number{};
+    OBJ_obj2txt(number.data(), static_cast<int>(number.size()), object, 1);
+    if (text.empty()) text = number.data();
+    const int encoded = i2d_ASN1_PRINTABLE(value, &bytes);
+    text += "=#" + hex_digits(text_of(bytes, encoded));
+  }
+  OPENSSL_free(bytes);
+  return text;
+}
+
+std::vector<std::string> alternative_names(const X509* certificate) {
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> all(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> names;
+  for (int i = 0; all && i < sk_GENERAL_NAME_num(all.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(all.get(), i);
+    if (name->type == GEN_DNS) {
+      names.push_back("DNS:" + std::string(text_of(name->d.dNSName)));
+    } else if (name->type == GEN_URI) {
+      names.push_back("URI:" + std::string(text_of(name->d.uniformResourceIdentifier)));
+    } else if (name->type == GEN_IPADD) {
+      names.push_back("IP:" +
+                      rt::address_text(base::as_bytes(text_of(name->d.iPAddress))).value_or("?"));
+    }
+  }
+  return names;
+}
+
+}  // namespace
+
+std::string java_name(const X509_NAME* name) {
+  std::string text;
+  // The last group first, but the parts of one group in their order.
+  for (int end = X509_NAME_entry_count(name); end > 0;) {
+    const auto group = [name](int i) { return X509_NAME_ENTRY_set(X509_NAME_get_entry(name, i)); };
+    int begin = end - 1;
+    while (begin > 0 && group(begin - 1) == group(begin)) --begin;
+    for (int i = begin; i < end; ++i) {
+      if (!text.empty()) text += i == begin ? ',' : '+';
+      text += name_part(X509_NAME_get_entry(name, i));
+    }
+    end = begin;
+  }
+  return text;
+}
+
+base::Timestamp certificate_time(const ASN1_TIME* time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return base::kNoTimestamp;
+  return base::Timestamp(std::int64_t{::timegm(&parts)} * 1000);
+}
+
+rt::Certificate describe_certificate(const X509* certificate) {
+  return {.subject = java_name(X509_get_subject_name(certificate)),
+          .issuer = java_name(X509_get_issuer_name(certificate)),
+          .serial = hex_digits(text_of(X509_get0_serialNumber(certificate))),
+          .names = alternative_names(certificate),
+          .valid_from = certificate_time(X509_get0_notBefore(certificate)),
+          .valid_until = certificate_time(X509_get0_notAfter(certificate))};
+}
+
+}  // namespace moldau::io::internal

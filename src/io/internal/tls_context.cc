@@ -1,0 +1,204 @@
+#include "io/internal/tls_context.h"
+
+#include <algorithm>
+#include <ranges>
+#include <unistd.h>
+
+#include <openssl/x509v3.h>
+
+#include "base/result.h"
+#include "io/internal/certificate.h"
+#include "io/internal/key_store.h"
+
+namespace moldau::io::internal {
+namespace {
+
+using TlsStep = std::expected<void, std::string>;
+
+// All have forward secrecy and authenticated encryption. AES-128 is first: it is the fastest.
+constexpr const char* kTls13Suites =
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+constexpr const char* kTls12Suites =
+    "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM:!aNULL:!PSK";
+
+void free_chain(STACK_OF(X509) * chain) { sk_X509_free(chain); }
+using BorrowedChain = Owned<STACK_OF(X509), free_chain>;
+
+StoreResult open_store(const rt::TlsStore& store, StoreAccess access) {
+  access.password = store.password;
+  StoreResult read = read_key_store(store.content.value_or(""), access);
+  if (!read) return std::unexpected("cannot use " + store.name() + ": " + read.error());
+  return read;
+}
+
+TlsStep choose_ciphers(SSL_CTX* context, const rt::TlsSettings& settings) {
+  std::string tls12 = settings.cipher_suites.empty() ? kTls12Suites : "";
+  std::string tls13 = settings.cipher_suites.empty() ? kTls13Suites : "";
+  for (const std::string& suite : settings.cipher_suites) {
+    if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;
+    const std::string_view own = OPENSSL_cipher_name(suite.c_str());
+    if (own == "(NONE)" || suite.contains("_anon_") || suite.contains("_NULL_")) {
+      return std::unexpected("ssl.cipher.suites has " + suite +
+                             ", which is not served; use standard names of suites that encrypt and "
+                             "authenticate, such as TLS_AES_128_GCM_SHA256");
+    }
+    std::string& list = suite.contains("_WITH_") ? tls12 : tls13;
+    list += (list.empty() ? "" : ":") + std::string(own);
+  }
+  const bool has12 =
+      settings.tls12 && !tls12.empty() && SSL_CTX_set_cipher_list(context, tls12.c_str()) == 1;
+  const bool has13 =
+      settings.tls13 && !tls13.empty() && SSL_CTX_set_ciphersuites(context, tls13.c_str()) == 1;
+  if (!has12 && !has13) {
+    return std::unexpected("ssl.cipher.suites has no suite for a version in ssl.enabled.protocols");
+  }
+  SSL_CTX_set_min_proto_version(context, has12 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(context, has13 ? TLS1_3_VERSION : TLS1_2_VERSION);
+  return {};
+}
+
+// The issuers of the leaf that the store has, nearest first.
+BorrowedChain issuers_of(X509* leaf, const KeyStore& store) {
+  constexpr int kChainMax = 10;
+  BorrowedChain chain(sk_X509_new_null());
+  for (X509* last = leaf; sk_X509_num(chain.get()) < kChainMax;) {
+    if (X509_check_issued(last, last) == X509_V_OK) break;
+    const auto issuer = std::ranges::find_if(store.certificates, [last](const auto& other) {
+      return X509_check_issued(other.get(), last) == X509_V_OK;
+    });
+    if (issuer == store.certificates.end()) break;
+    last = issuer->get();
+    sk_X509_push(chain.get(), last);
+  }
+  return chain;
+}
+
+std::string distrust_of(SSL_CTX* context, X509* leaf, STACK_OF(X509) * chain) {
+  const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+  X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), leaf, chain);
+  if (X509_verify_cert(check.get()) == 1) return {};
+  return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
+}
+
+TlsStep use_identity(OpenSslContext::State& state, const rt::TlsStore& identity,
+                     const rt::TlsSettings& settings) {
+  const StoreAccess access{.password = {}, .key_password = settings.key_password};
+  KeyStore store = TRY(open_store(identity, access));
+  if (settings.key) store.keys = TRY(open_store(*settings.key, access)).keys;
+  const auto refuse = [&identity](const std::string& why) {
+    return std::unexpected("cannot use " + identity.name() + ": " + why);
+  };
+  if (store.keys.empty()) {
+    return std::unexpected("cannot use " + settings.key.value_or(identity).name() +
+                           ": it has no private key");
+  }
+  // OpenSSL keeps one key of each kind, the last that it is given: that shall be the store's first.
+  for (const OwnedKey& key : store.keys | std::views::reverse) {
+    const auto leaf = std::ranges::find_if(store.certificates, [&key](const auto& certificate) {
+      return X509_check_private_key(certificate.get(), key.get()) == 1;
+    });
+    ERR_clear_error();
+    if (leaf == store.certificates.end()) return refuse("it has no certificate for the key");
+    const BorrowedChain chain = issuers_of(leaf->get(), store);
+    if (SSL_CTX_use_cert_and_key(state.context.get(), leaf->get(), key.get(), chain.get(), 1) !=
+        1) {
+      return refuse("the key or a signature is too weak, or of a kind that TLS does not use (" +
+                    take_openssl_error() + "); use RSA of 2048 bits or more, or EC, with SHA-256");
+    }
+    state.facts.own = {describe_certificate(leaf->get())};
+    for (int i = 0; i < sk_X509_num(chain.get()); ++i) {
+      state.facts.own.push_back(describe_certificate(sk_X509_value(chain.get(), i)));
+    }
+    state.facts.distrust = distrust_of(state.context.get(), leaf->get(), chain.get());
+  }
+  return {};
+}
+
+TlsStep use_trust(OpenSslContext::State& state, const rt::TlsStore& trust) {
+  const KeyStore store =
+      TRY(open_store(trust, {.password = {}, .key_password = {}, .wants_keys = false}));
+  if (store.certificates.empty()) {
+    return std::unexpected("cannot use " + trust.name() + ": it has no certificate");
+  }
+  // Their names tell a client which of its certificates to show; many would not fit a message.
+  constexpr std::size_t kNamedAuthoritiesMax = 64;
+  const bool named =
+      state.role == rt::TlsRole::kServer && store.certificates.size() <= kNamedAuthoritiesMax;
+  X509_STORE* anchors = SSL_CTX_get_cert_store(state.context.get());
+  for (const OwnedCertificate& certificate : store.certificates) {
+    X509_STORE_add_cert(anchors, certificate.get());
+    if (named) SSL_CTX_add_client_CA(state.context.get(), certificate.get());
+    state.facts.trusted.push_back(describe_certificate(certificate.get()));
+  }
+  // As in Java, every certificate of the store is an anchor, also one that is not a root.
+  X509_STORE_set_flags(anchors, X509_V_FLAG_PARTIAL_CHAIN);
+  return {};
+}
+
+// The library's own paths are those of the system that it was built on.
+void use_system_trust(SSL_CTX* context) {
+  SSL_CTX_set_default_verify_paths(context);
+  if (::access(X509_get_default_cert_file(), R_OK) == 0) return;
+  for (const char* bundle : {"/etc/ssl/certs/ca-certificates.crt",
+                             "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"}) {
+    if (SSL_CTX_load_verify_file(context, bundle) == 1) return;
+  }
+}
+
+int verify_mode(const rt::TlsSettings& settings) {
+  if (settings.role == rt::TlsRole::kClient) return SSL_VERIFY_PEER;
+  if (settings.client_auth == rt::TlsClientAuth::kNone) return SSL_VERIFY_NONE;
+  const bool required = settings.client_auth == rt::TlsClientAuth::kRequired;
+  return SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0);
+}
+
+TlsStep configure_context(OpenSslContext::State& state, const rt::TlsSettings& settings) {
+  SSL_CTX* context = state.context.get();
+  // No session is resumed: each connection shows a certificate that is checked when it comes.
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
+                                   SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_security_level(context, 2);
+  SSL_CTX_set_dh_auto(context, 1);
+  SSL_CTX_set_verify(context, verify_mode(settings), nullptr);
+  TRY(choose_ciphers(context, settings));
+  if (settings.trust) {
+    TRY(use_trust(state, *settings.trust));
+  } else if (settings.role == rt::TlsRole::kClient) {
+    use_system_trust(context);
+  }
+  if (settings.identity) TRY(use_identity(state, *settings.identity, settings));
+  return {};
+}
+
+}  // namespace
+
+std::shared_ptr<const OpenSslContext::State> OpenSslContext::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+void OpenSslContext::adopt(const rt::TlsContext& other) {
+  auto state_of_other = static_cast<const OpenSslContext&>(other).state();
+  const std::lock_guard lock(mutex_);
+  state_.swap(state_of_other);
+}
+
+std::expected<rt::TlsContextRef, std::string> make_tls_context(const rt::TlsSettings& settings) {
+  // The machine's openssl.cnf is written for the machine's library, and this one is our own.
+  OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, nullptr);
+  auto state = std::make_shared<OpenSslContext::State>();
+  state->role = settings.role;
+  state->check_host = settings.check_host;
+  state->context.reset(SSL_CTX_new(settings.role == rt::TlsRole::kServer ? TLS_server_method()
+                                                                         : TLS_client_method()));
+  if (!state->context) return std::unexpected("cannot start TLS: " + take_openssl_error());
+  const TlsStep configured = configure_context(*state, settings);
+  ERR_clear_error();
+  TRY(configured);
+  return std::make_shared<OpenSslContext>(std::move(state));
+}
+
+}  // namespace moldau::io::internal

@@ -1,0 +1,283 @@
+#include "node/node_security.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "client/tls_keys.h"
+#include "config/tls_settings.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr base::Duration kExpiryLook = std::chrono::hours(1);
+constexpr base::Duration kExpiryWarningPause = std::chrono::hours(24);
+constexpr std::int64_t kDayMilliseconds = 86'400'000;
+
+rt::Task<NodeSecurity::Result<rt::TlsSettings>> read_listener_tls(rt::Loop* loop,
+                                                                  const config::Layers* layers,
+                                                                  config::Listener listener,
+                                                                  rt::TlsRole role) {
+  const auto lookup = [layers, &listener](std::string_view key) -> std::optional<client::TlsKey> {
+    auto found = config::listener_value(*layers, listener, key);
+    if (!found) return std::nullopt;
+    return client::TlsKey{.name = std::move(found->name), .value = std::move(found->value)};
+  };
+  rt::TlsSettings settings = CO_TRY(client::tls_settings_of(lookup, role));
+  co_return co_await rt::read_tls_stores(&loop->disk(), std::move(settings));
+}
+
+const rt::Certificate* first_to_end(const rt::TlsFacts& facts) {
+  const auto first = std::ranges::min_element(facts.own, {}, &rt::Certificate::valid_until);
+  return first == facts.own.end() ? nullptr : &*first;
+}
+
+// Peers know a node by these names, and its rights hang on its subject.
+std::optional<std::string> lost_name(const rt::Certificate& before, const rt::Certificate& after,
+                                     const config::Layers& layers,
+                                     const config::Listener& listener) {
+  const auto allows = [&](std::string_view key) {
+    const auto found = config::listener_value(layers, listener, key);
+    return found && (config::trim(found->value).starts_with('t') ||
+                     config::trim(found->value).starts_with('T'));
+  };
+  if (before.subject != after.subject && !allows("ssl.allow.dn.changes")) {
+    return "the new certificate is for " + after.subject + " and the old one for " +
+           before.subject + "; restart the node to take it, or set ssl.allow.dn.changes=true";
+  }
+  for (const std::string& name : before.names) {
+    if (std::ranges::count(after.names, name) > 0 || allows("ssl.allow.san.changes")) continue;
+    return "the new certificate lacks the name " + name +
+           "; restart the node to take it, or set ssl.allow.san.changes=true";
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+rt::Task<NodeSecurity::Result<void>> NodeSecurity::load() {
+  const config::NetworkConfig* network = &config_->network;
+  peers_.to_controllers.tls = CO_TRY(
+      co_await towards(network->controller_listener_names.front(), network->controller_protocol));
+  auto to_brokers =
+      co_await towards(network->inter_broker_listener, network->inter_broker_protocol);
+  // Kafka's controllers never connect to brokers, so their files need no stores for that.
+  if (!to_brokers && !config_->is_broker) {
+    to_brokers = peers_.to_controllers.tls;
+    if (*to_brokers == nullptr) to_brokers = co_await loop_->net().load_tls({});
+  }
+  peers_.to_brokers.tls = CO_TRY(std::move(to_brokers));
+  co_return {};
+}
+
+rt::Task<NodeSecurity::Result<rt::TlsContextRef>> NodeSecurity::towards(
+    std::string listener, config::SecurityProtocol protocol) {
+  if (!config::has_tls(protocol)) co_return nullptr;
+  config::Listener named{.name = std::move(listener), .protocol = protocol, .host = {}, .port = 0};
+  const auto tls = CO_TRY(co_await use(std::move(named), rt::TlsRole::kClient));
+  co_return tls->context;
+}
+
+rt::Task<NodeSecurity::Result<void>> NodeSecurity::secure(ListenerInfo* listener) {
+  if (!config::has_tls(listener->protocol)) co_return {};
+  config::Listener named{
+      .name = listener->name, .protocol = listener->protocol, .host = {}, .port = 0};
+  listener->tls = CO_TRY(co_await use(std::move(named), rt::TlsRole::kServer));
+  co_return {};
+}
+
+rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::http() {
+  if (!config_->network.http_tls) co_return nullptr;
+  co_return co_await use(config::http_tls_listener(), rt::TlsRole::kServer);
+}
+
+rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::use(
+    config::Listener listener, rt::TlsRole role) {
+  const auto turn = co_await loading_.lock();
+  const auto refuse = [name = listener.name](const std::string& why) {
+    return std::unexpected("listener " + name + ": " + why);
+  };
+  forget_closed_listeners();
+  auto settings = co_await read_listener_tls(loop_, &layers(), listener, role);
+  if (!settings) co_return refuse(settings.error());
+  auto tls = std::make_shared<ListenerTls>();
+  const auto rules = config::listener_value(layers(), listener, "ssl.principal.mapping.rules");
+  if (rules && role == rt::TlsRole::kServer) {
+    auto parsed = security::PrincipalRules::parse(rules->value);
+    if (!parsed) co_return refuse("cannot use " + rules->name + ": " + parsed.error());
+    tls->principal_rules = std::move(*parsed);
+  }
+  auto context = co_await loop_->net().load_tls(*settings);
+  if (!context) co_return refuse(context.error());
+  tls->context = std::move(*context);
+  const rt::TlsFacts facts = tls->context->facts();
+  if (role == rt::TlsRole::kClient && config_->is_broker && !facts.distrust.empty()) {
+    LOG_WARN(loop_->log(), "network",
+             "listener {listener}: a node with this node's trust store would refuse this node's "
+             "certificate: {error}",
+             listener.name, facts.distrust);
+  }
+  Use& added = uses_.emplace_back();
+  added.listener = std::move(listener);
+  added.role = role;
+  added.tls = tls;
+  added.tried = std::move(*settings);
+  warn_of_expiry(added);
+  if (waiting_ != nullptr) waiting_->set();
+  co_return tls;
+}
+
+void NodeSecurity::forget_closed_listeners() {
+  std::erase_if(uses_, [](const Use& each) {
+    return each.role == rt::TlsRole::kServer && each.tls.use_count() == 1;
+  });
+}
+
+void NodeSecurity::follow(const config::Layers& layers) {
+  stored_.reset();
+  if (!layers.dynamic_broker.empty()) stored_ = layers;
+  changed_ = true;
+  if (waiting_ != nullptr) waiting_->set();
+}
+
+rt::Task<> NodeSecurity::watch(rt::StopToken token) {
+  const base::Duration interval = config_->network.tls_reload_interval;
+  const bool polls = interval.count() > 0;
+  while (!token.stop_requested()) {
+    if (!changed_) {
+      rt::TimedEvent due(*loop_, loop_->now() + (polls && !uses_.empty() ? interval : kExpiryLook));
+      waiting_ = &due;
+      co_await due.wait(token);
+      waiting_ = nullptr;
+    }
+    const bool reloads = std::exchange(changed_, false) || polls;
+    if (uses_.empty() || token.stop_requested()) continue;
+    const auto turn = co_await loading_.lock();
+    forget_closed_listeners();
+    for (Use& each : uses_) {
+      if (reloads) co_await reload(&each);
+      warn_of_expiry(each);
+    }
+  }
+}
+
+rt::Task<NodeSecurity::Result<rt::TlsContextRef>> NodeSecurity::successor(
+    const Use* of, rt::TlsSettings settings) {
+  rt::TlsContextRef context = CO_TRY(co_await loop_->net().load_tls(std::move(settings)));
+  const rt::TlsFacts before = of->tls->context->facts();
+  const rt::TlsFacts after = context->facts();
+  if (before.own.empty()) co_return context;
+  if (after.own.empty()) co_return std::unexpected("the new settings name no key store");
+  if (auto why = lost_name(before.own.front(), after.own.front(), layers(), of->listener)) {
+    co_return std::unexpected(std::move(*why));
+  }
+  const base::Timestamp now = loop_->wall_now();
+  const auto is_valid = [now](const rt::Certificate& certificate) {
+    return certificate.valid_from <= now && now <= certificate.valid_until;
+  };
+  if (!is_valid(after.own.front()) && is_valid(before.own.front())) {
+    co_return std::unexpected("the new certificate has expired, or is not valid yet");
+  }
+  const config::NetworkConfig& network = config_->network;
+  const bool between_nodes = of->listener.name == network.inter_broker_listener ||
+                             of->listener.name == network.controller_listener_names.front();
+  if (between_nodes && before.distrust.empty() && !after.distrust.empty()) {
+    co_return std::unexpected("nodes with this trust store would refuse the certificate (" +
+                              after.distrust + "); add its issuer to every trust store first");
+  }
+  co_return context;
+}
+
+rt::Task<> NodeSecurity::reload(Use* of) {
+  auto settings = co_await read_listener_tls(loop_, &layers(), of->listener, of->role);
+  // What was refused may have become valid meanwhile.
+  if (settings && *settings == of->tried && of->trouble.empty()) co_return;
+  Result<rt::TlsContextRef> context = std::unexpected(settings ? "" : settings.error());
+  if (settings) {
+    of->tried = *settings;
+    context = co_await successor(of, std::move(*settings));
+  }
+  // Both roles of a listener have the same stores: one line is enough.
+  const bool tells =
+      of->role == rt::TlsRole::kServer || std::ranges::none_of(uses_, [of](auto& u) {
+        return u.role == rt::TlsRole::kServer && u.listener.name == of->listener.name;
+      });
+  if (!context) {
+    if (std::exchange(of->trouble, context.error()) == context.error() || !tells) co_return;
+    LOG_ERROR(loop_->log(), "network", "listener {listener} keeps its old certificates: {error}",
+              of->listener.name, context.error());
+    co_return;
+  }
+  of->tls->context->adopt(**context);
+  of->trouble.clear();
+  of->warned = base::kNever;
+  if (!tells) co_return;
+  const rt::TlsFacts facts = (*context)->facts();
+  LOG_INFO(loop_->log(), "network",
+           "listener {listener} has read its stores anew; its certificate has the serial {serial}",
+           of->listener.name, facts.own.empty() ? "none" : facts.own.front().serial);
+}
+
+rt::Task<NodeSecurity::Result<void>> NodeSecurity::try_out(config::Layers layers) {
+  const auto turn = co_await loading_.lock();
+  forget_closed_listeners();
+  for (const Use& each : uses_) {
+    const auto refuse = [&each](const std::string& why) {
+      return std::unexpected("listener " + each.listener.name + ": " + why);
+    };
+    auto settings = co_await read_listener_tls(loop_, &layers, each.listener, each.role);
+    if (!settings) co_return refuse(settings.error());
+    if (*settings == each.tried && each.trouble.empty()) continue;
+    const auto context = co_await successor(&each, std::move(*settings));
+    if (!context) co_return refuse(context.error());
+  }
+  co_return {};
+}
+
+void NodeSecurity::warn_of_expiry(Use& of) {
+  if (of.role != rt::TlsRole::kServer) return;
+  if (of.warned != base::kNever && loop_->now() - of.warned < kExpiryWarningPause) return;
+  const rt::TlsFacts facts = of.tls->context->facts();
+  const rt::Certificate* first = first_to_end(facts);
+  if (first == nullptr) return;
+  const std::int64_t left = first->valid_until.value() - loop_->wall_now().value();
+  if (left > kCertificateNotice.count() * kDayMilliseconds) return;
+  of.warned = loop_->now();
+  const std::string when =
+      left < 0 ? "has expired, and clients refuse it"
+               : "expires in less than " + std::to_string(left / kDayMilliseconds + 1) + " days";
+  LOG_WARN(loop_->log(), "network",
+           "the certificate {subject} of listener {listener} {when}; replace its key store",
+           first->subject, of.listener.name, when);
+}
+
+std::vector<TlsState> NodeSecurity::states() const {
+  std::vector<TlsState> states;
+  // Servers first: the other role adds only the listeners that this node does not have itself.
+  for (const rt::TlsRole role : {rt::TlsRole::kServer, rt::TlsRole::kClient}) {
+    for (const Use& each : uses_) {
+      const bool closed = role == rt::TlsRole::kServer && each.tls.use_count() == 1;
+      if (each.role != role || closed ||
+          std::ranges::count(states, each.listener.name, &TlsState::listener) > 0) {
+        continue;
+      }
+      TlsState& state = states.emplace_back();
+      state.listener = each.listener.name;
+      const rt::TlsFacts facts = each.tls->context->facts();
+      if (const rt::Certificate* first = first_to_end(facts)) {
+        state.subject = first->subject;
+        state.valid_until = first->valid_until;
+      }
+      for (const rt::Certificate& trusted : facts.trusted) {
+        state.trust_valid_until = std::max(state.trust_valid_until, trusted.valid_until);
+      }
+      state.reload_failure = each.trouble;
+      state.handshakes = each.tls->handshakes.load(std::memory_order_relaxed);
+      state.failed_handshakes = each.tls->failed_handshakes.load(std::memory_order_relaxed);
+    }
+  }
+  return states;
+}
+
+}  // namespace moldau::broker

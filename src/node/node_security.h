@@ -1,0 +1,82 @@
+// NodeSecurity holds the keys and certificates of a node: those of its listeners, and those that it
+// shows to other nodes. It takes new ones when their files or their stored settings change, and
+// keeps the old ones when the new ones are unfit. A node without TLS loads nothing. Loop 0, but for
+// peers(). Source: SslFactory.java (4.4).
+#pragma once
+
+#include <expected>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "apis/tls_state.h"
+#include "config/broker_config.h"
+#include "peers/peer_security.h"
+#include "rt/loop.h"
+#include "rt/sync.h"
+#include "rt/timed_event.h"
+#include "server/listener_tls.h"
+#include "server/listeners.h"
+
+namespace moldau::broker {
+
+class NodeSecurity final : public ListenerSecurity {
+ public:
+  // Errors are sentences for the operator.
+  template <class T>
+  using Result = std::expected<T, std::string>;
+
+  // The settings outlive it.
+  NodeSecurity(rt::Loop& loop, const config::BrokerConfig& config)
+      : loop_(&loop), config_(&config), loading_(loop) {}
+
+  // Before the node connects to another one.
+  [[nodiscard]] rt::Task<Result<void>> load();
+  [[nodiscard]] const PeerSecurity& peers() const { return peers_; }
+  [[nodiscard]] rt::Task<Result<void>> secure(ListenerInfo* listener) override;
+  // Null when HTTP has no TLS. Also before load().
+  [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> http();
+
+  // What the cluster stores for this node has changed.
+  void follow(const config::Layers& layers);
+  // Why the listeners could not take the stores that these layers name.
+  [[nodiscard]] rt::Task<Result<void>> try_out(config::Layers layers);
+  // Looks for new certificates until the token stops.
+  [[nodiscard]] rt::Task<> watch(rt::StopToken token);
+  [[nodiscard]] std::vector<TlsState> states() const;
+
+ private:
+  // The keys of one listener in one role.
+  struct Use {
+    config::Listener listener;
+    rt::TlsRole role = rt::TlsRole::kServer;
+    std::shared_ptr<ListenerTls> tls;
+    rt::TlsSettings tried;  // last, with the content of its stores
+    std::string trouble;    // why those are not in use
+    base::Instant warned = base::kNever;
+  };
+
+  [[nodiscard]] const config::Layers& layers() const {
+    return stored_ ? *stored_ : config_->layers;
+  }
+  rt::Task<Result<std::shared_ptr<ListenerTls>>> use(config::Listener listener, rt::TlsRole role);
+  rt::Task<Result<rt::TlsContextRef>> towards(std::string listener,
+                                              config::SecurityProtocol protocol);
+  rt::Task<Result<rt::TlsContextRef>> successor(const Use* of, rt::TlsSettings settings);
+  rt::Task<> reload(Use* of);
+  void warn_of_expiry(Use& of);
+  void forget_closed_listeners();
+
+  rt::Loop* loop_;
+  const config::BrokerConfig* config_;
+  std::optional<config::Layers> stored_;  // only while the cluster stores something for this node
+  PeerSecurity peers_;
+  std::list<Use> uses_;
+  rt::Mutex loading_;  // held while uses_ is walked across a wait, or changed
+  rt::TimedEvent* waiting_ = nullptr;
+  bool changed_ = false;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,19 @@
+// ListenerTls is the TLS of one listener, which its servers on all loops share. Any loop.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "rt/tls.h"
+#include "security/principal_rules.h"
+
+namespace moldau::broker {
+
+struct ListenerTls {
+  rt::TlsContextRef context;  // new certificates are put into it
+  security::PrincipalRules principal_rules;
+  std::atomic<std::uint64_t> handshakes{0};
+  std::atomic<std::uint64_t> failed_handshakes{0};
+};
+
+}  // namespace moldau::broker
