@@ -21,8 +21,8 @@ def command_of(client, bootstrap):
         return [CLIENTS / "python/bin/python", ROOT / "tests/clients/python/member.py", bootstrap,
                 GROUP, "^ord.*"]
     if client == "kcat":
-        return ["kcat", "-b", bootstrap, "-G", GROUP, "-u", "-X", "auto.offset.reset=earliest", "-X",
-                "heartbeat.interval.ms=500", "-X", "auto.commit.interval.ms=100", "-f",
+        return ["kcat", "-b", bootstrap, "-G", GROUP, "-uE", "-X", "auto.offset.reset=earliest",
+                "-X", "heartbeat.interval.ms=500", "-X", "auto.commit.interval.ms=100", "-f",
                 '{"name": "record_data", "partition": %p, "offset": %o, "value": "%s"}\n', TOPIC]
     return [kafka_tool("verifiable-consumer"), "--bootstrap-server", bootstrap, "--topic", TOPIC,
             "--group-id", GROUP, "--group-protocol", "consumer", "--verbose"]
@@ -97,7 +97,8 @@ class Group(contextlib.ExitStack):
             each["committed"] or 0 for each in self.describe()["partitions"]))
 
     def coordinator(self):
-        listed, = self.cluster.wait("the group is listed", lambda: self.cluster.query("group", "list"))
+        listed, = self.cluster.wait("the group is listed",
+                                    lambda: self.cluster.query("group", "list"))
         return self.cluster[listed["coordinator"]]
 
     def expect_each_record_once(self):

@@ -1,4 +1,4 @@
-// A franz-go member of a group with the consumer protocol, for tests/cluster/test_consumer_protocol.py.
+// A franz-go member of a group with the consumer protocol, for tests/cluster.
 //
 //	go-members BOOTSTRAP GROUP TOPIC
 //
