@@ -22,6 +22,25 @@ base::SharedBytes take(std::span<const std::uint8_t>& input) {
   return part;
 }
 
+struct SeesAll final : coord::TopicRights {
+  [[nodiscard]] bool may_describe(const base::TopicName&) const override { return true; }
+};
+
+void join_by_heartbeat(coord::GroupCoordinator& coordinator, const base::GroupId& group,
+                       coord::Token token, const coord::Moment& moment) {
+  const coord::Caller caller{
+      .token = token, .version = 1, .client_id = "client", .client_host = "/::1"};
+  wire::ConsumerGroupHeartbeatRequest request;
+  request.group_id = group;
+  request.member_id = "m";
+  request.instance_id = "i";
+  request.rebalance_timeout_ms = std::chrono::seconds(10);
+  request.subscribed_topic_regex = "t.*";
+  request.topic_partitions.emplace();
+  const SeesAll rights;
+  static_cast<void>(coordinator.step(caller, request, &rights, moment));
+}
+
 void run(coord::GroupCoordinator& coordinator) {
   coord::Moment moment{.now = base::Instant{std::chrono::hours(1)}, .wall = base::Timestamp(0)};
   coordinator.activate(moment);
@@ -36,6 +55,8 @@ void run(coord::GroupCoordinator& coordinator) {
     join.protocols.emplace_back();
     join.group_instance_id = "";
     static_cast<void>(coordinator.step(caller, join, moment));
+    if (group.group_id.view().size() % 2 == 0)
+      join_by_heartbeat(coordinator, group.group_id, token++, moment);
   }
   for (int i = 0; i < 20 && coordinator.wake_at() != base::kNever; ++i) {
     moment.now = std::max(moment.now, coordinator.wake_at());

@@ -25,7 +25,7 @@ using OrGroupError = std::expected<T, GroupError>;
 // From version 1 the client makes its member id (KIP-1082).
 constexpr std::int16_t kOwnMemberIdVersion = 1;
 // A member that waits for partitions is asked to come back so many times sooner.
-constexpr int kWaitingHaste = 5;
+constexpr int kWaitingHaste = 10;
 constexpr std::size_t kQuotedRegexBytesMax = 1'000;
 // While topics come and go, an expression is matched against all of them no more often.
 constexpr base::Duration kMatchPause = std::chrono::seconds(1);

@@ -23,7 +23,7 @@ TEST_F(Consumers, TheFirstMemberGetsAllPartitionsAtOnce) {
 
 TEST_F(Consumers, APartitionMovesOnlyAfterItsOwnerHasGivenItUp) {
   pulse("a");
-  EXPECT_EQ(pulse("b").heartbeat_interval_ms, seconds(1));
+  EXPECT_EQ(pulse("b").heartbeat_interval_ms, milliseconds(500));
   EXPECT_EQ(owned("b"), Numbers{});
   const BeatSent with_all = next_beat("a");
   EXPECT_EQ(say(with_all).member_epoch, 2);

@@ -121,5 +121,34 @@ TEST_F(Conversion, AChangeThatTheLogRefusesLeavesTheGroupAsItWas) {
   expect_same_after_load();
 }
 
+// Damage may take any batch out of the log. Whatever is left, all sessions end and the group can
+// begin anew.
+TEST_F(Conversion, ALogWithGapsLeavesNoPartitionBlocked) {
+  begin_classic();
+  clients_["b"].instance_id = "static";
+  pulse("a");
+  join_again();
+  settle({"a", "b"});
+  quit("a");
+  quit("b");
+  pulse("c");
+  const std::vector<LoadedRecord> whole = log_;
+  base::Rng rng(3);
+  for (int round = 0; round < 300 && !HasFailure(); ++round) {
+    SCOPED_TRACE(round);
+    take(coordinator_->resign());
+    log_ = whole;
+    std::erase_if(log_, [&](const LoadedRecord&) { return rng.chance(1, 5); });
+    start();
+    clients_.clear();
+    clients_["early"].instance_id = "static";
+    if (rng.chance(1, 2)) pulse("early");
+    advance(seconds(200));
+    settle({"late"});
+    EXPECT_EQ(owned("late").size(), 6U);
+    expect_same_after_load();
+  }
+}
+
 }  // namespace
 }  // namespace moldau::coord
