@@ -18,6 +18,13 @@ namespace moldau::broker {
 namespace {
 
 using wire::ApiKey;
+using enum Routing;
+
+// Who serves the row's requests on a listener with moldau.routing=any.
+constexpr Api routed(Routing routing, Api api) {
+  api.routing = routing;
+  return api;
+}
 
 template <class Request>
 constexpr Api row(Serve on_broker, Serve on_controller) {
@@ -44,17 +51,19 @@ constexpr Serve by_raft() {
 // Forwarded by brokers, executed by the controller.
 template <class Request, Operation kOperation>
 constexpr Api forwarded() {
-  return row<Request>(&forward<Request>, by_controller<Request, kOperation>());
+  return routed(kController, row<Request>(&forward<Request>, by_controller<Request, kOperation>()));
 }
 // The same, with rights that are asked name by name.
 template <class Request>
 constexpr Api admin() {
-  return row<Request>(&forward<Request>,
-                      &serve_forwarded<Request, ResponseOf<Request>, &handle_admin<Request>>);
+  return routed(
+      kController,
+      row<Request>(&forward<Request>,
+                   &serve_forwarded<Request, ResponseOf<Request>, &handle_admin<Request>>));
 }
 template <class Request>
 constexpr Api controller_only(Serve serve) {
-  return row<Request>(nullptr, serve);
+  return routed(kRefused, row<Request>(nullptr, serve));
 }
 
 constexpr Serve kDescribeCluster =
@@ -77,68 +86,91 @@ constexpr auto kRows = std::to_array<Api>({
      .max_version = wire::ProduceRequest::kStableVersion,
      .on_broker = &serve_produce,
      .on_controller = nullptr,
-     .pipelined = true},
-    row<wire::FetchRequest>(&serve_fetch, kRaftFetch),
-    by_broker<wire::ListOffsetsRequest, wire::ListOffsetsResponse, &handle_list_offsets>(),
-    by_broker<wire::MetadataRequest, wire::MetadataResponse, &handle_metadata>(),
-    by_broker<wire::OffsetCommitRequest, wire::OffsetCommitResponse, &handle_offset_commit>(),
-    by_broker<wire::OffsetFetchRequest, wire::OffsetFetchResponse, &handle_offset_fetch>(),
-    by_broker<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse,
-              &handle_find_coordinator>(),
-    by_broker<wire::JoinGroupRequest, wire::JoinGroupResponse, &handle_join_group>(),
-    by_broker<wire::HeartbeatRequest, wire::HeartbeatResponse, &handle_heartbeat>(),
-    by_broker<wire::LeaveGroupRequest, wire::LeaveGroupResponse, &handle_leave_group>(),
-    by_broker<wire::SyncGroupRequest, wire::SyncGroupResponse, &handle_sync_group>(),
-    by_broker<wire::DescribeGroupsRequest, wire::DescribeGroupsResponse, &handle_describe_groups>(),
-    by_broker<wire::ListGroupsRequest, wire::ListGroupsResponse, &handle_list_groups>(),
-    row<wire::ApiVersionsRequest>(&serve_api_versions, &serve_api_versions),
+     .pipelined = true,
+     .routing = kLeader},
+    routed(kLeader, row<wire::FetchRequest>(&serve_fetch, kRaftFetch)),
+    routed(kLeader,
+           by_broker<wire::ListOffsetsRequest, wire::ListOffsetsResponse, &handle_list_offsets>()),
+    routed(kView, by_broker<wire::MetadataRequest, wire::MetadataResponse, &handle_metadata>()),
+    routed(
+        kGroup,
+        by_broker<wire::OffsetCommitRequest, wire::OffsetCommitResponse, &handle_offset_commit>()),
+    routed(kGroup,
+           by_broker<wire::OffsetFetchRequest, wire::OffsetFetchResponse, &handle_offset_fetch>()),
+    routed(kView, by_broker<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse,
+                            &handle_find_coordinator>()),
+    routed(kGroup,
+           by_broker<wire::JoinGroupRequest, wire::JoinGroupResponse, &handle_join_group>()),
+    routed(kGroup, by_broker<wire::HeartbeatRequest, wire::HeartbeatResponse, &handle_heartbeat>()),
+    routed(kGroup,
+           by_broker<wire::LeaveGroupRequest, wire::LeaveGroupResponse, &handle_leave_group>()),
+    routed(kGroup,
+           by_broker<wire::SyncGroupRequest, wire::SyncGroupResponse, &handle_sync_group>()),
+    routed(kGroup, by_broker<wire::DescribeGroupsRequest, wire::DescribeGroupsResponse,
+                             &handle_describe_groups>()),
+    routed(kAllNodes,
+           by_broker<wire::ListGroupsRequest, wire::ListGroupsResponse, &handle_list_groups>()),
+    routed(kView, row<wire::ApiVersionsRequest>(&serve_api_versions, &serve_api_versions)),
     admin<wire::CreateTopicsRequest>(),
     admin<wire::DeleteTopicsRequest>(),
-    by_broker<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse, &handle_delete_records>(),
-    by_broker<wire::InitProducerIdRequest, wire::InitProducerIdResponse,
-              &handle_init_producer_id>(),
-    by_broker<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse,
-              &handle_offset_for_leader_epoch>(),
-    by_broker<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse,
-              &handle_add_partitions_to_txn>(),
-    by_broker<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse,
-              &handle_add_offsets_to_txn>(),
-    by_broker<wire::EndTxnRequest, wire::EndTxnResponse, &handle_end_txn>(),
-    by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
-              &handle_write_txn_markers>(),
-    by_broker<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse,
-              &handle_txn_offset_commit>(),
-    row<wire::DescribeAclsRequest>(&serve_describe_acls, &serve_describe_acls),
-    row<wire::CreateAclsRequest>(&forward<wire::CreateAclsRequest>, &serve_create_acls),
-    row<wire::DeleteAclsRequest>(&forward<wire::DeleteAclsRequest>, &serve_delete_acls),
-    row<wire::DescribeConfigsRequest>(&serve_describe_configs, &serve_describe_configs),
-    row<wire::AlterConfigsRequest>(&serve_alter_configs,
-                                   admin<wire::AlterConfigsRequest>().on_controller),
-    by_broker<wire::AlterReplicaLogDirsRequest, wire::AlterReplicaLogDirsResponse,
-              &handle_alter_replica_log_dirs>(),
-    by_broker<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse,
-              &handle_describe_log_dirs>(),
+    routed(kLeader, by_broker<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse,
+                              &handle_delete_records>()),
+    routed(kTransaction, by_broker<wire::InitProducerIdRequest, wire::InitProducerIdResponse,
+                                   &handle_init_producer_id>()),
+    routed(kLeader, by_broker<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse,
+                              &handle_offset_for_leader_epoch>()),
+    routed(kTransaction,
+           by_broker<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse,
+                     &handle_add_partitions_to_txn>()),
+    routed(kTransaction, by_broker<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse,
+                                   &handle_add_offsets_to_txn>()),
+    routed(kTransaction, by_broker<wire::EndTxnRequest, wire::EndTxnResponse, &handle_end_txn>()),
+    routed(kLeader, by_broker<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse,
+                              &handle_write_txn_markers>()),
+    routed(kGroup, by_broker<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse,
+                             &handle_txn_offset_commit>()),
+    routed(kEntry, row<wire::DescribeAclsRequest>(&serve_describe_acls, &serve_describe_acls)),
+    routed(kController,
+           row<wire::CreateAclsRequest>(&forward<wire::CreateAclsRequest>, &serve_create_acls)),
+    routed(kController,
+           row<wire::DeleteAclsRequest>(&forward<wire::DeleteAclsRequest>, &serve_delete_acls)),
+    routed(kNamedNode,
+           row<wire::DescribeConfigsRequest>(&serve_describe_configs, &serve_describe_configs)),
+    routed(kNamedNode, row<wire::AlterConfigsRequest>(
+                           &serve_alter_configs, admin<wire::AlterConfigsRequest>().on_controller)),
+    routed(kNamedNode,
+           by_broker<wire::AlterReplicaLogDirsRequest, wire::AlterReplicaLogDirsResponse,
+                     &handle_alter_replica_log_dirs>()),
+    routed(kAllNodes, by_broker<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse,
+                                &handle_describe_log_dirs>()),
     admin<wire::CreatePartitionsRequest>(),
-    by_broker<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse, &handle_delete_groups>(),
-    row<wire::ElectLeadersRequest>(
-        &forward<wire::ElectLeadersRequest>,
-        &serve_forwarded<wire::ElectLeadersRequest, wire::ElectLeadersResponse,
-                         &handle_elect_leaders>),
-    row<wire::IncrementalAlterConfigsRequest>(
-        &serve_incremental_alter_configs,
-        &serve_forwarded<wire::IncrementalAlterConfigsRequest,
-                         wire::IncrementalAlterConfigsResponse, &handle_controllers_alter_configs>),
-    row<wire::AlterPartitionReassignmentsRequest>(
-        &forward<wire::AlterPartitionReassignmentsRequest>,
-        &serve_forwarded<wire::AlterPartitionReassignmentsRequest,
-                         wire::AlterPartitionReassignmentsResponse, &handle_alter_reassignments>),
+    routed(
+        kGroup,
+        by_broker<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse, &handle_delete_groups>()),
+    routed(kController, row<wire::ElectLeadersRequest>(
+                            &forward<wire::ElectLeadersRequest>,
+                            &serve_forwarded<wire::ElectLeadersRequest, wire::ElectLeadersResponse,
+                                             &handle_elect_leaders>)),
+    routed(kNamedNode, row<wire::IncrementalAlterConfigsRequest>(
+                           &serve_incremental_alter_configs,
+                           &serve_forwarded<wire::IncrementalAlterConfigsRequest,
+                                            wire::IncrementalAlterConfigsResponse,
+                                            &handle_controllers_alter_configs>)),
+    routed(kController, row<wire::AlterPartitionReassignmentsRequest>(
+                            &forward<wire::AlterPartitionReassignmentsRequest>,
+                            &serve_forwarded<wire::AlterPartitionReassignmentsRequest,
+                                             wire::AlterPartitionReassignmentsResponse,
+                                             &handle_alter_reassignments>)),
     forwarded<wire::ListPartitionReassignmentsRequest, Operation::kDescribe>(),
-    by_broker<wire::OffsetDeleteRequest, wire::OffsetDeleteResponse, &handle_offset_delete>(),
-    by_broker<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse,
-              &handle_describe_client_quotas>(),
+    routed(
+        kGroup,
+        by_broker<wire::OffsetDeleteRequest, wire::OffsetDeleteResponse, &handle_offset_delete>()),
+    routed(kEntry, by_broker<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse,
+                             &handle_describe_client_quotas>()),
     forwarded<wire::AlterClientQuotasRequest, Operation::kAlterConfigs>(),
-    by_broker<wire::DescribeUserScramCredentialsRequest, wire::DescribeUserScramCredentialsResponse,
-              &handle_describe_scram_credentials>(),
+    routed(kEntry, by_broker<wire::DescribeUserScramCredentialsRequest,
+                             wire::DescribeUserScramCredentialsResponse,
+                             &handle_describe_scram_credentials>()),
     controller_only<wire::VoteRequest>(
         by_raft<wire::VoteRequest, wire::VoteResponse, &RaftDriver::vote>()),
     controller_only<wire::BeginQuorumEpochRequest>(
@@ -147,48 +179,56 @@ constexpr auto kRows = std::to_array<Api>({
     controller_only<wire::EndQuorumEpochRequest>(
         by_raft<wire::EndQuorumEpochRequest, wire::EndQuorumEpochResponse,
                 &RaftDriver::end_quorum_epoch>()),
-    row<wire::DescribeQuorumRequest>(&forward<wire::DescribeQuorumRequest>, kDescribeQuorum),
+    routed(kView, row<wire::DescribeQuorumRequest>(&forward<wire::DescribeQuorumRequest>,
+                                                   kDescribeQuorum)),
     controller_only<wire::AlterPartitionRequest>(
         by_controller<wire::AlterPartitionRequest, Operation::kClusterAction>()),
-    row<wire::UpdateFeaturesRequest>(&forward<wire::UpdateFeaturesRequest>, &serve_update_features),
+    routed(kController, row<wire::UpdateFeaturesRequest>(&forward<wire::UpdateFeaturesRequest>,
+                                                         &serve_update_features)),
     {.key = ApiKey::kEnvelope,
      .min_version = 0,
      .max_version = 0,
      .on_broker = nullptr,
      .on_controller = &serve_envelope,
-     .pipelined = false},
+     .pipelined = false,
+     .routing = kRefused},
     controller_only<wire::FetchSnapshotRequest>(
         by_raft<wire::FetchSnapshotRequest, wire::FetchSnapshotResponse,
                 &RaftDriver::fetch_snapshot>()),
-    row<wire::DescribeClusterRequest>(kDescribeCluster, kDescribeCluster),
-    by_broker<wire::DescribeProducersRequest, wire::DescribeProducersResponse,
-              &handle_describe_producers>(),
+    routed(kView, row<wire::DescribeClusterRequest>(kDescribeCluster, kDescribeCluster)),
+    routed(kLeader, by_broker<wire::DescribeProducersRequest, wire::DescribeProducersResponse,
+                              &handle_describe_producers>()),
     controller_only<wire::BrokerRegistrationRequest>(
         by_controller<wire::BrokerRegistrationRequest, Operation::kClusterAction>()),
     controller_only<wire::BrokerHeartbeatRequest>(
         by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>()),
     forwarded<wire::UnregisterBrokerRequest, Operation::kAlter>(),
-    by_broker<wire::DescribeTransactionsRequest, wire::DescribeTransactionsResponse,
-              &handle_describe_transactions>(),
-    by_broker<wire::ListTransactionsRequest, wire::ListTransactionsResponse,
-              &handle_list_transactions>(),
+    routed(kTransaction,
+           by_broker<wire::DescribeTransactionsRequest, wire::DescribeTransactionsResponse,
+                     &handle_describe_transactions>()),
+    routed(kAllNodes, by_broker<wire::ListTransactionsRequest, wire::ListTransactionsResponse,
+                                &handle_list_transactions>()),
     controller_only<wire::AllocateProducerIdsRequest>(
         by_controller<wire::AllocateProducerIdsRequest, Operation::kClusterAction>()),
-    by_broker<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse,
-              &handle_consumer_group_heartbeat>(),
-    by_broker<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse,
-              &handle_consumer_group_describe>(),
+    routed(kGroup,
+           by_broker<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse,
+                     &handle_consumer_group_heartbeat>()),
+    routed(kGroup,
+           by_broker<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse,
+                     &handle_consumer_group_describe>()),
     controller_only<wire::ControllerRegistrationRequest>(
         by_controller<wire::ControllerRegistrationRequest, Operation::kClusterAction>()),
     controller_only<wire::AssignReplicasToDirsRequest>(
         by_controller<wire::AssignReplicasToDirsRequest, Operation::kClusterAction>()),
-    by_broker<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse,
-              &handle_list_config_resources>(),
-    by_broker<wire::DescribeTopicPartitionsRequest, wire::DescribeTopicPartitionsResponse,
-              &handle_describe_topic_partitions>(),
-    row<wire::AddRaftVoterRequest>(&forward<wire::AddRaftVoterRequest>, &serve_add_raft_voter),
-    row<wire::RemoveRaftVoterRequest>(&forward<wire::RemoveRaftVoterRequest>,
-                                      &serve_remove_raft_voter),
+    routed(kEntry, by_broker<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse,
+                             &handle_list_config_resources>()),
+    routed(kView,
+           by_broker<wire::DescribeTopicPartitionsRequest, wire::DescribeTopicPartitionsResponse,
+                     &handle_describe_topic_partitions>()),
+    routed(kController, row<wire::AddRaftVoterRequest>(&forward<wire::AddRaftVoterRequest>,
+                                                       &serve_add_raft_voter)),
+    routed(kController, row<wire::RemoveRaftVoterRequest>(&forward<wire::RemoveRaftVoterRequest>,
+                                                          &serve_remove_raft_voter)),
     controller_only<wire::UpdateRaftVoterRequest>(&serve_update_raft_voter),
 });
 

@@ -37,6 +37,8 @@ class BrokerServices : public ReplicationServices {
 
   // Loop 0.
   [[nodiscard]] virtual RaftDriver& raft() const = 0;
+  // For longer than an election takes, the node has not heard of the quorum's leader.
+  [[nodiscard]] virtual bool cut_off() const = 0;
   [[nodiscard]] virtual ControllerDriver& controller() const = 0;
   // For the requests that clients cause.
   [[nodiscard]] virtual ControllerChannel& controller_channel() = 0;

@@ -2,4 +2,5 @@ add_module(node
   PARTS api_tests
   DEPS base config rt wire record security logstate metadata raft controller replica coord storage
        client relay peers server quorum replication coordinator membership controller_server apis
+       gateway
   TEST_DEPS sim_runtime)

@@ -53,6 +53,18 @@ storage::CleanerOptions cleaner_options(const config::Layers& layers) {
           .backoff = cleaner.backoff};
 }
 
+rt::Task<> warm_gateway(Gateway* gateway) {
+  gateway->warm();
+  co_return;
+}
+
+rt::Task<> leave_gateway(Gateway* gateway) {
+  gateway->begin_leaving();
+  co_return;
+}
+
+rt::Task<> stop_gateway(Gateway* gateway) { co_await gateway->stop(); }
+
 }  // namespace
 
 Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
@@ -389,6 +401,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
     scope_.spawn(move_misplaced_groups(this));
   }
   co_await listeners_.serve(ListenerKind::kBroker);
+  if (listeners_.has_routed()) co_await on_gateways(&warm_gateway);
   serving_.store(true, std::memory_order_release);
   follow_listeners();
   if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
@@ -433,11 +446,22 @@ rt::Task<> stop_without_leader(const RaftDriver* raft, rt::Scope* scope) {
 
 // The last nodes of a cluster that stops have nobody to hand over to.
 rt::Task<> Broker::hand_over() {
-  if (!raft_->in_touch() && !quorum_trouble().empty()) co_return;
+  if (cut_off()) co_return;
   rt::Scope watching(loop0());
   watching.spawn(stop_without_leader(raft_.get(), &watching));
   co_await lifecycle_->controlled_shutdown(kShutdownPatience, watching.token());
   co_await watching.stop_and_join();
+}
+
+rt::Task<> Broker::on_gateways(rt::Task<> (*step)(Gateway*)) {
+  for (const auto& shard : shards_) {
+    co_await rt::call(loop0(), shard->loop(), step(&shard->gateway()));
+  }
+}
+
+std::string_view Broker::unready() const {
+  if (!serving()) return stage_;
+  return listeners_.has_routed() ? unfit_as_entry(*this) : std::string_view();
 }
 
 rt::Task<> Broker::stop() {
@@ -445,11 +469,16 @@ rt::Task<> Broker::stop() {
   serving_.store(false, std::memory_order_release);
   if (!failed()) co_await audit_trail_->flush();
   if (audit_collector_ != nullptr) audit_collector_->stop();
+  stage_ = "stopping";
+  // Clients of one address find another node, while this one can still serve what they have sent.
+  co_await listeners_.close_routed_ports();
+  co_await on_gateways(&leave_gateway);
   // Without its metadata log or its records a node has nothing to hand over.
   if (lifecycle_ != nullptr && config_.replication.controlled_shutdown && !failed()) {
     co_await hand_over();
   }
   if (channels_ != nullptr && !raft_->in_touch()) channels_->shut();
+  co_await on_gateways(&stop_gateway);
   co_await publisher_->stop();
   for (const auto& shard : shards_) {
     co_await rt::call(loop0(), shard->loop(), stop_shard(*shard));

@@ -104,6 +104,11 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::string_view quorum_trouble() const {
     return quorum_check_ == nullptr ? std::string_view() : quorum_check_->waiting();
   }
+  [[nodiscard]] bool cut_off() const override {
+    return !raft_->in_touch() && !quorum_trouble().empty();
+  }
+  // Why a load balancer should send no clients here, as stage() words it; else empty.
+  [[nodiscard]] std::string_view unready() const;
   [[nodiscard]] const Lifecycle* maybe_lifecycle() const { return lifecycle_.get(); }
 
   // Loop 0.
@@ -159,6 +164,7 @@ class Broker final : public BrokerServices {
   // Passes leader, voters and kraft.version on to those who keep a copy.
   void follow_quorum();
   rt::Task<> hand_over();
+  rt::Task<> on_gateways(rt::Task<> (*step)(Gateway*));
   rt::Task<StartResult<void>> bring_up();
   rt::Task<StartResult<void>> start_broker();
   rt::Task<StartResult<void>> register_controller();

@@ -15,8 +15,8 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] rt::Task<TopicsSnapshot> topics() override;
   [[nodiscard]] rt::Task<GroupLags> group_lags() override;
   [[nodiscard]] rt::Task<Health> health() override { co_return co_await broker_->health(); }
-  [[nodiscard]] bool ready() const override { return broker_->serving(); }
-  [[nodiscard]] std::string_view stage() const override { return broker_->stage(); }
+  [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
+  [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
   [[nodiscard]] std::string_view api_name(std::int16_t key) const override;
 
  private:

@@ -5,6 +5,7 @@
 #include "apis/api_context.h"
 #include "coordinator/group_host.h"
 #include "coordinator/transaction_host.h"
+#include "gateway/gateway.h"
 #include "membership/metadata_publisher.h"
 #include "replication/replica_manager.h"
 #include "rt/loop.h"
@@ -19,6 +20,10 @@ class Shard final : public ApiContext, private TransactionServices {
   [[nodiscard]] LoopListeners listeners() {
     return {.replicas = &replica_manager_, .groups = &group_host_, .quotas = &quotas()};
   }
+  [[nodiscard]] Gateway& gateway() { return gateway_; }
+  [[nodiscard]] std::unique_ptr<Session> open_session(ClientConnection& connection) override {
+    return gateway_.open_session(connection);
+  }
   rt::Task<> stop();
   // After all shards have stopped: until then its tasks may be waiting on another loop.
   rt::Task<> join();
@@ -31,6 +36,7 @@ class Shard final : public ApiContext, private TransactionServices {
   ReplicaManager replica_manager_;
   GroupHost group_host_;
   TransactionHost transaction_host_;
+  Gateway gateway_;
 };
 
 }  // namespace moldau::broker

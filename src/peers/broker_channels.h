@@ -41,6 +41,10 @@ class BrokerChannels {
     co_return response;
   }
 
+  // For others who dial the same brokers.
+  [[nodiscard]] const BrokerLocator& locator() const { return locate_; }
+  [[nodiscard]] const ChannelOptionsSource& options() const { return options_; }
+
   // Fails the calls in flight and all later ones.
   void shut();
   rt::Task<> stop();

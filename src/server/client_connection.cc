@@ -43,7 +43,11 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
       within_budget_at_(moved_at_),
-      scope_(processor.loop()) {}
+      scope_(processor.loop()) {
+  // The node that relays a frame has counted it already. If it waited here too, two nodes that
+  // relay to each other could wait for ever.
+  if (stream != nullptr && stream->opening().hops > 0) frames_.prefer();
+}
 
 ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
 

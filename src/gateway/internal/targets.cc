@@ -1,0 +1,102 @@
+// Opens streams, and pairs requests with their responses.
+#include "gateway/internal/targets.h"
+
+#include <utility>
+
+#include "server/client_connection.h"
+
+namespace moldau::broker::gateway {
+namespace {
+
+relay::Opening opening_for(const RequestContext& context) {
+  relay::Opening opening;
+  opening.principal_type = context.principal.type;
+  opening.principal_name = context.principal.name;
+  opening.peer = context.peer;
+  opening.server_name = context.server_name;
+  opening.listener = context.listener->name;
+  opening.advertised = context.listener->advertised;
+  opening.hops = 1;
+  return opening;
+}
+
+bool speaks_for(const relay::Opening& opening, const Principal& principal) {
+  return opening.principal_name == principal.name && opening.principal_type == principal.type;
+}
+
+class Impatient final : public rt::StopCallback {
+ public:
+  Impatient(relay::Stream& stream, std::uint64_t frame, Impatience impatience, rt::StopToken token)
+      : StopCallback(&Impatient::act), stream_(&stream), frame_(frame), impatience_(impatience) {
+    if (token.stop_requested()) {
+      act(*this);
+    } else if (token.source() != nullptr && impatience != Impatience::kWait) {
+      token.source()->add(*this);
+    }
+  }
+
+ private:
+  static void act(StopCallback& callback) {
+    const auto& self = static_cast<Impatient&>(callback);
+    const bool unsent = self.stream_->frames_sent() < self.frame_;
+    if (self.impatience_ == Impatience::kWake) {
+      self.stream_->wake();
+    } else if (self.impatience_ == Impatience::kLeave ||
+               (self.impatience_ == Impatience::kDropUnsent && unsent)) {
+      self.stream_->close();
+    }
+  }
+
+  relay::Stream* stream_;
+  std::uint64_t frame_;
+  Impatience impatience_;
+};
+
+}  // namespace
+
+Targets::Sent Targets::send(base::BrokerId node, const RequestContext& context,
+                            const base::ByteChain& frame, bool has_response) {
+  std::shared_ptr<Target>& target = targets_[node];
+  // While requests wait on a stream that has ended, later ones fail with them, and do not overtake.
+  if (target != nullptr && target->asked == target->responded &&
+      (target->stream->ended() || !speaks_for(target->stream->opening(), context.principal))) {
+    // With acks=0, a closed connection is all that a client ever hears of an error.
+    if (target->unacknowledged && target->stream->ended()) connection_->hand_back();
+    target.reset();
+  }
+  if (target == nullptr) {
+    target = std::make_shared<Target>(*loop_, links_->open(node, opening_for(context)));
+  }
+  Sent sent{.node = node, .target = target, .frame = target->stream->send_frame(frame), .turn = {}};
+  if (has_response) {
+    sent.turn = target->asked++;
+  } else {
+    target->unacknowledged = true;
+  }
+  return sent;
+}
+
+rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken token) {
+  Target* target = sent.target.get();
+  if (!sent.turn) co_return co_await target->stream->drained() ? Reply{} : failed(sent);
+  const std::uint64_t turn = *sent.turn;
+  const Impatient impatient(*target->stream, sent.frame, impatience, token);
+  while (target->responded != turn) co_await target->changed.wait();
+  std::optional<base::SharedBytes> frame = co_await target->stream->next_frame();
+  ++target->responded;
+  target->changed.notify_all();
+  if (!frame) co_return failed(sent);
+  failing_since_.erase(sent.node);
+  co_return Reply{.frame = std::move(*frame)};
+}
+
+Reply Targets::failed(const Sent& sent) {
+  const relay::Stream& stream = *sent.target->stream;
+  failure_ = stream.failure().empty() ? "the stream was closed" : stream.failure();
+  const base::Instant since = failing_since_.try_emplace(sent.node, loop_->now()).first->second;
+  if (loop_->now() - since > kUnreachableStay) connection_->hand_back();
+  const bool unsent = sent.frame > stream.frames_sent();
+  return {.outcome = unsent ? Reply::Outcome::kNotSent : Reply::Outcome::kUnknown, .frame = {}};
+}
+
+}  // namespace moldau::broker::gateway

@@ -1,0 +1,171 @@
+// Chooses a client's view, and rewrites the responses that name nodes.
+#include "gateway/internal/view.h"
+
+#include <array>
+#include <charconv>
+#include <system_error>
+
+#include "apis/api_context.h"
+#include "gateway/internal/frames.h"
+#include "gateway/internal/rewrite.h"
+#include "wire/api_versions_response.h"
+#include "wire/describe_cluster_response.h"
+#include "wire/describe_quorum_response.h"
+#include "wire/describe_topic_partitions_response.h"
+#include "wire/find_coordinator_response.h"
+#include "wire/metadata_response.h"
+
+namespace moldau::broker::gateway {
+namespace {
+
+struct GoodSoftware {
+  std::string_view name;
+  std::pair<int, int> since;
+};
+
+// Good clients are listed, not bad ones: the bindings of librdkafka give names of their own, and
+// librdkafka before 2.10 takes brokers at one address for one broker.
+constexpr std::array<GoodSoftware, 5> kGoodSoftware = {{{"apache-kafka-java", {0, 0}},
+                                                        {"moldau", {0, 0}},
+                                                        {"librdkafka", {2, 10}},
+                                                        {"kgo", {1, 21}},
+                                                        {"sarama", {1, 46}}}};
+
+// "v1.46.3" gives {1, 46}; what has no such form gives {0, 0}.
+std::pair<int, int> major_and_minor(std::string_view text) {
+  if (text.starts_with('v')) text.remove_prefix(1);
+  std::pair<int, int> numbers;
+  const char* end = text.data() + text.size();
+  const auto major = std::from_chars(text.data(), end, numbers.first);
+  if (major.ec != std::errc() || major.ptr == end || *major.ptr != '.') return {};
+  if (std::from_chars(major.ptr + 1, end, numbers.second).ec != std::errc()) return {};
+  return numbers;
+}
+
+template <class Broker>
+void show_brokers(const View& view, std::vector<Broker>& brokers, base::BrokerId Broker::* id) {
+  if (view.is_single()) {
+    brokers.assign(1, {});
+    brokers.front().*id = kVirtualNode;
+  }
+  for (Broker& broker : brokers) view.show_address(broker);
+}
+
+template <class PartitionEntry>
+void show_partition(const View& view, PartitionEntry& partition) {
+  partition.leader_id = view.node(partition.leader_id);
+  view.show_nodes(partition.replica_nodes);
+  view.show_nodes(partition.isr_nodes);
+  partition.offline_replicas.clear();
+}
+
+void show(const Sight& sight, wire::MetadataResponse& response) {
+  const View& view = sight.view;
+  show_brokers(view, response.brokers, &wire::MetadataResponse::MetadataResponseBroker::node_id);
+  if (!view.is_single()) return;
+  response.controller_id = view.node(response.controller_id);
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) show_partition(view, partition);
+  }
+}
+
+void show(const Sight& sight, wire::DescribeTopicPartitionsResponse& response) {
+  if (!sight.view.is_single()) return;
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      show_partition(sight.view, partition);
+      partition.eligible_leader_replicas.emplace();
+      partition.last_known_elr.emplace();
+    }
+  }
+}
+
+void show(const Sight& sight, wire::DescribeClusterResponse& response) {
+  if (response.error_code != wire::ErrorCode::kNone) return;
+  show_brokers(sight.view, response.brokers,
+               &wire::DescribeClusterResponse::DescribeClusterBroker::broker_id);
+  response.controller_id = sight.view.node(response.controller_id);
+}
+
+void show(const Sight& sight, wire::FindCoordinatorResponse& response) {
+  const auto show_one = [&sight](auto& coordinator) {
+    if (coordinator.host.empty()) return;
+    coordinator.node_id = sight.view.node(coordinator.node_id);
+    sight.view.show_address(coordinator);
+  };
+  show_one(response);
+  for (auto& coordinator : response.coordinators) show_one(coordinator);
+}
+
+// No client reaches a controller through the load balancer.
+void show(const Sight&, wire::DescribeQuorumResponse& response) {
+  for (auto& node : response.nodes) node.listeners.clear();
+}
+
+// A client may use what it has learned here on a connection that lands elsewhere, and any request
+// may be relayed: so during an upgrade it hears only of what all brokers serve.
+void show(const Sight& sight, wire::ApiVersionsResponse& response) {
+  if (response.error_code != wire::ErrorCode::kNone) return;
+  const ImagePtr image = sight.shard->image();
+  for (const auto& [id, broker] : image->brokers()) {
+    const wire::ApiVersionsResponse* theirs = sight.links->versions_of(id);
+    if (theirs != nullptr) keep_common_versions(response, *theirs);
+  }
+}
+
+template <class Response>
+Answer rewrite_as(const Sight& sight, const RequestContext& context, Answer original) {
+  Response response;
+  if (!original.frame || !read_response(context, original.frame->flatten(), response)) {
+    return original;
+  }
+  show(sight, response);
+  Answer rewritten = answer(*sight.shard, context, response);
+  rewritten.throttle = original.throttle;
+  rewritten.close = rewritten.close || original.close;
+  return rewritten;
+}
+
+}  // namespace
+
+bool copes_with_real_view(std::string_view software, std::string_view version) {
+  const auto* good = std::ranges::find(kGoodSoftware, software, &GoodSoftware::name);
+  return good != kGoodSoftware.end() && major_and_minor(version) >= good->since;
+}
+
+void keep_common_versions(wire::ApiVersionsResponse& ours,
+                          const wire::ApiVersionsResponse& theirs) {
+  using Range = wire::ApiVersionsResponse::ApiVersion;
+  for (Range& range : ours.api_keys) {
+    const auto other = std::ranges::find(theirs.api_keys, range.api_key, &Range::api_key);
+    if (other == theirs.api_keys.end()) {
+      range.max_version = -1;
+      continue;
+    }
+    range.min_version = std::max(range.min_version, other->min_version);
+    range.max_version = std::min(range.max_version, other->max_version);
+  }
+  std::erase_if(ours.api_keys,
+                [](const Range& range) { return range.max_version < range.min_version; });
+}
+
+Rewrite rewrite_of(wire::ApiKey key) {
+  switch (key) {
+    case wire::ApiKey::kApiVersions:
+      return &rewrite_as<wire::ApiVersionsResponse>;
+    case wire::ApiKey::kMetadata:
+      return &rewrite_as<wire::MetadataResponse>;
+    case wire::ApiKey::kDescribeTopicPartitions:
+      return &rewrite_as<wire::DescribeTopicPartitionsResponse>;
+    case wire::ApiKey::kDescribeCluster:
+      return &rewrite_as<wire::DescribeClusterResponse>;
+    case wire::ApiKey::kFindCoordinator:
+      return &rewrite_as<wire::FindCoordinatorResponse>;
+    case wire::ApiKey::kDescribeQuorum:
+      return &rewrite_as<wire::DescribeQuorumResponse>;
+    default:
+      return nullptr;
+  }
+}
+
+}  // namespace moldau::broker::gateway
