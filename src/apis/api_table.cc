@@ -6,13 +6,17 @@
 #include "apis/admin_checks.h"
 #include "apis/consumer_groups.h"
 #include "apis/controller.h"
+#include "apis/credentials.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
 #include "apis/transactions.h"
 #include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
 #include "wire/describe_acls_request.h"
+#include "wire/describe_delegation_token_request.h"
 #include "wire/produce_request.h"
+#include "wire/sasl_authenticate_request.h"
+#include "wire/sasl_handshake_request.h"
 
 namespace moldau::broker {
 namespace {
@@ -68,6 +72,9 @@ constexpr Api controller_only(Serve serve) {
 
 constexpr Serve kDescribeCluster =
     &serve<wire::DescribeClusterRequest, wire::DescribeClusterResponse, &handle_describe_cluster>;
+constexpr Serve kDescribeScram =
+    &serve<wire::DescribeUserScramCredentialsRequest, wire::DescribeUserScramCredentialsResponse,
+           &handle_describe_scram_credentials>;
 constexpr Serve kRaftFetch = by_raft<wire::FetchRequest, wire::FetchResponse, &RaftDriver::fetch>();
 constexpr Serve kDescribeQuorum =
     &serve_forwarded<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
@@ -110,6 +117,7 @@ constexpr auto kRows = std::to_array<Api>({
                              &handle_describe_groups>()),
     routed(kAllNodes,
            by_broker<wire::ListGroupsRequest, wire::ListGroupsResponse, &handle_list_groups>()),
+    routed(kEntry, row<wire::SaslHandshakeRequest>(&serve_sasl_handshake, &serve_sasl_handshake)),
     routed(kView, row<wire::ApiVersionsRequest>(&serve_api_versions, &serve_api_versions)),
     admin<wire::CreateTopicsRequest>(),
     admin<wire::DeleteTopicsRequest>(),
@@ -143,7 +151,17 @@ constexpr auto kRows = std::to_array<Api>({
                      &handle_alter_replica_log_dirs>()),
     routed(kAllNodes, by_broker<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse,
                                 &handle_describe_log_dirs>()),
+    routed(kEntry,
+           row<wire::SaslAuthenticateRequest>(&serve_sasl_authenticate, &serve_sasl_authenticate)),
     admin<wire::CreatePartitionsRequest>(),
+    routed(kController,
+           row<wire::CreateDelegationTokenRequest>(&serve_create_token, &serve_create_token)),
+    routed(kController,
+           row<wire::RenewDelegationTokenRequest>(&serve_renew_token, &serve_renew_token)),
+    routed(kController,
+           row<wire::ExpireDelegationTokenRequest>(&serve_expire_token, &serve_expire_token)),
+    routed(kEntry, row<wire::DescribeDelegationTokenRequest>(&serve_describe_tokens,
+                                                             &serve_describe_tokens)),
     routed(
         kGroup,
         by_broker<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse, &handle_delete_groups>()),
@@ -168,9 +186,9 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kEntry, by_broker<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse,
                              &handle_describe_client_quotas>()),
     forwarded<wire::AlterClientQuotasRequest, Operation::kAlterConfigs>(),
-    routed(kEntry, by_broker<wire::DescribeUserScramCredentialsRequest,
-                             wire::DescribeUserScramCredentialsResponse,
-                             &handle_describe_scram_credentials>()),
+    routed(kEntry, row<wire::DescribeUserScramCredentialsRequest>(kDescribeScram, kDescribeScram)),
+    routed(kController, row<wire::AlterUserScramCredentialsRequest>(
+                            &serve_alter_scram_credentials, &serve_alter_scram_credentials)),
     controller_only<wire::VoteRequest>(
         by_raft<wire::VoteRequest, wire::VoteResponse, &RaftDriver::vote>()),
     controller_only<wire::BeginQuorumEpochRequest>(

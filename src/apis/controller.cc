@@ -25,7 +25,7 @@ std::optional<Principal> decode_principal(const std::optional<base::SharedBytes>
   if (in.i16() != kPrincipalVersion) return std::nullopt;
   wire::DefaultPrincipalData data;
   if (!decode(data, kPrincipalVersion, in) || !in.done()) return std::nullopt;
-  return Principal{.type = data.type, .name = data.name};
+  return Principal{.type = data.type, .name = data.name, .by_token = data.token_authenticated};
 }
 
 // What may travel in an Envelope: the forwardable APIs that a controller serves.

@@ -16,7 +16,9 @@ namespace {
 base::SharedBytes encode_principal(const Principal& principal) {
   wire::Writer out;
   out.i16(kPrincipalVersion);
-  encode(wire::DefaultPrincipalData{.type = principal.type, .name = principal.name},
+  encode(wire::DefaultPrincipalData{.type = principal.type,
+                                    .name = principal.name,
+                                    .token_authenticated = principal.by_token},
          kPrincipalVersion, out);
   auto bytes = out.finish();
   ASSERT(bytes.has_value());

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/endian.h"
+#include "client/login.h"
 #include "wire/api_versions_request.h"
 #include "wire/registry.h"
 
@@ -13,6 +14,8 @@ namespace {
 constexpr std::string_view kSoftwareName = "moldau";
 constexpr std::string_view kSoftwareVersion = "0.1.0";
 constexpr std::int16_t kApiVersionsNewest = 4;
+constexpr int kSessionUsedPercent = 85;
+constexpr std::chrono::days kSessionMax(365);
 constexpr std::size_t kSizeBytes = sizeof(std::int32_t);
 // A claimed size is believed in steps: memory follows the bytes that really come.
 constexpr std::size_t kReadStepBytes = std::size_t{1} << 20;
@@ -80,6 +83,7 @@ Channel::Channel(rt::Loop& loop, rt::ConnectionPtr connection, ChannelOptions op
       connection_(std::move(connection)),
       options_(std::move(options)),
       sending_(loop),
+      renewing_(loop),
       in_flight_(loop, kRequestsInFlightMax),
       calls_ended_(loop),
       scope_(loop) {}
@@ -109,6 +113,7 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
   {
     const CloseOnStop guard(*channel, token);
     negotiated = co_await channel->negotiate();
+    if (negotiated && channel->options_.security.sasl) negotiated = co_await channel->log_in();
   }
   if (!negotiated) {
     co_await channel->close_and_join();
@@ -119,6 +124,24 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
     co_return std::unexpected(negotiated.error());
   }
   co_return channel;
+}
+
+rt::Task<ClientResult<void>> Channel::log_in() {
+  const base::Instant began = loop_->now();
+  const base::Milliseconds64 lifetime =
+      CO_TRY(co_await options_.security.sasl->log_in(this, scope_.token()));
+  const base::Milliseconds64 kept = std::min<base::Milliseconds64>(lifetime, kSessionMax);
+  renew_at_ = lifetime.count() > 0 ? began + kept * kSessionUsedPercent / 100 : base::kNever;
+  co_return {};
+}
+
+rt::Task<> Channel::renew_login() {
+  const auto turn = co_await renewing_.lock();
+  if (closed_ || loop_->now() < renew_at_) co_return;
+  const auto renewed = co_await log_in();
+  if (renewed) co_return;
+  if (close_reason_.empty()) close_reason_ = renewed.error().message;
+  close();
 }
 
 // The newest version first. A broker that does not know it answers in version 0 and names the
@@ -202,8 +225,11 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base:
     Channel* channel;
     bool slot = false;
   } counted(*this);
-  counted.slot = co_await in_flight_.acquire(1, scope_.token());
-  if (!counted.slot || closed_) co_return std::unexpected(broken());
+  // The calls that wait for a login may hold all the slots.
+  const bool logs_in =
+      what.key == wire::ApiKey::kSaslHandshake || what.key == wire::ApiKey::kSaslAuthenticate;
+  if (!logs_in) counted.slot = co_await in_flight_.acquire(1, scope_.token());
+  if ((!logs_in && !counted.slot) || closed_) co_return std::unexpected(broken());
 
   const Watchdog watchdog(*this, what.key,
                           std::min(what.deadline, loop_->now() + options_.request_timeout));
@@ -212,6 +238,9 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base:
     if (watchdog.fired) error.kind = ClientErrorKind::kTimeout;
     return std::unexpected(std::move(error));
   };
+  if (!logs_in && !handing_over_ && (renewing_.locked() || loop_->now() >= renew_at_)) {
+    co_await renew_login();
+  }
   if (!what.wants_answer) {
     if (!co_await send_frame(std::move(frame), nullptr)) co_return ended();
     co_return base::SharedBytes{};

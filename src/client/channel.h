@@ -32,8 +32,11 @@ namespace moldau::client {
 inline constexpr std::size_t kRequestsInFlightMax = 64;
 inline constexpr std::size_t kResponseBytesMax = std::size_t{256} << 20;
 
+class Login;
+
 struct ChannelSecurity {
   rt::TlsContextRef tls = nullptr;
+  std::shared_ptr<const Login> sasl = nullptr;  // null: no login
 };
 
 struct ChannelOptions {
@@ -47,7 +50,8 @@ class Channel {
  public:
   using Connected = ClientResult<std::unique_ptr<Channel>>;
 
-  // Connects, shakes hands if the options have TLS, and exchanges ApiVersions.
+  // Connects, shakes hands if the options have TLS, exchanges ApiVersions, and logs in if they have
+  // SASL. A call logs in again when most of the session is over.
   static rt::Task<Connected> connect(rt::Loop& loop, rt::Endpoint endpoint, ChannelOptions options,
                                      rt::StopToken token = {});
   Channel(rt::Loop& loop, rt::ConnectionPtr connection, ChannelOptions options);
@@ -110,6 +114,9 @@ class Channel {
   rt::Task<ClientResult<base::SharedBytes>> exchange(Exchange what, base::ByteChain frame);
   // Sends in turn and takes a place among the waiting; false when the channel is closed.
   rt::Task<bool> send_frame(base::ByteChain frame, std::shared_ptr<Pending> pending);
+  rt::Task<ClientResult<void>> log_in();
+  // Calls keep their order while they wait here.
+  rt::Task<> renew_login();
   rt::Task<ClientResult<void>> negotiate();
   rt::Task<ClientResult<wire::ErrorCode>> ask_versions(std::int16_t version);
   rt::Task<> read_answers();
@@ -124,6 +131,8 @@ class Channel {
   ChannelOptions options_;
   wire::ApiVersionsResponse api_versions_;
   rt::Mutex sending_;
+  rt::Mutex renewing_;
+  base::Instant renew_at_ = base::kNever;
   rt::Semaphore in_flight_;
   std::deque<std::shared_ptr<Pending>> pending_;  // in the order of sending
   std::size_t calls_ = 0;                         // frames of exchange() that exist

@@ -353,6 +353,7 @@ LoadedConfig load(const Properties& properties) {
   read_replication(values, config.replication, config.fetch);
   read_quotas(values, config.quotas);
   internal::read_access(values, config);
+  internal::read_tokens(values, config.tokens);
   internal::read_tls(values, config);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);

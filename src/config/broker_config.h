@@ -23,6 +23,7 @@
 #include "config/layers.h"
 #include "config/properties.h"
 #include "config/routing_settings.h"
+#include "config/token_settings.h"
 #include "config/topic_config.h"
 #include "config/transaction_settings.h"
 
@@ -275,6 +276,7 @@ struct BrokerConfig {
   FetchSettings fetch;
   QuotaSettings quotas;
   AccessSettings access;
+  TokenSettings tokens;
   ControllerSettings controller;
   GroupSettings groups;
   ConsumerGroupSettings consumer_groups;

@@ -80,6 +80,7 @@ std::vector<metadata::Record> bootstrap_records(const BootstrapOptions& options)
       records.push_back(level_record(name, level));
     }
   }
+  for (const auto& user : options.users) records.push_back({.record = user, .version = 0});
   return records;
 }
 

@@ -19,6 +19,7 @@ struct BootstrapOptions {
   metadata::MetadataVersion metadata_version = metadata::kDefaultMetadataVersion;
   // Features by name; kraft.version is not one of them (it is a control record).
   std::map<std::string, std::int16_t> features;
+  std::vector<wire::UserScramCredentialRecord> users = {};
 };
 
 // What `--release-version` and `--feature name=level` ask for. A feature that is not named gets

@@ -35,6 +35,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
       .voters = {},
       .kraft_version = config.quorum.voters.empty() ? std::int16_t{1} : std::int16_t{0}};
   settings.acls_max = config.access.acls_max;
+  settings.tokens = config.tokens;
   for (const auto& voter : config.quorum.voters) settings.voters.push_back(voter.id);
   return settings;
 }
@@ -123,6 +124,9 @@ Upkeep Controller::activate(const Context& context, std::span<const metadata::Re
   next_no_op_ = settings_.idle_interval_max.count() > 0
                     ? context.now + as_duration(settings_.idle_interval_max)
                     : base::kNever;
+  next_token_sweep_ = settings_.tokens.secret.empty()
+                          ? base::kNever
+                          : context.now + as_duration(settings_.tokens.sweep_interval);
   return activation(view(), bootstrap);
 }
 
@@ -189,6 +193,26 @@ Decision<wire::AlterConfigsResponse> Controller::decide(
     const Context& context, const wire::AlterConfigsRequest& request) const {
   ASSERT(active_);
   return alter_configs(view(), context, request);
+}
+Decision<wire::AlterUserScramCredentialsResponse> Controller::decide(
+    const Context&, const wire::AlterUserScramCredentialsRequest& request) const {
+  ASSERT(active_);
+  return alter_scram_users(view(), request);
+}
+Decision<wire::CreateDelegationTokenResponse> Controller::decide(
+    const Context& context, const SentBy<wire::CreateDelegationTokenRequest>& request) const {
+  ASSERT(active_);
+  return create_token(view(), context, request);
+}
+Decision<wire::RenewDelegationTokenResponse> Controller::decide(
+    const Context& context, const SentBy<wire::RenewDelegationTokenRequest>& request) const {
+  ASSERT(active_);
+  return renew_token(view(), context, token_digests_, request);
+}
+Decision<wire::ExpireDelegationTokenResponse> Controller::decide(
+    const Context& context, const SentBy<wire::ExpireDelegationTokenRequest>& request) const {
+  ASSERT(active_);
+  return expire_token(view(), context, token_digests_, request);
 }
 Decision<wire::CreateAclsResponse> Controller::decide(
     const Context& context, const wire::CreateAclsRequest& request) const {
@@ -302,6 +326,16 @@ Upkeep Controller::tick(const Context& context) {
       return upkeep;
     }
   }
+  if (context.now >= next_token_sweep_) {
+    upkeep.records = sweep_tokens(view(), context.wall_now);
+    if (upkeep.records.size() < kRecordsInDecisionMax) {
+      next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
+    }
+    if (!upkeep.records.empty()) {
+      upkeep.note = "removes " + std::to_string(upkeep.records.size()) + " expired token(s)";
+      return upkeep;
+    }
+  }
   if (context.now >= next_no_op_) {
     next_no_op_ = context.now + as_duration(settings_.idle_interval_max);
     upkeep.records.push_back({.record = wire::NoOpRecord(), .version = 0});
@@ -311,7 +345,7 @@ Upkeep Controller::tick(const Context& context) {
 
 base::Instant Controller::wake_at() const {
   if (!active_) return base::kNever;
-  base::Instant at = std::min({next_rebalance_, next_unclean_, next_no_op_});
+  base::Instant at = std::min({next_rebalance_, next_unclean_, next_no_op_, next_token_sweep_});
   for (const auto& [id, broker] : state_->image.brokers()) {
     if (!broker.fenced) at = std::min(at, sessions_.expires_at(id));
   }

@@ -33,6 +33,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "config/broker_config.h"
+#include "controller/credentials.h"
 #include "controller/sessions.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
@@ -108,6 +109,7 @@ struct Settings {
   std::vector<base::BrokerId> voters;
   std::int16_t kraft_version = 0;
   std::int32_t acls_max = 100'000;
+  config::TokenSettings tokens = {};
 };
 [[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id);
 
@@ -126,6 +128,7 @@ struct Context {
   MutationQuota* quota = nullptr;  // null: no limit
   // By a broker, which has checked what only it can know.
   bool forwarded = false;
+  base::Timestamp wall_now{0};
 
   [[nodiscard]] bool may_change(std::size_t partitions) const {
     return quota == nullptr || quota->take(partitions);
@@ -218,6 +221,14 @@ class Controller {
       const Context& context, const wire::CreateAclsRequest& request) const;
   [[nodiscard]] Decision<wire::DeleteAclsResponse> decide(
       const Context& context, const wire::DeleteAclsRequest& request) const;
+  [[nodiscard]] Decision<wire::AlterUserScramCredentialsResponse> decide(
+      const Context& context, const wire::AlterUserScramCredentialsRequest& request) const;
+  [[nodiscard]] Decision<wire::CreateDelegationTokenResponse> decide(
+      const Context& context, const SentBy<wire::CreateDelegationTokenRequest>& request) const;
+  [[nodiscard]] Decision<wire::RenewDelegationTokenResponse> decide(
+      const Context& context, const SentBy<wire::RenewDelegationTokenRequest>& request) const;
+  [[nodiscard]] Decision<wire::ExpireDelegationTokenResponse> decide(
+      const Context& context, const SentBy<wire::ExpireDelegationTokenRequest>& request) const;
   [[nodiscard]] Decision<wire::AlterPartitionResponse> decide(
       const Context& context, const wire::AlterPartitionRequest& request) const;
   [[nodiscard]] Decision<wire::AssignReplicasToDirsResponse> decide(
@@ -266,6 +277,8 @@ class Controller {
   base::Instant next_rebalance_ = base::kNever;
   base::Instant next_unclean_ = base::kNever;
   base::Instant next_no_op_ = base::kNever;
+  base::Instant next_token_sweep_ = base::kNever;
+  mutable TokenDigests token_digests_;
 };
 
 }  // namespace moldau::controller

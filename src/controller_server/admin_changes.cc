@@ -56,6 +56,12 @@ std::string owner_of(const wire::ClientQuotaRecord& record) {
   return owner;
 }
 
+template <class Record>
+std::string password_of(const Record& record) {
+  return (record.mechanism == 1 ? "the SCRAM-SHA-256" : "the SCRAM-SHA-512") +
+         (" password of user " + record.name);
+}
+
 // Records about the same thing follow each other, and make one change.
 class ChangeReader {
  public:
@@ -94,6 +100,17 @@ class ChangeReader {
   }
   void read(const wire::RemoveAccessControlEntryRecord& record) {
     add("removed the ACL: " + to_text(metadata::acl_of(*before_->acls().find(record.id))));
+  }
+  void read(const wire::UserScramCredentialRecord& record) { add("set " + password_of(record)); }
+  void read(const wire::RemoveUserScramCredentialRecord& record) {
+    add("deleted " + password_of(record));
+  }
+  void read(const wire::DelegationTokenRecord& record) {
+    add((before_->tokens().contains(record.token_id) ? "changed the expiry of" : "created") +
+        (" the delegation token " + record.token_id + " of " + record.owner));
+  }
+  void read(const wire::RemoveDelegationTokenRecord& record) {
+    add("removed the delegation token " + record.token_id);
   }
   void read(const wire::FeatureLevelRecord& record) {
     add("set feature " + record.name + " to level " + std::to_string(record.feature_level));

@@ -1,6 +1,8 @@
 #include "controller_server/controller_answers.h"
 
 #include <algorithm>
+#include <set>
+#include <string>
 
 namespace moldau::broker {
 namespace {
@@ -38,6 +40,9 @@ bool says_not_controller(const wire::CreateAclsResponse& response) {
 }
 bool says_not_controller(const wire::DeleteAclsResponse& response) {
   return any_has(response.filter_results, wire::ErrorCode::kNotController);
+}
+bool says_not_controller(const wire::AlterUserScramCredentialsResponse& response) {
+  return any_has(response.results, wire::ErrorCode::kNotController);
 }
 bool says_not_controller(const wire::AlterConfigsResponse& response) {
   return any_has(response.responses, wire::ErrorCode::kNotController);
@@ -117,6 +122,18 @@ wire::DeleteAclsResponse refuse_all(const wire::DeleteAclsRequest& request, wire
   for (auto& result : response.filter_results) {
     result.error_code = error;
     result.error_message = std::nullopt;
+  }
+  return response;
+}
+
+wire::AlterUserScramCredentialsResponse refuse_all(
+    const wire::AlterUserScramCredentialsRequest& request, wire::ErrorCode error) {
+  std::set<std::string> users;
+  for (const auto& each : request.deletions) users.insert(each.name);
+  for (const auto& each : request.upsertions) users.insert(each.name);
+  wire::AlterUserScramCredentialsResponse response;
+  for (const std::string& user : users) {
+    response.results.push_back({.user = user, .error_code = error, .error_message = std::nullopt});
   }
   return response;
 }

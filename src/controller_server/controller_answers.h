@@ -57,22 +57,28 @@ MOLDAU_RESPONSE(AlterClientQuotas);
 MOLDAU_RESPONSE(AlterConfigs);
 MOLDAU_RESPONSE(AlterPartition);
 MOLDAU_RESPONSE(AlterPartitionReassignments);
+MOLDAU_RESPONSE(AlterUserScramCredentials);
 MOLDAU_RESPONSE(AssignReplicasToDirs);
 MOLDAU_RESPONSE(BrokerHeartbeat);
 MOLDAU_RESPONSE(BrokerRegistration);
 MOLDAU_RESPONSE(ControllerRegistration);
 MOLDAU_RESPONSE(CreateAcls);
+MOLDAU_RESPONSE(CreateDelegationToken);
 MOLDAU_RESPONSE(CreatePartitions);
 MOLDAU_RESPONSE(CreateTopics);
 MOLDAU_RESPONSE(DeleteAcls);
 MOLDAU_RESPONSE(DeleteTopics);
 MOLDAU_RESPONSE(DescribeQuorum);
 MOLDAU_RESPONSE(ElectLeaders);
+MOLDAU_RESPONSE(ExpireDelegationToken);
 MOLDAU_RESPONSE(IncrementalAlterConfigs);
 MOLDAU_RESPONSE(ListPartitionReassignments);
+MOLDAU_RESPONSE(RenewDelegationToken);
 MOLDAU_RESPONSE(UnregisterBroker);
 MOLDAU_RESPONSE(UpdateFeatures);
 #undef MOLDAU_RESPONSE
+template <class Request>
+struct ResponseFor<controller::SentBy<Request>> : ResponseFor<Request> {};
 
 // For answers with a code of their own.
 template <class Request>
@@ -89,6 +95,8 @@ wire::CreatePartitionsResponse refuse_all(const wire::CreatePartitionsRequest& r
                                           wire::ErrorCode error);
 wire::CreateAclsResponse refuse_all(const wire::CreateAclsRequest& request, wire::ErrorCode error);
 wire::DeleteAclsResponse refuse_all(const wire::DeleteAclsRequest& request, wire::ErrorCode error);
+wire::AlterUserScramCredentialsResponse refuse_all(
+    const wire::AlterUserScramCredentialsRequest& request, wire::ErrorCode error);
 wire::AlterConfigsResponse refuse_all(const wire::AlterConfigsRequest& request,
                                       wire::ErrorCode error);
 wire::IncrementalAlterConfigsResponse refuse_all(
@@ -114,6 +122,7 @@ template <class Response>
 [[nodiscard]] bool says_not_controller(const wire::CreatePartitionsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::CreateAclsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::DeleteAclsResponse& response);
+[[nodiscard]] bool says_not_controller(const wire::AlterUserScramCredentialsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::AlterConfigsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::IncrementalAlterConfigsResponse& response);
 [[nodiscard]] bool says_not_controller(const wire::AlterClientQuotasResponse& response);

@@ -56,7 +56,8 @@ controller::Context ControllerDriver::context(controller::MutationQuota* quota) 
   return {.now = loop_->now(),
           .next_offset = raft_->next_offset(),
           .chance = loop_->rng(),
-          .quota = quota};
+          .quota = quota,
+          .wall_now = loop_->wall_now()};
 }
 
 // A decision about many partitions (a broker that comes or goes) may be larger than one batch. Its

@@ -4,6 +4,8 @@
 
 #include "apis/audit_collector.h"
 #include "base/result.h"
+#include "client/login.h"
+#include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
 #include "node/load_acls.h"
@@ -74,6 +76,11 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
       guards_(guards),
       store_options_(store),
       security_(*loops.front(), config_),
+      logins_({.loops = loops,
+               .config = &config_,
+               .fetch = &client::fetch_from_provider,
+               .image = [this] { return image(); },
+               .image_offset = [this] { return image_offset(); }}),
       admissions_(*loops.front(), config_.network.connections,
                   {.count = config_.quotas.window_count, .length = config_.quotas.window_length}),
       group_count_(static_cast<std::size_t>(config_.groups.count_max),
@@ -86,8 +93,11 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
                         image()->brokers().size() > 1;
     return exempt ? std::string_view(config_.network.inter_broker_listener) : std::string_view();
   });
-  const SharedNetwork network{
-      .config = &config_, .loops = loops_, .admissions = &admissions_, .stopping = token()};
+  const SharedNetwork network{.config = &config_,
+                              .loops = loops_,
+                              .admissions = &admissions_,
+                              .stopping = token(),
+                              .logins = &logins_};
   std::vector<LoopListeners> shards;
   std::vector<Quotas*> quotas;
   for (rt::Loop* loop : loops_) {
@@ -135,8 +145,7 @@ rt::Task<StartResult<void>> Broker::start() {
 
 rt::Task<StartResult<void>> Broker::bring_up() {
   incarnation_ = random_uuid(loop0());
-  CO_TRY(co_await security_.load());
-  scope_.spawn(security_.watch(scope_.token()));
+  CO_TRY(co_await load_security());
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());
   CO_TRY(co_await audit_trail_->start());
@@ -157,6 +166,17 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   serving_.store(true, std::memory_order_release);
   LOG_INFO(loop0().log(), "server", "[KafkaRaftServer nodeId={node_id}] Kafka Server started",
            config_.node_id);
+  co_return {};
+}
+
+rt::Task<StartResult<void>> Broker::load_security() {
+  CO_TRY(co_await security_.load());
+  CO_TRY(co_await logins_.load());
+  const auto to_controllers = CO_TRY(logins_.towards_controllers());
+  const auto to_brokers = CO_TRY(logins_.towards_brokers());
+  security_.set_logins(to_controllers ? std::make_shared<client::Login>(*to_controllers) : nullptr,
+                       to_brokers ? std::make_shared<client::Login>(*to_brokers) : nullptr);
+  scope_.spawn(security_.watch(scope_.token()));
   co_return {};
 }
 
@@ -226,6 +246,11 @@ rt::Task<StartResult<void>> Broker::make_controller(bool registered_before) {
     bootstrap.emplace();
   }
   CO_TRY(bootstrap);
+  StoredUsers stored = raft_->take_stored_users();
+  if (!stored.bootstrapped) {
+    for (const metadata::Record& record : *bootstrap) stored.replay(record);
+  }
+  logins_.set_users_at_start(std::move(stored.users), stored.end);
   controller_ = std::make_unique<ControllerDriver>(
       loop0(), *raft_, controller::settings_of(config_, cluster_id_), std::move(*bootstrap));
   co_return {};
@@ -506,6 +531,7 @@ rt::Task<> Broker::stop() {
                 closed.error().message);
     }
   }
+  co_await logins_.stop();
   co_await scope_.join();
 }
 
@@ -525,6 +551,7 @@ void Broker::follow_configs(const config::Layers& layers) {
   if (!config_.is_broker) return;
   config::LoadedConfig anew = config::load_anew(layers);
   if (anew.ok()) {
+    logins_.follow(layers, anew.config.network);
     follow_cordons(anew.config.log.cordoned_dirs);
     wanted_network_ = std::move(anew.config.network);
     follow_listeners();

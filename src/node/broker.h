@@ -37,6 +37,7 @@
 #include "server/admissions.h"
 #include "server/authorizer.h"
 #include "server/listeners.h"
+#include "server/logins.h"
 #include "storage/storage.h"
 
 namespace moldau::broker {
@@ -154,10 +155,12 @@ class Broker final : public BrokerServices {
   // Connections of the node's broker listeners; until the broker stops.
   [[nodiscard]] Admissions& admissions() { return admissions_; }
   [[nodiscard]] const Admissions& admissions() const { return admissions_; }
+  [[nodiscard]] Logins& logins() { return logins_; }
   [[nodiscard]] rt::StopToken token() { return scope_.token(); }
 
  private:
   rt::Task<StartResult<void>> open_storage();
+  rt::Task<StartResult<void>> load_security();
   rt::Task<StartResult<void>> open_quorum();
   rt::Task<StartResult<void>> make_controller(bool registered_before);
   void start_quorum();
@@ -191,6 +194,7 @@ class Broker final : public BrokerServices {
   Guards guards_;
   storage::LogStoreOptions store_options_;
   NodeSecurity security_;
+  Logins logins_;
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise

@@ -13,11 +13,17 @@
 #include "raft/wire_voters.h"
 #include "wire/describe_acls_request.h"
 #include "wire/describe_acls_response.h"
+#include "wire/describe_delegation_token_request.h"
+#include "wire/describe_delegation_token_response.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
 #include "wire/produce_request.h"
 #include "wire/produce_response.h"
 #include "wire/registry.h"
+#include "wire/sasl_authenticate_request.h"
+#include "wire/sasl_authenticate_response.h"
+#include "wire/sasl_handshake_request.h"
+#include "wire/sasl_handshake_response.h"
 
 namespace moldau::broker {
 namespace {
@@ -37,6 +43,7 @@ constexpr std::string_view kAdvertised =
     "14 SyncGroup 0-5 broker\n"
     "15 DescribeGroups 0-6 broker\n"
     "16 ListGroups 0-5 broker\n"
+    "17 SaslHandshake 0-1 broker controller\n"
     "18 ApiVersions 0-5 broker controller\n"
     "19 CreateTopics 2-7 broker controller\n"
     "20 DeleteTopics 1-6 broker controller\n"
@@ -55,7 +62,12 @@ constexpr std::string_view kAdvertised =
     "33 AlterConfigs 0-2 broker controller\n"
     "34 AlterReplicaLogDirs 1-2 broker\n"
     "35 DescribeLogDirs 1-5 broker\n"
+    "36 SaslAuthenticate 0-2 broker controller\n"
     "37 CreatePartitions 0-3 broker controller\n"
+    "38 CreateDelegationToken 1-3 broker controller\n"
+    "39 RenewDelegationToken 1-2 broker controller\n"
+    "40 ExpireDelegationToken 1-2 broker controller\n"
+    "41 DescribeDelegationToken 1-3 broker controller\n"
     "42 DeleteGroups 0-3 broker\n"
     "43 ElectLeaders 0-2 broker controller\n"
     "44 IncrementalAlterConfigs 0-1 broker controller\n"
@@ -64,7 +76,8 @@ constexpr std::string_view kAdvertised =
     "47 OffsetDelete 0-0 broker\n"
     "48 DescribeClientQuotas 0-1 broker\n"
     "49 AlterClientQuotas 0-1 broker controller\n"
-    "50 DescribeUserScramCredentials 0-0 broker\n"
+    "50 DescribeUserScramCredentials 0-0 broker controller\n"
+    "51 AlterUserScramCredentials 0-0 broker controller\n"
     "52 Vote 0-2 controller\n"
     "53 BeginQuorumEpoch 0-1 controller\n"
     "54 EndQuorumEpoch 0-1 controller\n"
@@ -408,6 +421,14 @@ void ask_each(Test& test) {
   test.template each<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse>();
   test.template each<wire::DescribeUserScramCredentialsRequest,
                      wire::DescribeUserScramCredentialsResponse>();
+  test.template each<wire::AlterUserScramCredentialsRequest,
+                     wire::AlterUserScramCredentialsResponse>();
+  test.template each<wire::SaslHandshakeRequest, wire::SaslHandshakeResponse>();
+  test.template each<wire::SaslAuthenticateRequest, wire::SaslAuthenticateResponse>();
+  test.template each<wire::CreateDelegationTokenRequest, wire::CreateDelegationTokenResponse>();
+  test.template each<wire::RenewDelegationTokenRequest, wire::RenewDelegationTokenResponse>();
+  test.template each<wire::ExpireDelegationTokenRequest, wire::ExpireDelegationTokenResponse>();
+  test.template each<wire::DescribeDelegationTokenRequest, wire::DescribeDelegationTokenResponse>();
   test.template each<wire::UnregisterBrokerRequest, wire::UnregisterBrokerResponse>();
   test.template each<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>();
   test.template each<wire::VoteRequest, wire::VoteResponse>();
@@ -536,6 +557,13 @@ constexpr std::string_view kRightsAsked =
     "AlterClientQuotas: 11 of 4 kafka-cluster\n"
     "DescribeClientQuotas: 10 of 4 kafka-cluster\n"
     "DescribeUserScramCredentials: 8 of 4 kafka-cluster\n"
+    "AlterUserScramCredentials: 7 of 4 kafka-cluster\n"
+    "SaslHandshake: \n"
+    "SaslAuthenticate: \n"
+    "CreateDelegationToken: \n"
+    "RenewDelegationToken: \n"
+    "ExpireDelegationToken: \n"
+    "DescribeDelegationToken: \n"
     "UnregisterBroker: 7 of 4 kafka-cluster\n"
     "IncrementalAlterConfigs: 11 of 2 topic\n"
     "DescribeQuorum: 8 of 4 kafka-cluster\n"

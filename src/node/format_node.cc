@@ -93,7 +93,11 @@ std::expected<base::SharedBytes, std::string> bootstrap_bytes(const FormatReques
                                                               base::Timestamp now) {
   std::optional<std::string_view> release;
   if (request.release_version) release = *request.release_version;
-  const auto options = TRY(controller::bootstrap_options(release, request.features));
+  auto options = TRY(controller::bootstrap_options(release, request.features));
+  if (!request.users.empty() && !options.metadata_version.scram()) {
+    return std::unexpected("--add-scram needs metadata.version 3.5-IV2 or later");
+  }
+  options.users = request.users;
   std::vector<base::SharedBytes> values;
   for (const metadata::Record& record : controller::bootstrap_records(options)) {
     auto value = metadata::encode_record(record);

@@ -15,6 +15,7 @@
 #include "config/broker_config.h"
 #include "rt/loop.h"
 #include "rt/task.h"
+#include "wire/user_scram_credential_record.h"
 
 namespace moldau::broker {
 
@@ -27,6 +28,7 @@ struct FormatRequest {
   std::optional<std::string> release_version;
   std::optional<std::string> initial_controllers;  // id@host:port:directory-id,...
   std::map<std::string, std::int16_t> features;
+  std::vector<wire::UserScramCredentialRecord> users;  // the first ones of a new cluster
 };
 
 struct FormatOutcome {

@@ -35,6 +35,12 @@ class NodeSecurity final : public ListenerSecurity {
   // Before the node connects to another one.
   [[nodiscard]] rt::Task<Result<void>> load();
   [[nodiscard]] const PeerSecurity& peers() const { return peers_; }
+  // Also before that. Null: that listener has no SASL.
+  void set_logins(std::shared_ptr<const client::Login> to_controllers,
+                  std::shared_ptr<const client::Login> to_brokers) {
+    peers_.to_controllers.sasl = std::move(to_controllers);
+    peers_.to_brokers.sasl = std::move(to_brokers);
+  }
   [[nodiscard]] rt::Task<Result<void>> secure(ListenerInfo* listener) override;
   // Null when HTTP has no TLS. Also before load().
   [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> http();

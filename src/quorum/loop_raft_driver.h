@@ -32,6 +32,7 @@ class LoopRaftDriver final : public RaftDriver {
 
   rt::Task<std::expected<storage::JournalEvidence, std::string>> journal_evidence(
       base::BrokerId node) override;
+  StoredUsers take_stored_users() override { return std::move(recovered_.users); }
   void add_listener(RaftListener& listener) override { feed_.add_listener(listener); }
   void set_snapshot_source(SnapshotSource& source) override { snapshots_.set_source(source); }
   void set_channel(QuorumChannel& channel) override { channel_ = &channel; }

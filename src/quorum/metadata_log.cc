@@ -73,6 +73,7 @@ rt::Task<LogResult<std::unique_ptr<MetadataLog>>> MetadataLog::open(rt::Loop& lo
 rt::Task<LogResult<void>> MetadataLog::recover() {
   CO_TRY(co_await recover_snapshots());
   CO_TRY(co_await recover_batches());
+  recovered_.users.end = recovered_.log.end_offset();
   known_epoch_ = recovered_.log.last_epoch();
   if (recovered_.election) known_epoch_ = std::max(known_epoch_, recovered_.election->epoch);
   co_return {};
@@ -161,11 +162,13 @@ rt::Task<LogResult<void>> MetadataLog::set_aside(storage::SnapshotName name, std
 
 rt::Task<LogResult<std::string>> MetadataLog::read_snapshot(raft::SnapshotId id) {
   raft::SnapshotReader reader(CO_TRY(co_await read_whole(id)));
+  recovered_.users = {};
   while (true) {
     const auto batch = reader.next();
     if (!batch) co_return std::string(batch.error());
     if (!batch->has_value()) co_return std::string();
     CO_TRY(note_registrations((*batch)->values));
+    note_users((*batch)->values);
   }
 }
 
@@ -189,6 +192,7 @@ rt::Task<LogResult<void>> MetadataLog::recover_batches() {
         co_return std::unexpected("the metadata log in " + path_ + ": " + values.error());
       }
       CO_TRY(note_registrations(*values));
+      note_users(*values);
     }
     if (scan.problem.empty() && !scan.batches.empty()) continue;
     // Storage has already cut what was torn; what is left here is whole, and not right.
@@ -219,6 +223,19 @@ LogResult<void> MetadataLog::note_registrations(const std::vector<base::SharedBy
       known.by_directory[directory] = known.latest;
   }
   return {};
+}
+
+// A record that cannot be read is passed over: whoever applies the log will say so.
+void MetadataLog::note_users(const std::vector<base::SharedBytes>& values) {
+  for (const base::SharedBytes& value : values) {
+    const int type = value.size() < 2 ? -1 : std::to_integer<int>(value.data()[1]);
+    if (type != wire::UserScramCredentialRecord::kRecordType &&
+        type != wire::RemoveUserScramCredentialRecord::kRecordType &&
+        type != wire::FeatureLevelRecord::kRecordType) {
+      continue;
+    }
+    if (const auto record = metadata::decode_record(value)) recovered_.users.replay(*record);
+  }
 }
 
 rt::Task<LogResult<void>> MetadataLog::read_election() {

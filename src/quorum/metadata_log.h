@@ -21,6 +21,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "quorum/stored_users.h"
 #include "raft/election_state.h"
 #include "raft/log_summary.h"
 #include "raft/raft.h"
@@ -48,6 +49,7 @@ struct RecoveredLog {
   raft::LogSummary log;
   std::optional<raft::ElectionState> election;
   std::map<base::BrokerId, KnownRegistrations> registrations;
+  StoredUsers users;
 };
 
 // A snapshot that came from the leader, whole and checked.
@@ -117,6 +119,7 @@ class MetadataLog final : public storage::LogListener {
   rt::Task<LogResult<void>> recover_batches();
   rt::Task<LogResult<void>> read_election();
   LogResult<void> note_registrations(const std::vector<base::SharedBytes>& values);
+  void note_users(const std::vector<base::SharedBytes>& values);
 
   rt::Task<Done> run(raft::LogSequence sequence, raft::log_op::Append what);
   rt::Task<Done> run(raft::LogSequence sequence, raft::log_op::TruncateTo what);

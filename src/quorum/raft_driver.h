@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "quorum/quorum_channel.h"
 #include "quorum/raft_listener.h"
+#include "quorum/stored_users.h"
 #include "raft/quorum_config.h"
 #include "raft/raft.h"
 #include "rt/loop.h"
@@ -84,6 +85,8 @@ class RaftDriver {
   // epoch. Before start(): the first election raises the epoch.
   [[nodiscard]] virtual rt::Task<std::expected<storage::JournalEvidence, std::string>>
   journal_evidence(base::BrokerId node) = 0;
+  // From the same source, once.
+  [[nodiscard]] virtual StoredUsers take_stored_users() { return {}; }
 
   // Before start(). Listeners and source outlive the driver. While it runs, a higher epoch is made
   // durable in quorum-state only after Storage::raise_quorum_epoch() returned.

@@ -9,6 +9,7 @@
 #include "base/endian.h"
 #include "relay/stream.h"
 #include "rt/sleep.h"
+#include "server/login_session.h"
 #include "server/processor.h"
 #include "server/request_trace.h"
 #include "server/served_link.h"
@@ -47,6 +48,9 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
   // The node that relays a frame has counted it already. If it waited here too, two nodes that
   // relay to each other could wait for ever.
   if (stream != nullptr && stream->opening().hops > 0) frames_.prefer();
+  if (stream == nullptr && has_sasl(listener.protocol)) {
+    login_ = std::make_unique<LoginSession>(processor, listener);
+  }
 }
 
 ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
@@ -76,6 +80,7 @@ ClientConnection::Look ClientConnection::look(base::Instant now) {
 void ClientConnection::close() {
   if (closing_) return;
   closing_ = true;
+  if (login_ != nullptr) login_->stop();
   connection_->close();
   scope_.stop();
   changed_.notify_all();
@@ -90,6 +95,7 @@ void ClientConnection::hand_back() {
 rt::Task<> ClientConnection::run() {
   if (listener_->routed) session_ = processor_->open_session(*this);
   scope_.spawn(write_answers());
+  if (login_ != nullptr) scope_.spawn(close_without_login());
   co_await read_requests();
   // What was accepted is served to its end: its answers may still reach a half-closed peer.
   while (!slots_.empty() && !closing_) co_await changed_.wait();
@@ -111,12 +117,15 @@ rt::Task<> ClientConnection::read_requests() {
     if (may_pause && !co_await pause_ends()) co_return;
     if (is_full()) co_await wait_for_room();
     if (closing_) co_return;
+    if (login_ != nullptr) {
+      const std::size_t most = processor_->limits().request_bytes_max;
+      frames_.set_frame_bytes_max(
+          login_->has_logged_in() ? most : std::min(most, login_->frame_bytes_max()));
+    }
     auto frame = co_await frames_.next(scope_.token());
     if (!frame) {
       if (frame.error() == FrameError::kNegative || frame.error() == FrameError::kOversized) {
-        refuse("a frame may have 0.." + std::to_string(processor_->limits().request_bytes_max) +
-                   " bytes (socket.request.max.bytes), not",
-               frames_.refused_size());
+        refuse_size(frames_.refused_size());
       }
       co_return;
     }
@@ -159,30 +168,56 @@ rt::Task<bool> ClientConnection::pause_ends() {
   co_return begun && !closing_;
 }
 
-rt::Task<bool> ClientConnection::dispatch(Frame frame) {
-  const base::Instant arrived = processor_->loop().now();
-  Request request{.context = {}, .frame = frame.bytes};
-  wire::Reader in(frame.bytes);
-  if (frame.bytes.size() < 2 * sizeof(std::int16_t)) {
+rt::Task<> ClientConnection::close_without_login() {
+  if (!co_await login_->times_out()) co_return;
+  processor_->peer_log().write(base::LogLevel::kInfo,
+                               "closing the connection from {} on listener {}: it has not logged "
+                               "in within moldau.sasl.login.timeout.ms",
+                               {peer().to_string(), listener_->name});
+  close();
+}
+
+RequestContext ClientConnection::context() const {
+  RequestContext made{.listener = listener_, .peer = connection_->peer()};
+  const rt::TlsPeer* tls = connection_->tls();
+  if (tls != nullptr) made.server_name = tls->server_name;
+  if (login_ != nullptr) {
+    made.principal = login_->principal();
+  } else if (tls != nullptr && !tls->principal.empty()) {
+    made.principal.name = tls->principal;
+  }
+  return made;
+}
+
+bool ClientConnection::asks_for_link(const base::SharedBytes& frame) const {
+  return frame.size() >= 2 * sizeof(std::int16_t) &&
+         base::load_be<std::int16_t>(frame.data()) == relay::kLinkApiKey && stream_ == nullptr &&
+         listener_->kind == ListenerKind::kBroker && (login_ == nullptr || login_->is_current());
+}
+
+std::optional<ServedApi> ClientConnection::read_header(Request& request) {
+  if (login_ != nullptr && login_->expects_bare_message()) {
+    request.context.api_key = wire::ApiKey::kSaslAuthenticate;
+    return ServedApi{.key = request.context.api_key, .min_version = 0, .max_version = 0};
+  }
+  const base::SharedBytes& frame = request.frame;
+  if (frame.size() < 2 * sizeof(std::int16_t)) {
     refuse("the frame is too short for a request header, bytes",
-           static_cast<std::int64_t>(frame.bytes.size()));
-    co_return false;
+           static_cast<std::int64_t>(frame.size()));
+    return std::nullopt;
   }
-  const auto key = base::load_be<std::int16_t>(frame.bytes.data());
-  const auto version = base::load_be<std::int16_t>(frame.bytes.data() + sizeof(std::int16_t));
-  if (key == relay::kLinkApiKey && stream_ == nullptr && listener_->kind == ListenerKind::kBroker) {
-    co_await become_link(std::move(frame));
-    co_return false;
-  }
+  const auto key = base::load_be<std::int16_t>(frame.data());
+  const auto version = base::load_be<std::int16_t>(frame.data() + sizeof(std::int16_t));
   const std::optional<ServedApi> api = processor_->served_api(key, listener_->kind);
   if (!api) {
     refuse("this listener does not serve api key", key);
-    co_return false;
+    return std::nullopt;
   }
+  wire::Reader in(frame);
   wire::RequestHeader header;
   if (!wire::decode_request_header(header, in)) {
     refuse("unreadable request header of api key", key);
-    co_return false;
+    return std::nullopt;
   }
   const bool served = version >= api->min_version && version <= api->max_version;
   if (!served && api->key != wire::ApiKey::kApiVersions) {
@@ -194,18 +229,34 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
         {connection_->peer().to_string(), listener_->name,
          header.client_id.value_or("").substr(0, kClientIdShown), wire::find_api(key)->name,
          version, api->min_version, api->max_version});
-    co_return false;
+    return std::nullopt;
   }
   request.body_from = in.position();
-  request.context = {.listener = listener_,
-                     .principal = {},
-                     .peer = connection_->peer(),
-                     .server_name = {},
-                     .client_id = header.client_id.value_or(""),
-                     .api_key = api->key,
-                     .api_version = version,
-                     .correlation_id = header.correlation_id,
-                     .peer_gone = scope_.token()};
+  request.context.client_id = std::move(header.client_id).value_or("");
+  request.context.api_key = api->key;
+  request.context.api_version = version;
+  request.context.correlation_id = header.correlation_id;
+  return api;
+}
+
+rt::Task<bool> ClientConnection::dispatch(Frame frame) {
+  const base::Instant arrived = processor_->loop().now();
+  if (asks_for_link(frame.bytes)) {
+    co_await become_link(std::move(frame));
+    co_return false;
+  }
+  Request request{.context = context(), .frame = frame.bytes};
+  request.context.peer_gone = scope_.token();
+  const std::optional<ServedApi> api = read_header(request);
+  if (!api) co_return false;
+  using Verdict = LoginSession::Verdict;
+  const std::int16_t version = request.context.api_version;
+  const Verdict verdict = login_ == nullptr ? Verdict::kServe : login_->judge(api->key, version);
+  if (verdict == Verdict::kRefuse) {
+    frame.share.release();
+    co_await login_->refuse(std::move(request.context));
+    co_return false;
+  }
   if (!api->pipelined) {
     while (running_ > 0 && !closing_) co_await changed_.wait();
   }
@@ -213,11 +264,12 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   Slot& slot = slots_.emplace_back(std::move(frame.share));
   slot.request = {.api_key = api->key,
                   .api_version = version,
-                  .correlation_id = header.correlation_id,
-                  .client_id = std::move(header.client_id).value_or(""),
+                  .correlation_id = request.context.correlation_id,
+                  .client_id = request.context.client_id,
                   .arrived = arrived,
                   .began = arrived,
                   .ready = arrived};
+  slot.logs_in = verdict == Verdict::kLogIn;
   request.share = &slot.share;
   if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
@@ -237,16 +289,14 @@ rt::Task<> ClientConnection::become_link(Frame frame) {
   while (!slots_.empty() && !closing_) co_await changed_.wait();
   if (closing_) co_return;
   is_link_ = true;
-  RequestContext asker;
-  asker.listener = listener_;
-  asker.peer = peer();
-  co_await serve_link(processor_, connection_.get(), std::move(asker), std::move(frame.bytes));
+  co_await serve_link(processor_, connection_.get(), context(), std::move(frame.bytes));
 }
 
 void ClientConnection::speak_for_client(RequestContext& context, bool alone) {
   const relay::Opening& opening = stream_->opening();
   context.principal.type = opening.principal_type;
   context.principal.name = opening.principal_name;
+  context.principal.by_token = opening.by_token;
   context.server_name = opening.server_name;
   context.relayed = &opening;
   ++stream_requests_;
@@ -262,19 +312,21 @@ rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& s
 rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   slot.request.began = processor_->loop().now();
   base::Logger& log = processor_->loop().log();
-  if (log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
+  const bool traced = !slot.logs_in && log.enabled(base::LogLevel::kTrace);
+  if (traced) [[unlikely]] {
     trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
   }
   Quotas& quotas = processor_->quotas();
   auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt;
-  rt::Task<Answer> handler = session_ == nullptr ? processor_->serve_request(std::move(request))
-                                                 : session_->serve(std::move(request));
+  rt::Task<Answer> handler = slot.logs_in          ? login_->serve(std::move(request))
+                             : session_ == nullptr ? processor_->serve_request(std::move(request))
+                                                   : session_->serve(std::move(request));
   if (owner) {
     slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner), std::move(handler));
   } else {
     slot.answer = co_await std::move(handler);
   }
-  if (slot.answer.frame && log.enabled(base::LogLevel::kTrace)) [[unlikely]] {
+  if (slot.answer.frame && traced) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
   if (slot.answer.to_follower && !std::exchange(of_follower_, true)) frames_.prefer();
@@ -397,6 +449,28 @@ rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> sli
     sent_bytes_ += most - room;
   }
   co_return true;
+}
+
+void ClientConnection::refuse_size(std::int32_t size) {
+  const bool is_tls = size >> 16 == 0x1603;
+  // "GET ", "POST", "HEAD"
+  const bool is_http = size == 0x47455420 || size == 0x504f5354 || size == 0x48454144;
+  if (is_tls || is_http) {
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: the client speaks {}, and this listener "
+        "does not; it serves Kafka clients with security.protocol={}",
+        {peer().to_string(), listener_->name, is_tls ? "TLS" : "HTTP",
+         to_string(listener_->protocol)});
+  } else if (login_ != nullptr && !login_->has_logged_in()) {
+    refuse("a frame before the login may have 0.." + std::to_string(login_->frame_bytes_max()) +
+               " bytes (sasl.server.max.receive.size), not",
+           size);
+  } else {
+    refuse("a frame may have 0.." + std::to_string(processor_->limits().request_bytes_max) +
+               " bytes (socket.request.max.bytes), not",
+           size);
+  }
 }
 
 void ClientConnection::refuse(std::string_view why, std::int64_t detail) {

@@ -33,6 +33,7 @@ class Stream;
 namespace moldau::broker {
 
 class Processor;
+class LoginSession;
 
 inline constexpr std::size_t kPipelinedRequestsMax = 16;
 // Answers that the peer has not taken; the last one may lie beyond it.
@@ -77,6 +78,7 @@ class ClientConnection {
     explicit Slot(FrameBudget::Share held) : share(std::move(held)) {}
     FrameBudget::Share share;
     bool ready = false;
+    bool logs_in = false;
     Answer answer;
     ServedRequest request;
     [[nodiscard]] std::size_t answer_bytes() const {
@@ -93,6 +95,13 @@ class ClientConnection {
   rt::Task<> write_answers();
   // False when the connection has to be closed.
   rt::Task<bool> dispatch(Frame frame);
+  // What all requests of the connection have in common.
+  [[nodiscard]] RequestContext context() const;
+  [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
+  // Completes the request's context; nothing when the connection has to be closed.
+  [[nodiscard]] std::optional<ServedApi> read_header(Request& request);
+  rt::Task<> close_without_login();
+  void refuse_size(std::int32_t size);
   rt::Task<> become_link(Frame frame);
   void speak_for_client(RequestContext& context, bool alone);
   rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
@@ -116,6 +125,7 @@ class ClientConnection {
   relay::Stream* stream_;
   std::uint64_t stream_requests_ = 0;
   bool is_link_ = false;
+  std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;
   std::deque<Slot> slots_;  // in order of arrival; references stay valid
   rt::Signal changed_;

@@ -60,6 +60,7 @@ class FrameReader {
   [[nodiscard]] bool waits_for_peer() const { return receiving_ != nullptr; }
   // And it has gone over the budget: no other large one can, until it is whole.
   [[nodiscard]] bool over_budget() const { return receiving_ != nullptr && receiving_->over(); }
+  void set_frame_bytes_max(std::size_t bytes) { frame_bytes_max_ = bytes; }
   // The peer is a follower.
   void prefer() { small_bytes_ = kFollowerFrameBytes; }
 

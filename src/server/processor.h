@@ -28,6 +28,7 @@
 namespace moldau::broker {
 
 class ClientConnection;
+class Logins;
 
 struct NetworkLimits {
   std::size_t request_bytes_max = 0;  // socket.request.max.bytes
@@ -43,6 +44,7 @@ struct SharedNetwork {
   rt::Loops loops;
   Admissions* admissions = nullptr;  // lives on loop 0
   rt::StopToken stopping;            // of loop 0
+  Logins* logins = nullptr;
 };
 
 class Processor {
@@ -115,6 +117,7 @@ class Processor {
   [[nodiscard]] const RequestStats& stats() const { return stats_; }
   // For what peers do wrong.
   [[nodiscard]] PacedLog& peer_log() { return peer_log_; }
+  [[nodiscard]] Logins& logins() const { return *shared_.logins; }
   [[nodiscard]] AuditLog& audit() { return audit_; }
 
  private:

@@ -39,6 +39,7 @@ struct ListenerInfo {
 struct Principal {
   std::string type = "User";
   std::string name = "ANONYMOUS";
+  bool by_token = false;  // it has logged in with a delegation token
 
   [[nodiscard]] std::string to_string() const { return type + ":" + name; }
 };

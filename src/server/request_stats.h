@@ -98,6 +98,8 @@ struct ApiStats {
 class RequestStats {
  public:
   Traffic traffic;
+  std::uint64_t logins = 0;  // with SASL
+  std::uint64_t failed_logins = 0;
 
   // Of the APIs that were asked for, in the order in which they first were.
   [[nodiscard]] std::span<const ApiStats> apis() const { return apis_; }
@@ -121,6 +123,8 @@ class RequestStats {
       for (std::size_t i = 0; i < kPhases; ++i) to.phases[i].merge(from.phases[i]);
     }
     traffic += other.traffic;
+    logins += other.logins;
+    failed_logins += other.failed_logins;
     return *this;
   }
   // Leaves the requests that came since `earlier`, a copy of this one.

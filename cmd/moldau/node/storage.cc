@@ -1,4 +1,5 @@
 // moldau storage format|info|random-uuid, and moldau format: what kafka-storage does.
+#include <array>
 #include <charconv>
 #include <iostream>
 #include <memory>
@@ -9,6 +10,7 @@
 #include "cmd/moldau/node/node_options.h"
 #include "node/format_node.h"
 #include "quorum/named_nodes.h"
+#include "security/scram.h"
 #include "storage/format.h"
 
 namespace moldau::cmd {
@@ -20,6 +22,7 @@ struct FormatOptions {
   NodeOptions node;
   broker::FormatRequest request;
   std::vector<std::string> features;  // "name=level"
+  std::vector<std::string> users;     // as --add-scram takes them
   bool json = false;
 };
 
@@ -37,6 +40,16 @@ json::array names(const std::vector<std::string>& texts) {
 rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
                           const FormatOptions& options) {
   broker::FormatRequest request = options.request;
+  for (const std::string& text : options.users) {
+    std::array<std::byte, security::kScramRandomBytes> salt{};
+    loop.fill_random(salt);
+    auto user = security::parse_add_scram(text, base::as_text(salt));
+    if (!user) {
+      print_error(user.error());
+      co_return kExitUsage;
+    }
+    request.users.push_back(std::move(*user));
+  }
   // A lone combined node needs no flag: there is only one thing it can become.
   if (config.quorum.voters.empty() && config.combined() && !request.no_initial_controllers &&
       !request.initial_controllers && !request.standalone) {
@@ -165,6 +178,11 @@ void add_format(CLI::App& parent, Action& action) {
   command->add_option("--feature,-f", options->features, "The level that a feature starts with")
       ->allow_extra_args(false)
       ->type_name("NAME=LEVEL");
+  command
+      ->add_option("--add-scram,-S", options->users,
+                   "A user that a new cluster starts with; give it on each controller")
+      ->allow_extra_args(false)
+      ->type_name("SCRAM-SHA-512=[name=NAME,password=PASSWORD]");
   command->add_flag("--json", options->json, "One JSON document");
   command->footer(
       "Example:\n"

@@ -96,15 +96,6 @@ void check_addresses(ValuesReader& values, const BrokerConfig& config) {
                  values.is_set(kAdvertised) ? kAdvertised : kListeners,
                  "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a "
                  "routable IP address.");
-  for (const auto* listeners : {&network.broker_listeners, &network.controller_listeners}) {
-    for (const auto& listener : *listeners) {
-      values.require(listener.protocol == SecurityProtocol::kPlaintext ||
-                         listener.protocol == SecurityProtocol::kSsl,
-                     kListeners,
-                     "Listener " + listener.name + " has protocol " +
-                         std::string(to_string(listener.protocol)) + ": SASL is not served yet.");
-    }
-  }
 }
 
 void check_limits(ValuesReader& values, const BrokerConfig& config) {

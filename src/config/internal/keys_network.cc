@@ -47,7 +47,7 @@ constexpr Key kNetworkRows[] = {
     {"connections.max.idle.ms", Type::kLong, "600000", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured, "How long a connection may be silent before it is closed."},
     {"connection.failed.authentication.delay.ms", Type::kInt, "100", at_least(0), Importance::kLow,
-     Update::kReadOnly, kNoSecurity,
+     Update::kReadOnly, kHonoured,
      "Pause before a connection that failed to authenticate is closed."},
     {"queued.max.requests", Type::kInt, "500", at_least(1), Importance::kHigh, Update::kReadOnly,
      kNoQueue, "Most requests that wait to be served; then the node stops reading."},

@@ -19,9 +19,11 @@ inline constexpr std::string_view kNoWriteBuffer = "the coordinator keeps no wri
 inline constexpr std::string_view kNoShareGroups = "share groups are not served yet";
 inline constexpr std::string_view kNoStreamsGroups = "streams groups are not served yet";
 inline constexpr std::string_view kNoTiers = "tiered storage is not served yet";
-inline constexpr std::string_view kNoSecurity = "TLS and SASL are not served yet";
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";
-inline constexpr std::string_view kNoTokens = "delegation tokens are not served yet";
+inline constexpr std::string_view kNoAssertions = "a node gets its tokens without assertions";
+inline constexpr std::string_view kLoginRetry = "a node logs in again with its next connection";
+inline constexpr std::string_view kTokenRefresh =
+    "sasl.login.refresh.window.factor alone says when a token is renewed";
 inline constexpr std::string_view kSystemBuffers =
     "the system sizes the buffers of such connections";
 inline constexpr std::string_view kOwnMetrics = "metrics are read from /metrics, without samples";

@@ -64,6 +64,7 @@ void read_quorum(ValuesReader& values, BrokerConfig& config);
 void read_access(ValuesReader& values, BrokerConfig& config);
 // After the listeners and the authorizer.
 void read_tls(ValuesReader& values, BrokerConfig& config);
+void read_tokens(ValuesReader& values, TokenSettings& tokens);
 // What must hold between keys.
 void check_settings(ValuesReader& values, const BrokerConfig& config);
 

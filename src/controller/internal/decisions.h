@@ -111,6 +111,21 @@ Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& 
 Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
                                                const wire::DeleteAclsRequest& request);
 
+// --- scram_users.cc, tokens.cc ---
+Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(
+    const View& view, const wire::AlterUserScramCredentialsRequest& request);
+Decision<wire::CreateDelegationTokenResponse> create_token(
+    const View& view, const Context& context,
+    const SentBy<wire::CreateDelegationTokenRequest>& request);
+Decision<wire::RenewDelegationTokenResponse> renew_token(
+    const View& view, const Context& context, TokenDigests& digests,
+    const SentBy<wire::RenewDelegationTokenRequest>& request);
+Decision<wire::ExpireDelegationTokenResponse> expire_token(
+    const View& view, const Context& context, TokenDigests& digests,
+    const SentBy<wire::ExpireDelegationTokenRequest>& request);
+// Removes those that have expired.
+std::vector<metadata::Record> sweep_tokens(const View& view, base::Timestamp now);
+
 // --- client_quotas.cc, reassignments.cc ---
 Decision<wire::AlterClientQuotasResponse> alter_client_quotas(
     const View& view, const wire::AlterClientQuotasRequest& request);

@@ -1,0 +1,132 @@
+#include "client/login.h"
+
+#include <array>
+#include <utility>
+
+#include "base/result.h"
+#include "client/channel.h"
+#include "client/provider_fetch.h"
+#include "rt/work.h"
+#include "security/jwt.h"
+#include "security/sasl_messages.h"
+#include "security/sasl_text.h"
+#include "wire/sasl_authenticate_request.h"
+#include "wire/sasl_authenticate_response.h"
+#include "wire/sasl_handshake_request.h"
+#include "wire/sasl_handshake_response.h"
+
+namespace moldau::client {
+
+rt::Task<ClientResult<base::Milliseconds64>> Login::log_in(Channel* channel,
+                                                           rt::StopToken token) const {
+  // First, since a broker gives a login little time.
+  std::string bearer;
+  if (settings_.mechanism == security::kBearerMechanism) {
+    bearer = CO_TRY(co_await bearer_token(channel->loop(), token));
+  }
+  CO_TRY(co_await shake_hands(channel));
+  ClientResult<Reply> last;
+  if (const auto scram = security::scram_named(settings_.mechanism)) {
+    last = co_await by_scram(channel, *scram);
+  } else if (!bearer.empty()) {
+    last = co_await by_bearer(channel, std::move(bearer));
+  } else {
+    last = co_await send(channel, security::plain_hello(settings_.user, settings_.password));
+  }
+  co_return CO_TRY(std::move(last)).lifetime;
+}
+
+rt::Task<ClientResult<void>> Login::shake_hands(Channel* channel) const {
+  if (!channel->common_version(wire::ApiKey::kSaslHandshake, 1, 1)) {
+    co_return refused(*channel, "it does not serve SASL");
+  }
+  const auto response = CO_TRY(co_await channel->call_at<wire::SaslHandshakeResponse>(
+      wire::SaslHandshakeRequest{.mechanism = settings_.mechanism}, 1));
+  if (response.error_code == wire::ErrorCode::kNone) co_return {};
+  if (response.error_code == wire::ErrorCode::kIllegalSaslState) {
+    co_return refused(*channel, "that listener expects no SASL login");
+  }
+  std::string offered;
+  for (const std::string& each : response.mechanisms)
+    offered += (offered.empty() ? "" : ", ") + each;
+  co_return refused(*channel, "that listener offers the mechanisms [" + offered + "]");
+}
+
+rt::Task<ClientResult<Login::Reply>> Login::send(Channel* channel, std::string message) const {
+  const auto response = CO_TRY(co_await channel->call<wire::SaslAuthenticateResponse>(
+      wire::SaslAuthenticateRequest{.auth_bytes = base::SharedBytes::copy_of(message)}));
+  if (response.error_code != wire::ErrorCode::kNone) {
+    co_return refused(*channel, response.error_message.value_or(to_string(response.error_code)));
+  }
+  co_return Reply{.message = std::string(response.auth_bytes.text()),
+                  .lifetime = response.session_lifetime_ms};
+}
+
+rt::Task<ClientResult<Login::Reply>> Login::by_scram(Channel* channel,
+                                                     security::ScramMechanism mechanism) const {
+  std::array<std::byte, security::kScramRandomBytes> random{};
+  channel->loop()->fill_random(random);
+  security::ScramClient scram(mechanism, settings_.user, settings_.by_token, base::to_hex(random));
+  const Reply challenge = CO_TRY(co_await send(channel, scram.hello()));
+  const auto how = scram.read_challenge(challenge.message);
+  if (!how) co_return refused(*channel, std::string(how.error()));
+  auto stretched = stretched_.load();
+  if (!stretched || stretched->salt != how->salt || stretched->iterations != how->iterations) {
+    std::string password =
+        co_await rt::run_work(*channel->loop(), [mechanism, as = *how, text = settings_.password] {
+          return stretch_password(digest_for(mechanism), text, as.salt, as.iterations);
+        });
+    stretched = std::make_shared<const Stretched>(Stretched{
+        .salt = how->salt, .iterations = how->iterations, .password = std::move(password)});
+    stretched_.store(stretched);
+  }
+  Reply last = CO_TRY(co_await send(channel, scram.proof(stretched->password)));
+  if (!scram.accepts(last.message)) {
+    co_return refused(*channel, "it has not proved that it knows the user's credential");
+  }
+  co_return last;
+}
+
+rt::Task<ClientResult<Login::Reply>> Login::by_bearer(Channel* channel, std::string bearer) const {
+  auto reply = co_await send(channel, security::bearer_hello(bearer, settings_.extensions));
+  if (!reply || reply->message.empty()) co_return reply;
+  // The provider may have replaced its keys.
+  bearer_.store(nullptr);
+  static_cast<void>(co_await send(channel, std::string(security::kBearerGivesUp)));
+  co_return refused(*channel, "it refuses the token: " + reply->message);
+}
+
+rt::Task<ClientResult<std::string>> Login::bearer_token(rt::Loop* loop, rt::StopToken token) const {
+  if (!settings_.token_request) co_return settings_.bearer_token;
+  const security::ProviderRequest request = *settings_.token_request;
+  const base::Timestamp now = loop->wall_now();
+  if (const auto kept = bearer_.load(); kept && now < kept->stale_at) co_return kept->token;
+  const auto body = co_await fetch_from_provider(loop, request, token);
+  if (token.stop_requested()) co_return fail(ClientErrorKind::kConnection, "the login was stopped");
+  if (!body) co_return fail(ClientErrorKind::kAuthentication, "no token: " + body.error());
+  const bool is_file = request.url.scheme == security::ProviderUrl::Scheme::kFile;
+  std::string bearer = is_file ? std::string(security::without_blanks(*body))
+                               : security::parse_granted_token(*body).token;
+  if (bearer.empty()) {
+    co_return fail(ClientErrorKind::kAuthentication, request.url.to_string() + " gives no token");
+  }
+  // A file is read for each login: another process renews it.
+  const auto expires = security::claimed_expiry(bearer);
+  if (expires && !is_file) {
+    const double fresh =
+        static_cast<double>(expires->value() - now.value()) * settings_.refresh_factor;
+    bearer_.store(std::make_shared<const Bearer>(
+        Bearer{.token = bearer,
+               .stale_at = base::Timestamp(now.value() + static_cast<std::int64_t>(fresh))}));
+  }
+  co_return bearer;
+}
+
+std::unexpected<ClientError> Login::refused(const Channel& channel, const std::string& why) const {
+  const std::string who = settings_.user.empty() ? "" : " as " + settings_.user;
+  return fail(ClientErrorKind::kAuthentication, "cannot log in at " + channel.peer().to_string() +
+                                                    who + " with " + settings_.mechanism + ": " +
+                                                    why);
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,59 @@
+// Login is the client's side of SASL. All channels of a client share one, so that a password is
+// stretched once and a token is fetched once for its lifetime. Any loop.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/time.h"
+#include "client/client_error.h"
+#include "rt/loop.h"
+#include "rt/published.h"
+#include "rt/stop.h"
+#include "rt/task.h"
+#include "security/sasl_login.h"
+#include "security/scram.h"
+
+namespace moldau::client {
+
+class Channel;
+
+class Login {
+ public:
+  explicit Login(security::SaslLogin settings) : settings_(std::move(settings)) {}
+
+  // Yields the lifetime of the session, which is 0 when it has no end. A refusal is an error of the
+  // kind kAuthentication. Nothing else may be sent on the channel meanwhile.
+  rt::Task<ClientResult<base::Milliseconds64>> log_in(Channel* channel, rt::StopToken token) const;
+
+ private:
+  struct Reply {
+    std::string message;
+    base::Milliseconds64 lifetime{0};
+  };
+  struct Stretched {
+    std::string salt;
+    std::int32_t iterations = 0;
+    std::string password;
+  };
+  struct Bearer {
+    std::string token;
+    base::Timestamp stale_at{0};
+  };
+
+  rt::Task<ClientResult<void>> shake_hands(Channel* channel) const;
+  rt::Task<ClientResult<Reply>> send(Channel* channel, std::string message) const;
+  rt::Task<ClientResult<Reply>> by_scram(Channel* channel,
+                                         security::ScramMechanism mechanism) const;
+  rt::Task<ClientResult<Reply>> by_bearer(Channel* channel, std::string bearer) const;
+  rt::Task<ClientResult<std::string>> bearer_token(rt::Loop* loop, rt::StopToken token) const;
+  [[nodiscard]] std::unexpected<ClientError> refused(const Channel& channel,
+                                                     const std::string& why) const;
+
+  security::SaslLogin settings_;
+  mutable rt::Published<Stretched> stretched_{nullptr};
+  mutable rt::Published<Bearer> bearer_{nullptr};
+};
+
+}  // namespace moldau::client

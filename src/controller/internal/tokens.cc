@@ -1,0 +1,177 @@
+// Creates, renews, expires and sweeps delegation tokens. Source: DelegationTokenControlManager.java
+// (4.4).
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "controller/internal/decisions.h"
+#include "security/scram.h"
+
+namespace moldau::controller {
+namespace {
+
+using wire::ErrorCode;
+
+base::Timestamp token_time_after(base::Timestamp now, base::Milliseconds64 time) {
+  const std::int64_t room = std::numeric_limits<std::int64_t>::max() - now.value();
+  return base::Timestamp(now.value() + std::min<std::int64_t>(time.count(), room));
+}
+
+// What a client has asked for, unless that is nothing or more than it may have.
+base::Milliseconds64 token_period(base::Milliseconds64 asked, base::Milliseconds64 most) {
+  return asked.count() > 0 ? std::min(asked, most) : most;
+}
+
+bool token_is_over(const wire::DelegationTokenRecord& token, base::Timestamp now) {
+  return std::min(token.max_timestamp, token.expiration_timestamp) < now;
+}
+
+ErrorCode tokens_refusal(const View& view) {
+  if (view.settings.tokens.secret.empty()) return ErrorCode::kDelegationTokenAuthDisabled;
+  return view.version().delegation_tokens() ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
+}
+
+// Digests are compared, so that the time tells nothing of an HMAC.
+std::expected<wire::DelegationTokenRecord, ErrorCode> token_with_hmac(const View& view,
+                                                                      TokenDigests& digests,
+                                                                      std::string_view hmac) {
+  if (const ErrorCode error = tokens_refusal(view); error != ErrorCode::kNone) {
+    return std::unexpected(error);
+  }
+  const auto& tokens = view.image().tokens();
+  if (digests.size() > 2 * tokens.size()) {
+    std::erase_if(digests, [&](const auto& each) { return !tokens.contains(each.first); });
+  }
+  const std::string wanted = security::digest_of(security::Digest::kSha256, hmac);
+  for (const auto& [id, token] : tokens) {
+    std::string& digest = digests[id];
+    if (digest.empty()) {
+      digest = security::digest_of(security::Digest::kSha256,
+                                   security::token_hmac(view.settings.tokens.secret, id));
+    }
+    if (digest == wanted) return token;
+  }
+  return std::unexpected(ErrorCode::kDelegationTokenNotFound);
+}
+
+bool may_renew_token(const wire::DelegationTokenRecord& token, const std::string& principal) {
+  return token.owner == principal || std::ranges::count(token.renewers, principal) > 0;
+}
+
+template <class Response>
+Decision<Response> token_refused(ErrorCode error) {
+  Decision<Response> decision;
+  decision.response.error_code = error;
+  return decision;
+}
+
+template <class Response>
+Decision<Response> token_expiring(const View& view, wire::DelegationTokenRecord token,
+                                  base::Timestamp at) {
+  Decision<Response> decision;
+  token.expiration_timestamp = std::min(token.max_timestamp, at);
+  decision.response.expiry_timestamp_ms = token.expiration_timestamp;
+  decision.records.push_back(view.record(std::move(token)));
+  return decision;
+}
+
+}  // namespace
+
+Decision<wire::CreateDelegationTokenResponse> create_token(
+    const View& view, const Context& context,
+    const SentBy<wire::CreateDelegationTokenRequest>& request) {
+  using Response = wire::CreateDelegationTokenResponse;
+  if (const ErrorCode error = tokens_refusal(view); error != ErrorCode::kNone) {
+    return token_refused<Response>(error);
+  }
+  wire::DelegationTokenRecord token;
+  const std::string owner = request.owner_principal_name.value_or("");
+  token.requester = request.principal;
+  token.owner =
+      owner.empty() ? token.requester : request.owner_principal_type.value_or("") + ":" + owner;
+  // Whoever has the token logs in as the user of the owner's name.
+  if (!token.owner.starts_with("User:")) {
+    return token_refused<Response>(ErrorCode::kInvalidPrincipalType);
+  }
+  std::size_t bytes = token.owner.size() + token.requester.size();
+  for (const auto& renewer : request.renewers) {
+    if (renewer.principal_type != "User") {
+      return token_refused<Response>(ErrorCode::kInvalidPrincipalType);
+    }
+    bytes += token.renewers.emplace_back("User:" + renewer.principal_name).size();
+    if (bytes > kTokenNamesBytesMax) break;
+  }
+  if (bytes > kTokenNamesBytesMax || view.image().tokens().size() >= kTokensMax) {
+    return token_refused<Response>(ErrorCode::kPolicyViolation);
+  }
+  const config::TokenSettings& settings = view.settings.tokens;
+  token.issue_timestamp = context.wall_now;
+  token.max_timestamp = token_time_after(
+      context.wall_now, token_period(request.max_lifetime_ms, settings.lifetime_max));
+  token.expiration_timestamp =
+      std::min(token.max_timestamp, token_time_after(context.wall_now, settings.renewal));
+  do {
+    token.token_id = base::Uuid::random(context.chance).to_string();
+  } while (view.image().tokens().contains(token.token_id));
+  Decision<Response> decision;
+  Response& response = decision.response;
+  response.issue_timestamp_ms = token.issue_timestamp;
+  response.expiry_timestamp_ms = token.expiration_timestamp;
+  response.max_timestamp_ms = token.max_timestamp;
+  response.token_id = token.token_id;
+  response.hmac = base::SharedBytes::copy_of(security::token_hmac(settings.secret, token.token_id));
+  decision.records.push_back(view.record(std::move(token)));
+  return decision;
+}
+
+Decision<wire::RenewDelegationTokenResponse> renew_token(
+    const View& view, const Context& context, TokenDigests& digests,
+    const SentBy<wire::RenewDelegationTokenRequest>& request) {
+  using Response = wire::RenewDelegationTokenResponse;
+  auto token = token_with_hmac(view, digests, request.hmac.text());
+  if (!token) return token_refused<Response>(token.error());
+  if (token_is_over(*token, context.wall_now)) {
+    return token_refused<Response>(ErrorCode::kDelegationTokenExpired);
+  }
+  if (!may_renew_token(*token, request.principal)) {
+    return token_refused<Response>(ErrorCode::kDelegationTokenOwnerMismatch);
+  }
+  const auto period = token_period(request.renew_period_ms, view.settings.tokens.renewal);
+  return token_expiring<Response>(view, std::move(*token),
+                                  token_time_after(context.wall_now, period));
+}
+
+Decision<wire::ExpireDelegationTokenResponse> expire_token(
+    const View& view, const Context& context, TokenDigests& digests,
+    const SentBy<wire::ExpireDelegationTokenRequest>& request) {
+  using Response = wire::ExpireDelegationTokenResponse;
+  auto token = token_with_hmac(view, digests, request.hmac.text());
+  if (!token) return token_refused<Response>(token.error());
+  if (!may_renew_token(*token, request.principal)) {
+    return token_refused<Response>(ErrorCode::kDelegationTokenOwnerMismatch);
+  }
+  if (request.expiry_time_period_ms.count() < 0) {
+    Decision<Response> decision;
+    decision.response.expiry_timestamp_ms = context.wall_now;
+    decision.records.push_back(
+        view.record(wire::RemoveDelegationTokenRecord{.token_id = token->token_id}));
+    return decision;
+  }
+  if (token_is_over(*token, context.wall_now)) {
+    return token_refused<Response>(ErrorCode::kDelegationTokenExpired);
+  }
+  return token_expiring<Response>(
+      view, std::move(*token), token_time_after(context.wall_now, request.expiry_time_period_ms));
+}
+
+std::vector<metadata::Record> sweep_tokens(const View& view, base::Timestamp now) {
+  std::vector<metadata::Record> records;
+  for (const auto& [id, token] : view.image().tokens()) {
+    if (!token_is_over(token, now)) continue;
+    records.push_back(view.record(wire::RemoveDelegationTokenRecord{.token_id = id}));
+    if (records.size() == kRecordsInDecisionMax) break;
+  }
+  return records;
+}
+
+}  // namespace moldau::controller

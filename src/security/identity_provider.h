@@ -1,0 +1,60 @@
+// What is said to an OAuth identity provider, and how its response is read: URLs, and as much of
+// HTTP/1.1 as one request on a connection needs. Pure; any loop.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace moldau::security {
+
+// Of a key set or a token, with what surrounds it.
+inline constexpr std::size_t kProviderResponseBytesMax = std::size_t{1} << 20;
+
+struct ProviderUrl {
+  enum class Scheme : std::uint8_t { kFile, kHttp, kHttps };
+  Scheme scheme = Scheme::kFile;
+  std::string host;
+  std::uint16_t port = 0;
+  std::string path;  // with the query
+
+  // Without the query, which may hold a secret.
+  [[nodiscard]] std::string to_string() const;
+  friend bool operator==(const ProviderUrl&, const ProviderUrl&) = default;
+};
+// Nothing for what is not a file:, http: or https: URL.
+[[nodiscard]] std::optional<ProviderUrl> parse_provider_url(std::string_view text);
+
+struct ProviderRequest {
+  ProviderUrl url;
+  std::string form;           // a POST's body; empty for a GET
+  std::string authorization;  // the header's value, if any
+  // ssl.* keys for https, as the options of the login module have them.
+  std::map<std::string, std::string> tls;
+  base::Duration connect_timeout = std::chrono::seconds(10);
+  base::Duration read_timeout = std::chrono::seconds(10);
+
+  [[nodiscard]] std::string to_http() const;
+  friend bool operator==(const ProviderRequest&, const ProviderRequest&) = default;
+};
+
+// As a value of a form has it.
+[[nodiscard]] std::string form_encoded(std::string_view text);
+
+struct ProviderResponse {
+  int status = 0;
+  std::string body;
+};
+// Nothing while more has to come. `ended`: the provider has closed the connection. The error is a
+// clause.
+[[nodiscard]] std::expected<std::optional<ProviderResponse>, std::string_view>
+parse_provider_response(std::string_view received, bool ended);
+
+}  // namespace moldau::security

@@ -1,0 +1,66 @@
+// What the settings say about logins: on a listener, and from this node to others. A key counts
+// with the prefix of listener and mechanism, else with that of the listener, else by itself. What
+// would be used and cannot be honoured is an error: a sentence that names the key, and no secret.
+// Any loop. Source: JaasContext.java, SaslChannelBuilder.java (4.4).
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "config/layers.h"
+#include "security/identity_provider.h"
+#include "security/jaas.h"
+#include "security/jwt.h"
+#include "security/sasl_login.h"
+
+namespace moldau::broker {
+
+// Of a frame before the login, unless sasl.server.max.receive.size is set. Kafka's default is 512
+// KiB, which only Kerberos needs.
+inline constexpr std::size_t kLoginFrameBytesMax = std::size_t{64} << 10;
+
+struct KeySetSettings {
+  security::ProviderRequest request;
+  base::Duration refresh{0};
+  base::Duration backoff{0};
+  base::Duration backoff_max{0};
+
+  friend bool operator==(const KeySetSettings&, const KeySetSettings&) = default;
+};
+
+struct LoginSettings {
+  std::vector<std::string> mechanisms;
+  std::map<std::string, base::Milliseconds64> session_max;  // by mechanism; absent: no end
+  std::map<std::string, std::string> plain_users;           // with their passwords
+  std::optional<KeySetSettings> key_set;                    // with OAUTHBEARER
+  security::BearerRules bearer_rules;
+  std::size_t frame_bytes_max = kLoginFrameBytesMax;
+
+  [[nodiscard]] bool has(std::string_view mechanism) const;
+};
+
+// Of all listeners.
+struct LoginTimes {
+  base::Duration login_max{0};
+  base::Duration failure_delay{0};
+};
+[[nodiscard]] LoginTimes login_times_of(const config::Layers& layers);
+
+// The sections of moldau.sasl.jaas.file, or why it cannot be read: that matters only when a
+// listener needs it.
+using JaasFile = std::expected<security::JaasSections, std::string>;
+
+[[nodiscard]] std::expected<LoginSettings, std::string> login_settings_of(
+    const config::Layers& layers, const JaasFile& file, const std::string& listener);
+
+// `mechanism_key` says with which mechanism this node logs in at that listener of others.
+[[nodiscard]] std::expected<security::SaslLogin, std::string> node_login_of(
+    const config::Layers& layers, const JaasFile& file, const std::string& listener,
+    std::string_view mechanism_key);
+
+}  // namespace moldau::broker

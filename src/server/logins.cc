@@ -1,0 +1,289 @@
+#include "server/logins.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/result.h"
+#include "base/text_file.h"
+#include "config/properties.h"
+#include "rt/call.h"
+#include "rt/disk.h"
+#include "rt/sleep.h"
+#include "rt/work.h"
+#include "security/base64.h"
+#include "security/sasl_messages.h"
+
+namespace moldau::broker {
+namespace {
+
+using security::ScramMechanism;
+constexpr std::string_view kWrongUserOrPassword = "the user is unknown or the password is wrong";
+
+rt::Task<JaasFile> read_jaas_file(rt::Loop* loop, std::string path) {
+  const std::string start = "the JAAS file " + path;
+  const auto bytes = co_await rt::read_file(loop->disk(), path, config::kPropertiesBytesMax);
+  if (!bytes) co_return std::unexpected(start + " cannot be read: " + bytes.error().to_string());
+  const auto text = base::decode_text_file(bytes->text());
+  if (!text) co_return std::unexpected(start + " " + text.error());
+  auto sections = security::parse_jaas_file(*text);
+  if (!sections) co_return std::unexpected(start + " cannot be read: " + sections.error());
+  co_return sections;
+}
+
+rt::Task<> refresh_key_set(std::shared_ptr<KeySet> set) { co_await set->refresh_unless_fresh(); }
+
+}  // namespace
+
+bool ListenerLogins::knows_plain(const std::string& user, std::string_view password) const {
+  const auto found = settings.plain_users.find(user);
+  const bool known = found != settings.plain_users.end();
+  const bool same = security::same_secret(password, known ? found->second : user);
+  return known && same && !password.empty();
+}
+
+Logins::Logins(Options options)
+    : options_(std::move(options)),
+      times_(login_times_of(options_.config->layers)),
+      listeners_(std::make_shared<const ByListener>()),
+      scope_(*options_.loops.front()) {
+  for (rt::Loop* loop : options_.loops) stretching_.push_back(std::make_unique<rt::Mutex>(*loop));
+}
+
+rt::Task<std::expected<void, std::string>> Logins::load() {
+  const config::BrokerConfig* config = options_.config;
+  const std::string path(config->layers.get("moldau.sasl.jaas.file").value_or(""));
+  if (!path.empty()) jaas_file_ = co_await read_jaas_file(&scope_.loop(), path);
+  const std::vector<std::string> problems = configure(config->layers, config->network);
+  if (!problems.empty()) co_return std::unexpected(problems.front());
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners) {
+    if (listener->key_set == nullptr || !listener->key_set->keys()->empty()) continue;
+    const auto loaded = co_await listener->key_set->load();
+    if (loaded) continue;
+    co_return std::unexpected("listener " + name + " cannot serve logins without the keys of " +
+                              "sasl.oauthbearer.jwks.endpoint.url: " + loaded.error());
+  }
+  co_return {};
+}
+
+void Logins::set_users_at_start(ScramUsers users, base::Offset end) {
+  const auto listeners = listeners_.load();
+  const bool needed = std::ranges::any_of(
+      *listeners, [](const auto& each) { return each.second->kind == ListenerKind::kController; });
+  if (needed) users_at_start_ = std::move(users);
+  log_end_at_start_ = end;
+}
+
+void Logins::follow(const config::Layers& layers, const config::NetworkConfig& network) {
+  for (const std::string& problem : configure(layers, network)) {
+    LOG_ERROR(scope_.loop().log(), "login", "{error}; who may log in there stays as it was",
+              problem);
+  }
+}
+
+std::vector<std::string> Logins::configure(const config::Layers& layers,
+                                           const config::NetworkConfig& network) {
+  ByListener made;
+  std::vector<std::string> problems;
+  const auto add = [&](const config::Listener& listener, ListenerKind kind) {
+    if (!has_sasl(listener.protocol)) return;
+    auto settings = login_settings_of(layers, jaas_file_, listener.name);
+    if (!settings) {
+      problems.push_back(std::move(settings.error()));
+      if (auto before = of(listener.name)) made[listener.name] = std::move(before);
+      return;
+    }
+    const std::optional<KeySetSettings> wanted = settings->key_set;
+    auto key_set = wanted ? key_set_for(*wanted, made) : nullptr;
+    made[listener.name] = std::make_shared<const ListenerLogins>(ListenerLogins{
+        .kind = kind, .settings = std::move(*settings), .key_set = std::move(key_set)});
+  };
+  for (const auto& each : network.broker_listeners) add(each, ListenerKind::kBroker);
+  for (const auto& each : network.controller_listeners) add(each, ListenerKind::kController);
+  // Before any other loop sees a listener, and never again.
+  if (!made.empty() && salt_secret_.empty()) {
+    std::array<std::byte, security::kScramRandomBytes> random{};
+    scope_.loop().fill_random(random);
+    salt_secret_ = base::as_text(random);
+  }
+  listeners_.store(std::make_shared<const ByListener>(std::move(made)));
+  return problems;
+}
+
+std::shared_ptr<KeySet> Logins::key_set_for(const KeySetSettings& settings,
+                                            const ByListener& made) {
+  const auto before = listeners_.load();
+  for (const ByListener* listeners : {&made, before.get()}) {
+    for (const auto& [name, listener] : *listeners) {
+      if (listener->key_set && listener->key_set->settings() == settings) return listener->key_set;
+    }
+  }
+  auto set = std::make_shared<KeySet>(scope_.loop(), settings, options_.fetch, scope_.token());
+  if (!scope_.stop_requested()) scope_.spawn(KeySet::keep_fresh(set));
+  return set;
+}
+
+Logins::NodeLogin Logins::towards_controllers() const {
+  const config::BrokerConfig& config = *options_.config;
+  if (!has_sasl(config.network.controller_protocol)) return std::nullopt;
+  return TRY(node_login_of(config.layers, jaas_file_, config.network.controller_listener_names[0],
+                           "sasl.mechanism.controller.protocol"));
+}
+
+Logins::NodeLogin Logins::towards_brokers() const {
+  const config::BrokerConfig& config = *options_.config;
+  const std::string& name = config.network.inter_broker_listener;
+  if (!has_sasl(config.network.inter_broker_protocol)) return std::nullopt;
+  auto read =
+      node_login_of(config.layers, jaas_file_, name, "sasl.mechanism.inter.broker.protocol");
+  // Kafka's controllers never connect to brokers, so their files need no login for that.
+  if (!read && !config.is_broker) return std::nullopt;
+  auto login = TRY(std::move(read));
+  const ListenerLoginsRef listener = of(name);
+  if (listener == nullptr || listener->settings.has(login.mechanism)) return login;
+  return std::unexpected("sasl.mechanism.inter.broker.protocol is " + login.mechanism +
+                         ", which is not among the sasl.enabled.mechanisms of listener " + name);
+}
+
+ListenerLoginsRef Logins::of(const std::string& listener) const {
+  const auto listeners = listeners_.load();
+  const auto found = listeners->find(listener);
+  return found == listeners->end() ? nullptr : found->second;
+}
+
+std::vector<ListenerLoginsRef> Logins::for_http() const {
+  const auto kind = options_.config->is_broker ? ListenerKind::kBroker : ListenerKind::kController;
+  const auto listeners = listeners_.load();
+  std::vector<ListenerLoginsRef> chosen;
+  for (const auto& [name, listener] : *listeners) {
+    if (listener->kind == kind) chosen.push_back(listener);
+  }
+  return chosen;
+}
+
+std::optional<security::ScramCredential> Logins::find_user(ListenerKind listener,
+                                                           ScramMechanism mechanism,
+                                                           const std::string& user) const {
+  const metadata::ScramKey key{.mechanism = static_cast<std::int8_t>(mechanism), .user = user};
+  const bool lags = options_.image_offset() + 1 < log_end_at_start_;
+  const auto image = options_.image();
+  if (listener == ListenerKind::kController && (lags || !image->metadata_version())) {
+    const auto found = users_at_start_.find(key);
+    if (found == users_at_start_.end()) return std::nullopt;
+    return found->second;
+  }
+  const security::ScramCredential* found = image->scram().find(key);
+  if (found == nullptr) return std::nullopt;
+  return *found;
+}
+
+std::string Logins::made_up_salt(ScramMechanism mechanism, const std::string& user) const {
+  return security::hmac_of(security::digest_for(mechanism), salt_secret_, user)
+      .substr(0, security::kScramRandomBytes);
+}
+
+rt::Task<security::ScramCredential> Logins::stretch(rt::Loop* loop, ScramMechanism mechanism,
+                                                    std::string password, std::string salt,
+                                                    std::int32_t iterations) {
+  // The workers also unpack batches and read from disk: logins must not take all of them.
+  const auto turn = co_await stretching_[loop->index()]->lock();
+  co_return co_await rt::run_work(
+      *loop, [mechanism, iterations, text = std::move(password), with = std::move(salt)] {
+        return security::scram_record(mechanism, "", text, with, iterations);
+      });
+}
+
+rt::Task<ScramAccount> Logins::scram_account(rt::Loop* loop, ListenerKind listener,
+                                             ScramMechanism mechanism, std::string user,
+                                             bool by_token) {
+  if (options_.remote_accounts != nullptr) {
+    co_return co_await options_.remote_accounts->find(
+        loop, {.mechanism = mechanism, .user = std::move(user), .by_token = by_token});
+  }
+  const std::string salt = made_up_salt(mechanism, user);
+  ScramAccount account;
+  account.credential.salt = base::SharedBytes::copy_of(salt);
+  account.credential.iterations = security::kScramIterationsMin;
+  account.principal.name = user;
+  if (!by_token) {
+    auto found = find_user(listener, mechanism, user);
+    if (found && found->iterations >= security::kScramIterationsMin) {
+      account.credential = std::move(*found);
+    } else {
+      account.refusal = "the user has no credential for this mechanism";
+    }
+    co_return account;
+  }
+  const auto image = options_.image();
+  const wire::DelegationTokenRecord* token = image->tokens().find(user);
+  if (token_secret().empty()) {
+    account.refusal = "delegation.token.secret.key is not set on this node";
+  } else if (token == nullptr) {
+    account.refusal = "the delegation token is unknown";
+  } else if (std::min(token->expiration_timestamp, token->max_timestamp) <= loop->wall_now()) {
+    account.refusal = "the delegation token has expired";
+  } else {
+    account.principal.name = token->owner.substr(token->owner.find(':') + 1);
+    account.principal.by_token = true;
+    account.expires = std::min(token->expiration_timestamp, token->max_timestamp);
+    account.credential = co_await stretch(
+        loop, mechanism, security::to_base64(security::token_hmac(token_secret(), user)), salt,
+        security::kScramIterationsMin);
+  }
+  co_return account;
+}
+
+rt::Task<std::expected<security::Bearer, std::string_view>> Logins::bearer_of(
+    rt::Loop* loop, ListenerLoginsRef listener, std::string token) {
+  for (bool refreshed = false;; refreshed = true) {
+    auto bearer = co_await rt::run_work(*loop, [listener, token, now = loop->wall_now()] {
+      return security::check_bearer_token(token, *listener->key_set->keys(),
+                                          listener->settings.bearer_rules, now);
+    });
+    if (bearer || refreshed || bearer.error() != security::kUnknownSigningKey) co_return bearer;
+    co_await rt::call(*loop, *options_.loops.front(), refresh_key_set(listener->key_set));
+  }
+}
+
+rt::Task<LoginResult> Logins::check_password(rt::Loop* loop, std::string user,
+                                             std::string password) {
+  const std::vector<ListenerLoginsRef> listeners = for_http();
+  const Principal principal{.type = "User", .name = user};
+  for (const ListenerLoginsRef& listener : listeners) {
+    if (listener->knows_plain(user, password)) co_return principal;
+  }
+  // The time of the hashing must not tell whether the user exists.
+  const base::Instant failure_at = loop->now() + times_.failure_delay;
+  for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+    const auto offering = std::ranges::find_if(listeners, [mechanism](const auto& each) {
+      return each->settings.has(security::scram_name(mechanism));
+    });
+    if (offering == listeners.end()) continue;
+    const ScramAccount account =
+        co_await scram_account(loop, (*offering)->kind, mechanism, user, false);
+    if (account.unavailable || !account.refusal.empty()) continue;
+    const security::ScramCredential* known = &account.credential;
+    const security::ScramCredential given = co_await stretch(
+        loop, mechanism, password, std::string(known->salt.text()), known->iterations);
+    if (security::same_secret(given.stored_key.text(), known->stored_key.text()))
+      co_return principal;
+  }
+  co_await rt::sleep_until(*loop, failure_at);
+  co_return std::unexpected(std::string(kWrongUserOrPassword));
+}
+
+rt::Task<LoginResult> Logins::check_bearer(rt::Loop* loop, std::string token) {
+  std::string_view why = "no listener has the mechanism OAUTHBEARER";
+  const std::vector<ListenerLoginsRef> listeners = for_http();
+  for (const ListenerLoginsRef& listener : listeners) {
+    if (listener->key_set == nullptr) continue;
+    auto bearer = co_await bearer_of(loop, listener, token);
+    if (bearer) co_return Principal{.type = "User", .name = std::move(bearer->subject)};
+    why = bearer.error();
+  }
+  co_await rt::sleep_for(*loop, times_.failure_delay);
+  co_return std::unexpected(std::string(why));
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,147 @@
+// Logins knows who may log in at this node: the mechanisms of each SASL listener, PLAIN's users,
+// SCRAM credentials, delegation tokens and the keys of bearer tokens. It also says how this node
+// logs in at others. One for each node; loop 0 sets it up, and any loop asks it. What takes
+// milliseconds is done off the loops, one at a time for each loop.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "config/broker_config.h"
+#include "metadata/image.h"
+#include "rt/loop.h"
+#include "rt/published.h"
+#include "rt/scope.h"
+#include "security/scram.h"
+#include "server/key_set.h"
+#include "server/login_settings.h"
+#include "server/request_context.h"
+
+namespace moldau::broker {
+
+[[nodiscard]] constexpr bool has_sasl(config::SecurityProtocol protocol) {
+  return protocol == config::SecurityProtocol::kSaslPlaintext ||
+         protocol == config::SecurityProtocol::kSaslSsl;
+}
+
+// The error is the reason, for the log and never for the client; it holds no secret.
+using LoginResult = std::expected<Principal, std::string>;
+
+struct ListenerLogins {
+  ListenerKind kind = ListenerKind::kBroker;
+  LoginSettings settings;
+  std::shared_ptr<KeySet> key_set;  // with OAUTHBEARER
+
+  [[nodiscard]] bool knows_plain(const std::string& user, std::string_view password) const;
+};
+using ListenerLoginsRef = std::shared_ptr<const ListenerLogins>;
+
+// What a SCRAM exchange is held against.
+struct ScramAccount {
+  security::ScramCredential credential;
+  Principal principal;
+  std::optional<base::Timestamp> expires;
+  // Why no password will do; empty when one does. The credential is then made up, so that the
+  // exchange goes on as it would for a user that exists.
+  std::string refusal;
+  // Nobody could be asked. The connection is closed without a refusal, so that clients try again.
+  bool unavailable = false;
+};
+
+struct ScramQuery {
+  security::ScramMechanism mechanism = security::ScramMechanism::kSha256;
+  std::string user;
+  bool by_token = false;
+};
+
+// The accounts of a cluster, for a process that is no node of it. Any loop.
+class ScramAccounts {
+ public:
+  virtual ~ScramAccounts() = default;
+  virtual rt::Task<ScramAccount> find(rt::Loop* loop, ScramQuery query) = 0;
+};
+
+using ScramUsers = std::map<metadata::ScramKey, security::ScramCredential>;
+
+class Logins {
+ public:
+  struct Options {
+    rt::Loops loops;
+    const config::BrokerConfig* config = nullptr;
+    FetchFromProvider fetch = nullptr;
+    // Where SCRAM credentials come from; all are called on any loop. A node has the first two, and
+    // a process without a metadata log has the last one.
+    std::function<std::shared_ptr<const metadata::Image>()> image = nullptr;
+    std::function<base::Offset()> image_offset = nullptr;
+    ScramAccounts* remote_accounts = nullptr;
+  };
+  explicit Logins(Options options);
+
+  // Loop 0, before any listener serves. The error stops the start.
+  rt::Task<std::expected<void, std::string>> load();
+  // Controllers must log in to each other before anything is committed, and so before there is an
+  // image. Their listeners take these users until the image has all that lies below `end`. Loop 0,
+  // before those serve.
+  void set_users_at_start(ScramUsers users, base::Offset end);
+  // Takes settings that have changed while the node runs; a listener whose new ones cannot be
+  // honoured keeps those it has, and a new one lets nobody in. Loop 0.
+  void follow(const config::Layers& layers, const config::NetworkConfig& network);
+  // Loop 0. Logins that are under way may go on.
+  rt::Task<> stop() { co_await scope_.stop_and_join(); }
+
+  // After load(), on loop 0. Nothing when that listener has no SASL.
+  using NodeLogin = std::expected<std::optional<security::SaslLogin>, std::string>;
+  [[nodiscard]] NodeLogin towards_controllers() const;
+  [[nodiscard]] NodeLogin towards_brokers() const;
+
+  // Null when the listener has no SASL.
+  [[nodiscard]] ListenerLoginsRef of(const std::string& listener) const;
+  [[nodiscard]] const LoginTimes& times() const { return times_; }
+  // Empty when delegation tokens are off.
+  [[nodiscard]] const std::string& token_secret() const { return options_.config->tokens.secret; }
+  rt::Task<ScramAccount> scram_account(rt::Loop* loop, ListenerKind listener,
+                                       security::ScramMechanism mechanism, std::string user,
+                                       bool by_token);
+  rt::Task<std::expected<security::Bearer, std::string_view>> bearer_of(rt::Loop* loop,
+                                                                        ListenerLoginsRef listener,
+                                                                        std::string token);
+
+  // For HTTP, which takes the users of the listeners for clients; of a node that has none, those of
+  // the controller listeners. A failure returns late.
+  [[nodiscard]] bool any() const { return !for_http().empty(); }
+  rt::Task<LoginResult> check_password(rt::Loop* loop, std::string user, std::string password);
+  rt::Task<LoginResult> check_bearer(rt::Loop* loop, std::string token);
+
+ private:
+  using ByListener = std::map<std::string, ListenerLoginsRef>;
+
+  // Yields what is wrong, one sentence for each listener.
+  std::vector<std::string> configure(const config::Layers& layers,
+                                     const config::NetworkConfig& network);
+  std::shared_ptr<KeySet> key_set_for(const KeySetSettings& settings, const ByListener& made);
+  [[nodiscard]] std::vector<ListenerLoginsRef> for_http() const;
+  [[nodiscard]] std::optional<security::ScramCredential> find_user(
+      ListenerKind listener, security::ScramMechanism mechanism, const std::string& user) const;
+  [[nodiscard]] std::string made_up_salt(security::ScramMechanism mechanism,
+                                         const std::string& user) const;
+  rt::Task<security::ScramCredential> stretch(rt::Loop* loop, security::ScramMechanism mechanism,
+                                              std::string password, std::string salt,
+                                              std::int32_t iterations);
+
+  Options options_;
+  LoginTimes times_;
+  std::string salt_secret_;
+  JaasFile jaas_file_;
+  ScramUsers users_at_start_;
+  base::Offset log_end_at_start_{0};
+  rt::Published<ByListener> listeners_;
+  std::vector<std::unique_ptr<rt::Mutex>> stretching_;  // by loop
+  rt::Scope scope_;                                     // last: its frames use the members above
+};
+
+}  // namespace moldau::broker
