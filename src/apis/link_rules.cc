@@ -1,4 +1,5 @@
 // Who may open a link to this node, and for whom its streams may speak.
+#include <algorithm>
 #include <string>
 
 #include "apis/api_context.h"
@@ -20,12 +21,18 @@ std::string node_link_refusal(const ApiContext& shard, const RequestContext& ask
   return {};
 }
 
+std::string edge_link_refusal(const RequestContext& asker) {
+  const std::string principal = asker.principal.to_string();
+  if (std::ranges::count(asker.listener->relay.edges, principal) > 0) return {};
+  return principal + " is not in moldau.edge.principals of listener " + asker.listener->name;
+}
+
 }  // namespace
 
 relay::Welcome ApiContext::welcome(const RequestContext& asker, const relay::Hello& hello) const {
   relay::Welcome welcome;
   welcome.refusal = hello.role == relay::Role::kNode ? node_link_refusal(*this, asker)
-                                                     : "this listener takes no edges";
+                                                     : edge_link_refusal(asker);
   if (!welcome.refusal.empty()) return welcome;
   welcome.cluster_id = broker_->cluster_id();
   welcome.node = node_id();

@@ -343,6 +343,7 @@ LoadedConfig load(const Properties& properties) {
   internal::read_quorum(values, config);
   internal::read_listeners(values, config);
   internal::read_routing(values, config);
+  internal::read_relays(values, config);
   read_quorum_timing(values, config.quorum);
   read_metadata_log(values, config.metadata_log);
   read_log(values, config.log);

@@ -22,6 +22,7 @@
 #include "config/consumer_group_settings.h"
 #include "config/layers.h"
 #include "config/properties.h"
+#include "config/relay_settings.h"
 #include "config/routing_settings.h"
 #include "config/token_settings.h"
 #include "config/topic_config.h"
@@ -46,6 +47,7 @@ struct Listener {
   std::string host;  // empty: all addresses
   std::uint16_t port = 0;
   RoutingSettings routing{};
+  RelaySettings relay{};
 
   friend bool operator==(const Listener&, const Listener&) = default;
 };

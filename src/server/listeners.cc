@@ -61,6 +61,8 @@ rt::Task<std::expected<void, std::string>> Listeners::open_one(config::Listener 
   info.view = listener.routing.view;
   info.protocol = listener.protocol;
   CO_TRY(co_await security_->secure(&info));
+  info.relay = listener.relay;
+  CO_TRY(trusted_balancers(info));
   Open opened{.asked = listener, .servers = {}};
   for (const auto& processor : *processors_) {
     auto server = std::make_unique<Server>(*processor, info);

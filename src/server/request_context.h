@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "config/broker_config.h"
+#include "config/relay_settings.h"
 #include "config/routing_settings.h"
 #include "rt/net.h"
 #include "rt/stop.h"
@@ -34,6 +35,7 @@ struct ListenerInfo {
   // Its requests may be for any node (moldau.routing=any).
   bool routed = false;
   config::RoutingView view = config::RoutingView::kAuto;
+  config::RelaySettings relay{};
 };
 
 struct Principal {

@@ -159,6 +159,18 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "What clients of a listener with moldau.routing=any see: real, all brokers at one address; "
      "single, one broker that leads everything; auto, what the client's software copes with."},
+    {"moldau.proxy.protocol", Type::kString, "off", one_of("off,required"), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "required: each connection begins with a load balancer's PROXY header, of version 1 or 2, "
+     "which names the client's address. Only with the prefix listener.name.NAME."},
+    {"moldau.proxy.trusted", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "Addresses and networks of the load balancers that may send a PROXY header, separated by "
+     "commas. Only with the prefix listener.name.NAME."},
+    {"moldau.edge.principals", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "Principals that may connect as an edge, and so speak for any user but super.users; "
+     "semicolons separate them. Only with the prefix listener.name.NAME."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "

@@ -59,6 +59,7 @@ void read_transactions(ValuesReader& values, BrokerConfig& config);
 // Listeners, advertised listeners, security protocols, the quorum's addresses.
 void read_listeners(ValuesReader& values, BrokerConfig& config);
 void read_routing(ValuesReader& values, BrokerConfig& config);
+void read_relays(ValuesReader& values, BrokerConfig& config);
 void read_quorum(ValuesReader& values, BrokerConfig& config);
 // The authorizer and the audit trail; after the listeners.
 void read_access(ValuesReader& values, BrokerConfig& config);
