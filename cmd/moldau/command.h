@@ -12,6 +12,7 @@ namespace moldau::cmd {
 using Action = std::function<int()>;
 
 void add_start(CLI::App& app, Action& action);
+void add_edge(CLI::App& app, Action& action);
 void add_storage(CLI::App& app, Action& action);
 void add_topic(CLI::App& app, Action& action);
 void add_produce(CLI::App& app, Action& action);

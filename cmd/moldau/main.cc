@@ -42,6 +42,7 @@ int main(int argc, char** argv) {
       "  moldau consume hello --from beginning --exit");
   Action action;
   add_start(app, action);
+  add_edge(app, action);
   add_storage(app, action);
   add_topic(app, action);
   add_group(app, action);

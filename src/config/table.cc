@@ -272,7 +272,8 @@ bool is_connection_limit(std::string_view broker_key) {
 }
 
 std::optional<std::string_view> no_listener_effect(const ListenerKey& key) {
-  const bool routes = key.key.starts_with("moldau.routing");
+  const bool routes = key.key.starts_with("moldau.routing") ||
+                      key.key.starts_with("moldau.proxy.") || key.key == "moldau.edge.principals";
   if (!routes && !is_security_key(key.key) && !is_connection_limit(key.key))
     return "it cannot differ between listeners";
   const bool has_capitals =

@@ -21,6 +21,9 @@ namespace moldau::relay {
 
 inline constexpr std::size_t kStreamFrameBytesMax = std::size_t{256} << 20;
 
+// Why the far end closes a stream when the client would be better served by another broker.
+inline constexpr std::string_view kHandedBack = "the broker hands its clients back";
+
 struct Lane;
 
 class Stream final : public rt::Connection {

@@ -81,6 +81,7 @@ void ClientConnection::close() {
   if (closing_) return;
   closing_ = true;
   if (login_ != nullptr) login_->stop();
+  if (stream_ != nullptr && handed_back_) stream_->close_because(relay::kHandedBack);
   connection_->close();
   scope_.stop();
   changed_.notify_all();

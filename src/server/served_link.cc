@@ -35,6 +35,7 @@ class ServedLink {
 
  private:
   [[nodiscard]] ListenerInfo listener_of(const relay::Opening& opening) const;
+  void note_login(const ListenerInfo& listener, const relay::Opening& opening);
   rt::Task<> serve(relay::StreamPtr stream);
   rt::Task<> watch();
 
@@ -57,6 +58,15 @@ ListenerInfo ServedLink::listener_of(const relay::Opening& opening) const {
   return listener;
 }
 
+// An edge has no audit trail of its own.
+void ServedLink::note_login(const ListenerInfo& listener, const relay::Opening& opening) {
+  RequestContext client;
+  client.listener = &listener;
+  client.principal.name = opening.principal_name;
+  client.peer = opening.peer;
+  processor_->audit().login(client, "edge " + asker_.principal.to_string(), "");
+}
+
 rt::Task<> ServedLink::serve(relay::StreamPtr stream) {
   if (scope_.stop_requested()) co_return;
   const relay::Opening& opening = stream->opening();
@@ -67,6 +77,9 @@ rt::Task<> ServedLink::serve(relay::StreamPtr stream) {
     co_return stream->close_because(why);
   }
   const auto listener = listeners_.insert(listeners_.end(), listener_of(opening));
+  if (hello_.role == relay::Role::kEdge && opening.principal_type == "User") {
+    note_login(*listener, opening);
+  }
   relay::Stream* carried = stream.get();
   const auto client =
       clients_.emplace(clients_.end(), *processor_, *listener, std::move(stream), carried);

@@ -2,6 +2,7 @@
 #include <iostream>
 #include <memory>
 
+#include "cmd/moldau/check/address_facts.h"
 #include "cmd/moldau/check/cluster_rules.h"
 #include "cmd/moldau/check/settings_rules.h"
 #include "cmd/moldau/common/client_options.h"
@@ -89,7 +90,15 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
     co_return kExitUsage;
   }
   bool all_seen = true;
-  if (options.files.empty() || options.with_cluster) {
+  bool asks_cluster = options.files.empty() || options.with_cluster;
+  if (asks_cluster) {
+    AddressVerdict verdict =
+        check_addresses(co_await address_facts(&cluster.loop(), cluster.options()));
+    for (Finding& finding : verdict.findings) findings->push_back(std::move(finding));
+    asks_cluster = verdict.usable;
+    if (!asks_cluster) print_error("not checked: the cluster itself, until clients can use it");
+  }
+  if (asks_cluster) {
     const auto facts = co_await check_facts(cluster);
     if (!facts) co_return failed(facts.error());
     for (Finding& finding : check_cluster(*facts)) findings->push_back(std::move(finding));
@@ -116,6 +125,7 @@ void add_check(CLI::App& app, Action& action) {
       "Exit code 1 when something is worse than a note, or could not be checked.\n"
       "Examples:\n"
       "  moldau check\n"
+      "  moldau check --bootstrap kafka.example.com:9092\n"
       "  moldau check server.properties\n"
       "  moldau check server.properties --cluster -b kafka1:9092 --json");
 }

@@ -1,0 +1,37 @@
+// The properties file of an edge. Towards its clients an edge has a node's keys; with the prefix
+// "cluster." it has those of a Java client, for its links. Values; any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "config/broker_config.h"
+#include "config/properties.h"
+#include "rt/net.h"
+
+namespace moldau::edge {
+
+inline constexpr std::size_t kUplinksMax = 16;
+
+struct UplinkSettings {
+  std::vector<rt::Endpoint> servers;
+  std::string cluster_id;     // empty: that of the first broker that takes a link
+  config::Properties client;  // the keys with the prefix "cluster.", without it
+  std::size_t links = 2;
+  std::size_t link_clients = 1000;
+  std::uint32_t cache_bytes = std::uint32_t{64} << 20;
+};
+
+struct EdgeSettings {
+  config::BrokerConfig clients;  // only the network, and the layers for ssl.* and sasl.*, count
+  UplinkSettings uplinks;
+  std::vector<config::Problem> warnings;
+};
+
+[[nodiscard]] std::expected<EdgeSettings, std::vector<config::Problem>> edge_settings_of(
+    const config::Properties& file);
+
+}  // namespace moldau::edge

@@ -1,0 +1,149 @@
+// Dials an edge's links, and keeps them open.
+#include "edge/uplinks.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/result.h"
+#include "base/trace.h"
+#include "client/client_security.h"
+#include "relay/dial.h"
+#include "rt/sleep.h"
+#include "wire/api_versions_request.h"
+
+namespace moldau::edge {
+namespace {
+
+// The first in which features are complete, and the last without a node id.
+constexpr std::int16_t kAskedVersionsAt = 4;
+
+rt::Task<std::optional<wire::ApiVersionsResponse>> ask_versions(relay::Link* link) {
+  relay::Opening opening;
+  opening.principal_type = "Edge";
+  const relay::StreamPtr stream = link->open(opening);
+  wire::ApiVersionsRequest request;
+  request.client_software_name = "moldau-edge";
+  request.client_software_version = "1";
+  const auto sized =
+      wire::request_frame(request, kAskedVersionsAt, base::CorrelationId(0), "moldau-edge");
+  if (!sized) co_return std::nullopt;
+  stream->send_frame(base::ByteChain(sized->flatten().slice(sizeof(std::int32_t))));
+  const auto frame = co_await stream->next_frame();
+  if (!frame || frame->size() < sizeof(std::int32_t)) co_return std::nullopt;
+  auto response = wire::decoded<wire::ApiVersionsResponse>(frame->slice(sizeof(std::int32_t)),
+                                                           kAskedVersionsAt);
+  if (!response || response->error_code != wire::ErrorCode::kNone) co_return std::nullopt;
+  response->throttle_time_ms = {};
+  co_return std::move(*response);
+}
+
+}  // namespace
+
+Uplinks::Uplinks(rt::Loop& loop, const UplinkSettings& settings)
+    : loop_(&loop), settings_(&settings), cluster_id_(settings.cluster_id), scope_(loop) {}
+
+rt::Task<std::expected<client::ChannelSecurity, std::string>> Uplinks::load_security() {
+  auto security = co_await client::load_client_security(loop_, settings_->client);
+  if (!security) co_return std::unexpected("the keys behind \"cluster.\": " + security.error());
+  co_return security;
+}
+
+rt::Task<std::expected<void, std::string>> Uplinks::start() {
+  security_ = CO_TRY(co_await load_security());
+  if (security_.tls == nullptr) {
+    LOG_WARN(loop_->log(), "edge",
+             "the links to the cluster have no TLS: who can reach them can speak for any user; set "
+             "{key} to SSL or SASL_SSL",
+             "cluster.security.protocol");
+  }
+  for (std::size_t i = 0; i < settings_->links; ++i) scope_.spawn(keep(i));
+  co_return {};
+}
+
+rt::Task<> Uplinks::stop() {
+  scope_.stop();
+  for (relay::Link& link : links_) link.end("the edge stops");
+  co_await scope_.join();
+}
+
+std::size_t Uplinks::open_links() const {
+  return static_cast<std::size_t>(std::ranges::count(links_, false, &relay::Link::ended));
+}
+
+std::size_t Uplinks::cached_bytes() const {
+  std::size_t bytes = 0;
+  for (const relay::Link& link : links_) bytes += link.ring_bytes();
+  return bytes;
+}
+
+void Uplinks::put_last(const relay::Link* link) {
+  const auto place = std::ranges::find(links_, link, [](const relay::Link& each) { return &each; });
+  if (place != links_.end()) links_.splice(links_.end(), links_, place);
+}
+
+relay::Link* Uplinks::choose() {
+  relay::Link* emptiest = nullptr;
+  for (relay::Link& link : links_) {
+    if (link.ended()) continue;
+    if (link.streams() < settings_->link_clients) return &link;
+    if (emptiest == nullptr || link.streams() < emptiest->streams()) emptiest = &link;
+  }
+  return emptiest;
+}
+
+rt::Task<> Uplinks::keep(std::size_t server) {
+  base::Duration pause = kRedialPauseMin;
+  std::map<std::string, std::string> told;  // by server
+  for (; !scope_.stop_requested(); ++server) {
+    const rt::Endpoint endpoint = settings_->servers[server % settings_->servers.size()];
+    const base::Instant began = loop_->now();
+    const std::string why = co_await run_link(endpoint);
+    if (scope_.stop_requested()) break;
+    ++failures_;
+    const bool lasted = loop_->now() - began > kRedialPauseMax;
+    const std::string name = endpoint.to_string();
+    trouble_ = name + ": " + why;
+    if (std::exchange(told[name], why) != why || lasted) {
+      LOG_WARN(loop_->log(), "edge", "no link to {server}: {why}", name, why);
+    }
+    pause = lasted ? kRedialPauseMin : std::min(2 * pause, kRedialPauseMax);
+    co_await rt::sleep_for(*loop_, pause, scope_.token());
+    // The stores may have new certificates. While they are unfit, the old ones serve.
+    if (auto fresh = co_await load_security()) security_ = std::move(*fresh);
+  }
+}
+
+rt::Task<std::string> Uplinks::run_link(rt::Endpoint server) {
+  const relay::Hello hello{.role = relay::Role::kEdge,
+                           .cluster_id = cluster_id_,
+                           .window_bytes = kUplinkWindowBytes,
+                           .ring_bytes = settings_->cache_bytes};
+  auto dialled = co_await relay::dial(
+      loop_, server, {.client_id = "moldau-edge", .security = security_}, hello, scope_.token());
+  if (!dialled || scope_.stop_requested()) co_return dialled ? "" : dialled.error();
+  if (cluster_id_.empty()) cluster_id_ = dialled->welcome.cluster_id;
+  if (cluster_id_ != dialled->welcome.cluster_id) {
+    co_return "it belongs to another cluster than this edge's other links";
+  }
+  if (!ready()) versions_ = std::move(dialled->versions);
+  LOG_INFO(loop_->log(), "edge", "the link to broker {broker} at {server} is open",
+           dialled->welcome.node.value(), server.to_string());
+  const auto link = links_.emplace(links_.end(), *loop_, hello, stats_);
+  rt::Scope asking(*loop_);
+  asking.spawn(follow_versions(&*link, asking.token()));
+  co_await link->run(dialled->connection.get());
+  co_await asking.stop_and_join();
+  std::string why = link->failure();
+  links_.erase(link);
+  co_return why;
+}
+
+rt::Task<> Uplinks::follow_versions(relay::Link* link, rt::StopToken token) {
+  do {
+    if (link != &links_.front()) continue;
+    if (auto versions = co_await ask_versions(link)) versions_ = std::move(*versions);
+  } while (co_await rt::sleep_for(*loop_, kVersionsInterval, token));
+}
+
+}  // namespace moldau::edge
