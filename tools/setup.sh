@@ -10,6 +10,7 @@
 #   python    Python with venv               rust   cargo 1.85 or newer, and what builds librdkafka
 #   shells    fish and zsh                   disks  libfuse, for disks that lose power
 #   suites    what builds librdkafka's tests
+#   balancers HAProxy, and the openssl and curl commands
 #   service   systemd and what watches the packaged service
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   schemas   the schemas of compose and Kubernetes files
@@ -189,6 +190,10 @@ missing_of() {
       ;;
     node) missing_commands node=nodejs npm=npm ;;
     kcat) missing_commands kcat=kcat ;;
+    balancers)
+      PATH=$PATH:/usr/sbin missing_commands haproxy=haproxy openssl=openssl curl=curl \
+        unshare=util-linux
+      ;;
     shells) missing_commands fish=fish zsh=zsh ;;
     disks) missing_packages libfuse3-dev ;;
     python) missing_commands python3=python3 && missing_packages python3-venv ;;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the functions test_*(folder) of the files tests/cluster/test_*.py.
 
-usage: tests/cluster/run.py LOG_FOLDER [--all] [NAME...]
+usage: tests/cluster/run.py LOG_FOLDER [--all] [--folder FOLDER] [NAME...]
 
 With NAMEs, only the tests whose `file.function` contains one of them. Tests marked `thorough` run
 with --all or by a NAME that is part of the function's name. MOLDAU=PATH chooses the binary.
@@ -20,8 +20,9 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-def find_tests():
-    for path in sorted(HERE.glob("test_*.py")):
+def find_tests(folder):
+    sys.path.insert(0, str(folder))
+    for path in sorted(folder.glob("test_*.py")):
         for name, test in list(vars(importlib.import_module(path.stem)).items()):
             if name.startswith("test_") and callable(test):
                 yield f"{path.stem}.{name}", test
@@ -33,10 +34,11 @@ def main():
     parser.add_argument("logs", type=pathlib.Path)
     parser.add_argument("names", nargs="*")
     parser.add_argument("--all", action="store_true")
+    parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="of other test files")
     options = parser.parse_intermixed_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     passed = failed = skipped = 0
-    for name, test in find_tests():
+    for name, test in find_tests(options.folder.resolve()):
         if options.names and not any(wanted in name for wanted in options.names):
             continue
         is_wanted = options.all or any(wanted in test.__name__ for wanted in options.names)
