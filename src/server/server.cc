@@ -26,9 +26,11 @@ constexpr std::size_t kAdmittingMax = 16;
 Server::Server(Processor& processor, ListenerInfo listener)
     : processor_(&processor),
       listener_(std::move(listener)),
+      proxy_gate_(processor, listener_),
       tls_gate_(processor, listener_),
       log_(processor.loop(), "network", 1),
       admitted_(processor.loop()),
+      proxied_on_(processor.loop()),
       scope_(processor.loop()) {}
 
 rt::Task<rt::IoResult<void>> Server::listen() {
@@ -50,6 +52,7 @@ void Server::close_port() {
 
 rt::Task<> Server::stop() {
   close_port();
+  proxy_gate_.close();
   tls_gate_.close();
   for (ClientConnection& connection : connections_) connection.close();
   co_await scope_.stop_and_join();
@@ -74,6 +77,14 @@ rt::Task<> Server::accept_loop() {
       scope_.spawn(run_connection(std::move(*connection)));
       continue;
     }
+    if (listener_.relay.proxy_required) {
+      ++proxied_;
+      scope_.spawn(run_proxied(std::move(*connection)));
+      while (proxied_ == kProxyWaitsMax && !scope_.stop_requested()) {
+        co_await proxied_on_.wait(scope_.token());
+      }
+      continue;
+    }
     // Who comes after them waits, too, in the system's queue.
     while (admitting_ == kAdmittingMax && !scope_.stop_requested()) {
       co_await admitted_.wait(scope_.token());
@@ -83,7 +94,19 @@ rt::Task<> Server::accept_loop() {
   }
 }
 
-rt::Task<> Server::run_client(rt::ConnectionPtr connection) {
+rt::Task<> Server::run_proxied(rt::ConnectionPtr connection) {
+  ProxyGate::Passed passed = co_await proxy_gate_.pass(std::move(connection));
+  while (passed.connection != nullptr && admitting_ == kAdmittingMax && !scope_.stop_requested()) {
+    co_await admitted_.wait(scope_.token());
+  }
+  --proxied_;
+  proxied_on_.notify_one();
+  if (passed.connection == nullptr) co_return;
+  ++admitting_;
+  co_await run_client(std::move(passed.connection), std::move(passed.authority));
+}
+
+rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authority) {
   const Arrival arrival{.listener = listener_.name, .address = connection->peer().host};
   const Admission admission = co_await processor_->admit(arrival);
   --admitting_;
@@ -93,18 +116,19 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection) {
   if (over || admission.refused) {
     connection->close();
   } else {
-    co_await run_connection(std::move(connection));
+    co_await run_connection(std::move(connection), std::move(authority));
   }
   co_await processor_->leave(arrival);
 }
 
-rt::Task<> Server::run_connection(rt::ConnectionPtr connection) {
+rt::Task<> Server::run_connection(rt::ConnectionPtr connection, std::string authority) {
   if (listener_.tls != nullptr) {
     connection = co_await tls_gate_.pass(std::move(connection));
     if (connection == nullptr) co_return;
   }
   connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
+  here->set_authority(std::move(authority));
   if (scope_.stop_requested()) here->close();
   co_await here->run();
   connections_.erase(here);
@@ -117,6 +141,7 @@ rt::Task<> Server::watch() {
   const bool never = idle_max.count() < 0;
   while (co_await rt::sleep_for(processor_->loop(), kLookPause, scope_.token())) {
     const base::Instant now = processor_->loop().now();
+    proxy_gate_.end_slow_headers(now);
     tls_gate_.end_slow_handshakes(now);
     // To close one gives back only what it holds itself: frames or answers.
     const bool frames_wait = processor_->frame_budget().contended();

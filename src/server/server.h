@@ -15,6 +15,7 @@
 #include "rt/sync.h"
 #include "server/client_connection.h"
 #include "server/paced_log.h"
+#include "server/proxy_gate.h"
 #include "server/tls_gate.h"
 
 namespace moldau::broker {
@@ -47,14 +48,17 @@ class Server {
 
  private:
   rt::Task<> accept_loop();
-  rt::Task<> run_client(rt::ConnectionPtr connection);
-  rt::Task<> run_connection(rt::ConnectionPtr connection);
+  rt::Task<> run_proxied(rt::ConnectionPtr connection);
+  // `authority`: the host name that a PROXY header says the client has asked for.
+  rt::Task<> run_client(rt::ConnectionPtr connection, std::string authority = {});
+  rt::Task<> run_connection(rt::ConnectionPtr connection, std::string authority = {});
   rt::Task<> watch();
   void close_excess(base::Instant now);
 
   Processor* processor_;
   ListenerInfo listener_;
   std::unique_ptr<rt::Listener> acceptor_;
+  ProxyGate proxy_gate_;
   TlsGate tls_gate_;
   std::list<ClientConnection> connections_;
   PacedLog log_;  // of accepting
@@ -62,6 +66,8 @@ class Server {
   std::atomic<std::size_t> servers_ = 1;
   std::size_t admitting_ = 0;
   rt::Signal admitted_;
+  std::size_t proxied_ = 0;  // they wait for their header, or to be among the admitting
+  rt::Signal proxied_on_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 
