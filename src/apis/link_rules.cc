@@ -31,8 +31,8 @@ std::string edge_link_refusal(const RequestContext& asker) {
 
 relay::Welcome ApiContext::welcome(const RequestContext& asker, const relay::Hello& hello) const {
   relay::Welcome welcome;
-  welcome.refusal = hello.role == relay::Role::kNode ? node_link_refusal(*this, asker)
-                                                     : edge_link_refusal(asker);
+  welcome.refusal =
+      hello.role == relay::Role::kNode ? node_link_refusal(*this, asker) : edge_link_refusal(asker);
   if (!welcome.refusal.empty()) return welcome;
   welcome.cluster_id = broker_->cluster_id();
   welcome.node = node_id();

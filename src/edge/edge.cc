@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "base/trace.h"
+#include "client/provider_fetch.h"
 #include "rt/sleep.h"
 
 namespace moldau::edge {
@@ -13,6 +14,12 @@ Edge::Edge(rt::Loop& loop, EdgeSettings settings)
     : loops_{&loop},
       settings_(std::move(settings)),
       uplinks_(loop, settings_.uplinks),
+      accounts_(loop, uplinks_),
+      logins_({.loops = loops_,
+               .config = &settings_.clients,
+               .fetch = &client::fetch_from_provider,
+               .remote_accounts = &accounts_}),
+      security_(loop, settings_.clients),
       admissions_(loop, settings_.clients.network.connections,
                   {.count = settings_.clients.quotas.window_count,
                    .length = settings_.clients.quotas.window_length}),
@@ -20,14 +27,17 @@ Edge::Edge(rt::Loop& loop, EdgeSettings settings)
                {.config = &settings_.clients,
                 .loops = loops_,
                 .admissions = &admissions_,
-                .stopping = rt::StopToken(stopping_)},
+                .stopping = rt::StopToken(stopping_),
+                .logins = &logins_},
                uplinks_),
-      listeners_(loop, processors_),
+      listeners_(loop, processors_, security_),
       http_(clients_, uplinks_),
       scope_(loop) {}
 
 rt::Task<std::expected<void, std::string>> Edge::start() {
   const config::NetworkConfig* network = &settings_.clients.network;
+  CO_TRY(co_await logins_.load());
+  scope_.spawn(security_.watch(scope_.token()));
   CO_TRY(co_await listeners_.open(network->broker_listeners, network->advertised_broker_listeners,
                                   broker::ListenerKind::kBroker));
   if (const std::optional<config::HostPort> http = network->http) {
@@ -54,6 +64,7 @@ rt::Task<> Edge::stop() {
   co_await uplinks_.stop();
   co_await listeners_.stop(broker::ListenerKind::kBroker);
   co_await clients_.join();
+  co_await logins_.stop();
   co_await http_.stop();
   co_await scope_.stop_and_join();
 }

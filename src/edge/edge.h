@@ -10,9 +10,12 @@
 #include "edge/edge_http.h"
 #include "edge/edge_session.h"
 #include "edge/edge_settings.h"
+#include "edge/remote_accounts.h"
 #include "edge/uplinks.h"
+#include "node/node_security.h"
 #include "server/admissions.h"
 #include "server/listeners.h"
+#include "server/logins.h"
 
 namespace moldau::edge {
 
@@ -33,6 +36,9 @@ class Edge {
   EdgeSettings settings_;
   rt::StopSource stopping_;
   Uplinks uplinks_;
+  RemoteAccounts accounts_;
+  broker::Logins logins_;
+  broker::NodeSecurity security_;
   broker::Admissions admissions_;
   EdgeProcessor clients_;
   std::vector<broker::Processor*> processors_{&clients_};

@@ -19,8 +19,8 @@ constexpr std::string_view kPlainText = "text/plain; charset=utf-8";
 rt::Task<std::expected<void, std::string>> EdgeHttp::start(rt::Endpoint endpoint) {
   auto listener = co_await scope_.loop().net().listen(endpoint);
   if (!listener) {
-    co_return std::unexpected("cannot listen on " + endpoint.to_string() + " for HTTP: " +
-                              listener.error().to_string() +
+    co_return std::unexpected("cannot listen on " + endpoint.to_string() +
+                              " for HTTP: " + listener.error().to_string() +
                               "; choose another port in moldau.http.listener");
   }
   listener_ = std::move(*listener);

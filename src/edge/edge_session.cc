@@ -154,7 +154,8 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
     if (keeps) introduction_ = request.frame;
     co_return co_await edge_->serve_request(std::move(request));
   }
-  if (carried_->ended || (carried_->stream == nullptr && !open_stream(context))) co_return hang_up();
+  if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
+    co_return hang_up();
   relay::Stream* stream = carried_->stream.get();
   const CloseStreamOnStop guard(*edge_, *stream, context.peer_gone);
   stream->send_frame(base::ByteChain(request.frame));

@@ -22,13 +22,24 @@ constexpr std::string_view kServersKey = "cluster.bootstrap.servers";
 constexpr std::string_view kProtocolMapKey = "listener.security.protocol.map";
 
 // How a node's keys begin that an edge acts on, also behind the prefix of a listener.
-constexpr std::array<std::string_view, 18> kNodeKeyStarts = {
-    "listeners",           "advertised.listeners", kProtocolMapKey,
-    "ssl.",                "sasl.",                "connection.failed.",
-    "connections.max.",    "max.connection",       "socket.",
-    "config.providers",    "moldau.answer.bytes",  "queued.max.request.bytes",
-    "moldau.proxy.",       "moldau.sasl.",         "moldau.ssl.",
-    "moldau.tls.",         "moldau.log.format",    "moldau.http.listener"};
+constexpr std::array<std::string_view, 18> kNodeKeyStarts = {"listeners",
+                                                             "advertised.listeners",
+                                                             kProtocolMapKey,
+                                                             "ssl.",
+                                                             "sasl.",
+                                                             "connection.failed.",
+                                                             "connections.max.",
+                                                             "max.connection",
+                                                             "socket.",
+                                                             "config.providers",
+                                                             "moldau.answer.bytes",
+                                                             "queued.max.request.bytes",
+                                                             "moldau.proxy.",
+                                                             "moldau.sasl.",
+                                                             "moldau.ssl.",
+                                                             "moldau.tls.",
+                                                             "moldau.log.format",
+                                                             "moldau.http.listener"};
 
 void refuse_key(Problems& problems, const config::Properties& file, std::string_view key,
                 std::string message) {
@@ -107,7 +118,8 @@ void check_node_keys(const config::Properties& file, Problems& problems) {
   for (const auto& [name, property] : file.entries()) {
     const auto split = config::split_listener_key(name);
     const std::string_view key = split ? split->key : name;
-    if (std::ranges::none_of(kNodeKeyStarts, [key](auto start) { return key.starts_with(start); })) {
+    if (std::ranges::none_of(kNodeKeyStarts,
+                             [key](auto start) { return key.starts_with(start); })) {
       refuse_key(problems, file, name, name + " is not a setting of an edge; remove it");
     }
   }

@@ -7,9 +7,12 @@
 
 #include "base/result.h"
 #include "base/trace.h"
-#include "client/client_security.h"
+#include "client/login.h"
+#include "client/tls_keys.h"
+#include "config/value.h"
 #include "relay/dial.h"
 #include "rt/sleep.h"
+#include "security/sasl_login.h"
 #include "wire/api_versions_request.h"
 
 namespace moldau::edge {
@@ -44,8 +47,31 @@ Uplinks::Uplinks(rt::Loop& loop, const UplinkSettings& settings)
     : loop_(&loop), settings_(&settings), cluster_id_(settings.cluster_id), scope_(loop) {}
 
 rt::Task<std::expected<client::ChannelSecurity, std::string>> Uplinks::load_security() {
-  auto security = co_await client::load_client_security(loop_, settings_->client);
-  if (!security) co_return std::unexpected("the keys behind \"cluster.\": " + security.error());
+  const auto value = [keys = &settings_->client](std::string_view key) {
+    return keys->get(key).transform([](auto text) { return std::string(config::trim(text)); });
+  };
+  const auto named = [&value](std::string_view key) {
+    return value(key).transform([key](std::string text) {
+      return client::TlsKey{.name = "cluster." + std::string(key), .value = std::move(text)};
+    });
+  };
+  const std::string protocol = value("security.protocol").value_or("PLAINTEXT");
+  const bool tls = protocol == "SSL" || protocol == "SASL_SSL";
+  const bool sasl = protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL";
+  if (!tls && !sasl && protocol != "PLAINTEXT") {
+    co_return std::unexpected("cluster.security.protocol is " + protocol +
+                              "; it has to be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+  }
+  client::ChannelSecurity security;
+  if (tls) {
+    rt::TlsSettings stores = CO_TRY(client::tls_settings_of(named, rt::TlsRole::kClient));
+    security.tls = CO_TRY(co_await loop_->net().load_tls(std::move(stores)));
+  }
+  if (sasl) {
+    auto login = security::sasl_login_of(value);
+    if (!login) co_return std::unexpected("behind the prefix \"cluster.\": " + login.error());
+    security.sasl = std::make_shared<client::Login>(std::move(*login));
+  }
   co_return security;
 }
 

@@ -1,6 +1,7 @@
-// Uplinks are an edge's links to its cluster. Each is dialled again when it ends, at the next of the
-// servers. New clients get the first link until that has its share of them: each link has a ring of
-// its own, so consumers save bytes only while they share one. The others stay warm. One loop.
+// Uplinks are an edge's links to its cluster. Each is dialled again when it ends, at the next of
+// the servers. New clients get the first link until that has its share of them: each link has a
+// ring of its own, so consumers save bytes only while they share one. The others stay warm. One
+// loop.
 #pragma once
 
 #include <chrono>

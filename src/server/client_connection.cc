@@ -11,6 +11,7 @@
 #include "rt/sleep.h"
 #include "server/login_session.h"
 #include "server/processor.h"
+#include "server/proxy_header.h"
 #include "server/request_trace.h"
 #include "server/served_link.h"
 #include "wire/frame.h"
@@ -181,7 +182,7 @@ rt::Task<> ClientConnection::close_without_login() {
 RequestContext ClientConnection::context() const {
   RequestContext made{.listener = listener_, .peer = connection_->peer()};
   const rt::TlsPeer* tls = connection_->tls();
-  if (tls != nullptr) made.server_name = tls->server_name;
+  made.server_name = tls == nullptr || tls->server_name.empty() ? authority_ : tls->server_name;
   if (login_ != nullptr) {
     made.principal = login_->principal();
   } else if (tls != nullptr && !tls->principal.empty()) {
@@ -463,6 +464,12 @@ void ClientConnection::refuse_size(std::int32_t size) {
         "does not; it serves Kafka clients with security.protocol={}",
         {peer().to_string(), listener_->name, is_tls ? "TLS" : "HTTP",
          to_string(listener_->protocol)});
+  } else if (begins_proxy_header(size)) {
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: it sends a PROXY header where none is "
+        "expected; set moldau.proxy.protocol for the listener, or let the load balancer send none",
+        {peer().to_string(), listener_->name});
   } else if (login_ != nullptr && !login_->has_logged_in()) {
     refuse("a frame before the login may have 0.." + std::to_string(login_->frame_bytes_max()) +
                " bytes (sasl.server.max.receive.size), not",

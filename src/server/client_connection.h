@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/time.h"
@@ -61,6 +62,8 @@ class ClientConnection {
   // Starts no further request, ends those that wait for others, and closes when all responses have
   // left.
   void hand_back();
+  // The host name from a PROXY header, which counts when TLS tells none. Before run().
+  void set_authority(std::string name) { authority_ = std::move(name); }
 
   // What the Server sees when it looks, every second.
   struct Look {
@@ -122,6 +125,7 @@ class ClientConnection {
   Processor* processor_;
   const ListenerInfo* listener_;
   rt::ConnectionPtr connection_;
+  std::string authority_;
   relay::Stream* stream_;
   std::uint64_t stream_requests_ = 0;
   bool is_link_ = false;

@@ -65,7 +65,8 @@ ProxyGate::ProxyGate(Processor& processor, const ListenerInfo& listener)
 rt::Task<ProxyGate::Passed> ProxyGate::pass(rt::ConnectionPtr connection) {
   const rt::Endpoint balancer = connection->peer();
   if (closed_) co_return Passed();
-  if (std::ranges::none_of(trusted_, [&](const Subnet& in) { return in.contains(balancer.host); })) {
+  if (std::ranges::none_of(trusted_,
+                           [&](const Subnet& in) { return in.contains(balancer.host); })) {
     refuse(balancer, "its address is not in moldau.proxy.trusted");
     co_return Passed();
   }

@@ -1,5 +1,5 @@
-// ProxyGate reads the PROXY header of each connection of one Server, before TLS and before any limit
-// looks at the address. It tells of those that it refuses. One loop.
+// ProxyGate reads the PROXY header of each connection of one Server, before TLS and before any
+// limit looks at the address. It tells of those that it refuses. One loop.
 #pragma once
 
 #include <chrono>

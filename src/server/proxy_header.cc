@@ -146,7 +146,8 @@ ProxyHeaderRead read_proxy_binary(base::Bytes bytes) {
   if (header.size < kBinaryFixedBytes + addresses) {
     return std::unexpected("its PROXY header is too short for its addresses");
   }
-  header.authority = TRY(read_proxy_fields(bytes.first(header.size), kBinaryFixedBytes + addresses));
+  header.authority =
+      TRY(read_proxy_fields(bytes.first(header.size), kBinaryFixedBytes + addresses));
   if (family == kFamilyUnixStream) return header;
   header.client =
       rt::Endpoint{.host = client_host(bytes.subspan(kBinaryFixedBytes, one)),
@@ -169,7 +170,8 @@ ProxyHeaderRead read_proxy_header(base::Bytes bytes) {
 std::optional<Subnet> Subnet::parse(std::string_view text) {
   const std::size_t slash = text.find('/');
   Subnet subnet;
-  const auto width = static_cast<unsigned>(8 * mapped_address_of(text.substr(0, slash), subnet.address_));
+  const auto width =
+      static_cast<unsigned>(8 * mapped_address_of(text.substr(0, slash), subnet.address_));
   const std::optional<unsigned> bits =
       slash == std::string_view::npos ? width : plain_number(text.substr(slash + 1), width);
   if (width == 0 || !bits) return std::nullopt;

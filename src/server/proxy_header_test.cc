@@ -33,9 +33,10 @@ TEST(ProxyHeader, ReadsLines) {
   EXPECT_EQ(proxy_verdict("PROXY TCP6 ::ffff:192.0.2.7 ::1 1 2\r\n"), "192.0.2.7:1+37");
   EXPECT_EQ(proxy_verdict("PROXY UNKNOWN anything\r\n"), "own+24");
   EXPECT_EQ(proxy_verdict("PROXY TCP4 192.0.2.7 10.0.0.1 4711 9092\r"), "more");
-  for (const char* rest : {"", "TCP4 ::1 ::1 1 2", "TCP4 host 10.0.0.1 1 2", "UDP4 1.1.1.1 1.1.1.1 1 2",
-                           "TCP4 1.1.1.1 1.1.1.1 65536 2", "TCP4 1.1.1.1 1.1.1.1 01 2",
-                           "TCP4  1.1.1.1 1.1.1.1 1 2", "TCP4 1.1.1.1 1.1.1.1 1"}) {
+  for (const char* rest :
+       {"", "TCP4 ::1 ::1 1 2", "TCP4 host 10.0.0.1 1 2", "UDP4 1.1.1.1 1.1.1.1 1 2",
+        "TCP4 1.1.1.1 1.1.1.1 65536 2", "TCP4 1.1.1.1 1.1.1.1 01 2", "TCP4  1.1.1.1 1.1.1.1 1 2",
+        "TCP4 1.1.1.1 1.1.1.1 1"}) {
     EXPECT_EQ(proxy_verdict("PROXY "s + rest + "\r\n"), "refused") << rest;
   }
   EXPECT_EQ(proxy_verdict("PROXY UNKNOWN " + std::string(91, 'x') + "\r\n"), "own+107");
@@ -54,7 +55,8 @@ TEST(ProxyHeader, ReadsBinaryHeaders) {
   EXPECT_EQ(proxy_verdict(binary_proxy_header('\x22', '\x11', proxied_ipv4())), "refused");
   EXPECT_EQ(proxy_verdict(binary_proxy_header('\x21', '\x12', proxied_ipv4())), "refused");
   EXPECT_EQ(proxy_verdict(binary_proxy_header('\x21', '\x21', proxied_ipv4())), "refused");
-  EXPECT_EQ(proxy_verdict(binary_proxy_header('\x21', '\x11', proxied_ipv4() + "\2\0\2x"s)), "refused");
+  EXPECT_EQ(proxy_verdict(binary_proxy_header('\x21', '\x11', proxied_ipv4() + "\2\0\2x"s)),
+            "refused");
   EXPECT_EQ(proxy_verdict(binary_proxy_header('\x20', 0, std::string(4081, 'x')).substr(0, 16)),
             "refused");
 }

@@ -8,6 +8,7 @@
 #include "rt/disk.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "server/account_question.h"
 #include "server/client_connection.h"
 #include "server/processor.h"
 #include "wire/reader.h"
@@ -37,6 +38,7 @@ class ServedLink {
   [[nodiscard]] ListenerInfo listener_of(const relay::Opening& opening) const;
   void note_login(const ListenerInfo& listener, const relay::Opening& opening);
   rt::Task<> serve(relay::StreamPtr stream);
+  rt::Task<> tell_account(relay::Stream* stream);
   rt::Task<> watch();
 
   Processor* processor_;
@@ -52,6 +54,7 @@ class ServedLink {
 ListenerInfo ServedLink::listener_of(const relay::Opening& opening) const {
   ListenerInfo listener = *asker_.listener;
   listener.advertised = opening.advertised;
+  listener.protocol = static_cast<config::SecurityProtocol>(opening.protocol);
   listener.routed = hello_.role == relay::Role::kEdge;
   // An edge's clients count as those of the listener that the edge has dialled.
   if (hello_.role == relay::Role::kNode) listener.name = opening.listener;
@@ -76,6 +79,8 @@ rt::Task<> ServedLink::serve(relay::StreamPtr stream) {
         {opening.peer.to_string(), asker_.principal.to_string(), asker_.peer.to_string(), why});
     co_return stream->close_because(why);
   }
+  if (opening.purpose == relay::Purpose::kScramAccount)
+    co_return co_await tell_account(stream.get());
   const auto listener = listeners_.insert(listeners_.end(), listener_of(opening));
   if (hello_.role == relay::Role::kEdge && opening.principal_type == "User") {
     note_login(*listener, opening);
@@ -86,6 +91,22 @@ rt::Task<> ServedLink::serve(relay::StreamPtr stream) {
   co_await client->run();
   clients_.erase(client);
   listeners_.erase(listener);
+}
+
+rt::Task<> ServedLink::tell_account(relay::Stream* stream) {
+  const auto frame = co_await stream->next_frame();
+  const std::optional<ScramQuery> query = frame ? query_of(*frame) : std::nullopt;
+  if (!query) co_return;
+  ScramAccount account = co_await processor_->logins().scram_account(
+      &processor_->loop(), ListenerKind::kBroker, query->mechanism, query->user, query->by_token);
+  relay::Opening user;
+  user.principal_name = account.principal.name;
+  if (std::string why = processor_->stream_refusal(hello_, user); !why.empty()) {
+    account.refusal = std::move(why);
+    account.credential.stored_key = account.credential.server_key = base::SharedBytes();
+  }
+  stream->send_frame(account_frame(account));
+  stream->finish();
 }
 
 rt::Task<> ServedLink::watch() {

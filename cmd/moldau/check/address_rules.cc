@@ -20,14 +20,14 @@ std::string advertisers_text(const AddressFacts& facts) {
 
 std::optional<Finding> hangup_finding(const AddressFacts& facts) {
   if (facts.hangup == AddressFacts::Hangup::kUnlessProxyHeader) {
-    return Finding{
-        .gravity = Gravity::kDanger,
-        .rule = "proxy-header-missing",
-        .where = facts.address,
-        .what = "The listener requires a PROXY header, and nothing on the way sends one",
-        .why = "The broker closes every connection that does not begin with it.",
-        .fix = "connect through the load balancer, and let that send the header (HAProxy: "
-               "send-proxy-v2); or remove listener.name.NAME.moldau.proxy.protocol"};
+    return Finding{.gravity = Gravity::kDanger,
+                   .rule = "proxy-header-missing",
+                   .where = facts.address,
+                   .what = "The listener requires a PROXY header, and nothing on the way sends one",
+                   .why = "The broker closes every connection that does not begin with it.",
+                   .fix =
+                       "connect through the load balancer, and let that send the header (HAProxy: "
+                       "send-proxy-v2); or remove listener.name.NAME.moldau.proxy.protocol"};
   }
   if (facts.hangup != AddressFacts::Hangup::kAtOnce) return std::nullopt;
   return Finding{
@@ -35,11 +35,13 @@ std::optional<Finding> hangup_finding(const AddressFacts& facts) {
       .rule = "closed-at-once",
       .where = facts.address,
       .what = "Connections are closed before the client has sent anything",
-      .why = "Most often a load balancer sends a PROXY header that the listener does not expect, "
-             "or is not trusted to. It may also have no broker that is ready, or this machine may "
-             "be over a connection limit. The broker's log says which.",
-      .fix = "set listener.name.NAME.moldau.proxy.protocol=required, with the balancer's address "
-             "in listener.name.NAME.moldau.proxy.trusted; or let the balancer send no header"};
+      .why =
+          "Most often a load balancer sends a PROXY header that the listener does not expect, "
+          "or is not trusted to. It may also have no broker that is ready, or this machine may "
+          "be over a connection limit. The broker's log says which.",
+      .fix =
+          "set listener.name.NAME.moldau.proxy.protocol=required, with the balancer's address "
+          "in listener.name.NAME.moldau.proxy.trusted; or let the balancer send no header"};
 }
 
 Finding unreachable_finding(const AddressFacts& facts) {
@@ -48,9 +50,10 @@ Finding unreachable_finding(const AddressFacts& facts) {
           .where = advertisers_text(facts),
           .what = "The advertised address cannot be reached from here: " + facts.failure,
           .why = "Clients use the bootstrap address once, and then only what brokers advertise.",
-          .fix = "if the broker runs, put an address that clients reach into "
-                 "advertised.listeners. Behind a load balancer, " +
-                 std::string(kOneAddressFix)};
+          .fix =
+              "if the broker runs, put an address that clients reach into "
+              "advertised.listeners. Behind a load balancer, " +
+              std::string(kOneAddressFix)};
 }
 
 Finding wrong_broker_finding(const AddressFacts& facts) {
@@ -88,7 +91,8 @@ AddressVerdict check_addresses(const std::vector<AddressFacts>& addresses) {
          .what = "Brokers of different clusters respond: " +
                  some_of({clusters.begin(), clusters.end()}),
          .why = "A client writes to one cluster or the other by chance, and reads only a part.",
-         .fix = "leave only the brokers of one cluster behind the balancer and in the address list"});
+         .fix =
+             "leave only the brokers of one cluster behind the balancer and in the address list"});
     verdict.usable = false;
     return verdict;
   }
