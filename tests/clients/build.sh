@@ -12,6 +12,7 @@ out=$(cd ../.. && pwd)/build/clients
 mkdir -p "$out/java"
 "$home/bin/javac.sh" -d "$out/java" java/*.java
 (cd go && go build -mod=readonly -o "$out/go-client" . &&
+  go build -mod=readonly -o "$out/go-copier" ./copier &&
   go build -mod=readonly -o "$out/go-matrix" ./matrix)
 (cd go && go build -mod=readonly -o "$out/go-members" ./members)
 

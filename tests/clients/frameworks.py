@@ -43,12 +43,12 @@ def count_words(node, folder, first, last):
 class Worker:
     """One process of Connect in distributed mode."""
 
-    def __init__(self, node, folder):
+    def __init__(self, node, folder, more_settings=""):
         port, = ports.free_ports(1)
         self.url = f"http://127.0.0.1:{port}/connectors"
         settings = folder / "worker.properties"
         settings.write_text(f"bootstrap.servers={node.bootstrap}\nlisteners=http://127.0.0.1:{port}"
-                            f"{WORKER}")
+                            f"{WORKER}{more_settings}")
         self.log = folder / "worker.log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(

@@ -16,7 +16,7 @@ import ports  # noqa: E402
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"  # start.sh's
 RELEASE = "4.3"  # the metadata.version that Moldau formats
 # What Moldau does not serve yet is switched off in Apache Kafka too.
-LATER_FEATURES = ["share", "streams", "transaction"]
+LATER_FEATURES = ["share", "streams"]
 # Instead of brief.jvm's plain logger: tools change a broker's loggers, and print through theirs.
 WHOLE_LOG4J = "-Dlog4j.provider=org.apache.logging.log4j.core.impl.Log4jProvider"
 READY_SECONDS_MAX = 60
@@ -32,6 +32,7 @@ PROPERTIES = [
     "group.initial.rebalance.delay.ms=0",
     "log.retention.ms=-1",
     "offsets.topic.num.partitions=3",
+    "transaction.state.log.num.partitions=3",
 ]
 
 

@@ -9,7 +9,6 @@ import re
 from dataclasses import dataclass
 
 KINDS = {
-    "transactions": "transactions are not served yet",
     "groups": "the newer kinds of groups are not served yet",
     "security": "TLS, SASL and ACLs are not served yet",
     "kafka": "fails on Apache Kafka too",

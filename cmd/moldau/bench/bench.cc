@@ -8,6 +8,7 @@
 
 #include "client/admin.h"
 #include "cmd/moldau/bench/bench_load.h"
+#include "cmd/moldau/bench/bench_txn.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/codec_option.h"
@@ -296,6 +297,7 @@ void add_bench(CLI::App& app, Action& action) {
   add_produce_options(*add(*bench_app, "latency", "Produce and read; latency from due to read",
                            &end_to_end_load, action, timed),
                       *timed);
+  add_bench_txn(*bench_app, action);
 }
 
 }  // namespace moldau::cmd

@@ -33,9 +33,10 @@ struct Options {
 rt::Task<> run_world(Both& both, std::uint64_t seed, bool fresh) {
   World world(both, seed);
   if (fresh) co_await run_fresh(world);
-  for (const auto script : {&run_cluster, &run_topics, &run_records, &run_groups, &run_configs,
-                            &run_admin, &run_topics, &run_frames, &run_settings, &run_quotas,
-                            &run_static_members, &run_consumer_groups, &run_hasty})
+  for (const auto script :
+       {&run_cluster, &run_topics, &run_records, &run_groups, &run_configs, &run_admin, &run_topics,
+        &run_frames, &run_settings, &run_quotas, &run_static_members, &run_consumer_groups,
+        &run_transactions, &run_hasty})
     co_await script(world);
 }
 

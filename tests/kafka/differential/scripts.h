@@ -70,6 +70,8 @@ rt::Task<> run_settings(World& world);
 rt::Task<> run_quotas(World& world);
 // Static members that come back without a member id.
 rt::Task<> run_static_members(World& world);
+// A producer in each version of the protocol.
+rt::Task<> run_transactions(World& world);
 // One valid request for each version that nobody has been asked for.
 rt::Task<> ask_unasked(World& world);
 

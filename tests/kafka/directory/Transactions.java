@@ -1,5 +1,6 @@
 import java.time.Duration;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.kafka.clients.admin.Admin;
@@ -12,7 +13,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 
-/** What only Apache Kafka serves so far. */
+/** Transactions that end under one server, and some that the next one has to end. */
 final class Transactions {
   static final String TOPIC = "transacted";
   private static final Set<TransactionState> ENDED = EnumSet.of(
@@ -20,6 +21,8 @@ final class Transactions {
   private static final int RECORDS = 20;
   // So long Kafka lets one be that nobody ends.
   private static final int TIMEOUT_MS = 900_000;
+
+  private static KafkaProducer<String, String> waiting; // from leaveOpen() to end()
 
   private Transactions() {}
 
@@ -60,21 +63,50 @@ final class Transactions {
     }
   }
 
-  /** Begins one, and is gone. */
+  /** Begins two, each with a record and an offset. The producer of the second one is gone. */
   static void leaveOpen(String bootstrap, String id) {
+    waiting = begin(bootstrap, id + "-kept", 0);
+    begin(bootstrap, id + "-lost", 1).close(Duration.ZERO);
+  }
+
+  private static KafkaProducer<String, String> begin(String bootstrap, String id, int partition) {
     KafkaProducer<String, String> producer = producer(bootstrap, id);
     producer.beginTransaction();
     producer.send(new ProducerRecord<>(TOPIC, 0, "open", id));
+    try (var member = new KafkaConsumer<String, String>(Settings.member(bootstrap, id))) {
+      producer.sendOffsetsToTransaction(
+          Map.of(new TopicPartition(TOPIC, partition), new OffsetAndMetadata(1)),
+          member.groupMetadata());
+    }
     producer.flush();
-    producer.close(Duration.ZERO);
+    return producer;
   }
 
-  /** Its producer comes back, which ends what it had begun. */
+  /** The first goes on and is committed. The second is aborted, because its producer comes back. */
   static void end(String bootstrap, String id) throws Exception {
-    producer(bootstrap, id).close();
+    expect(List.of(), committedValues(bootstrap, id));
+    waiting.send(new ProducerRecord<>(TOPIC, 1, "open", id + "-kept"));
+    waiting.commitTransaction();
+    waiting.close();
+    producer(bootstrap, id + "-lost").close();
     try (Admin admin = Admin.create(Settings.common(bootstrap))) {
       settle(admin);
+      expect(List.of(id + "-kept", id + "-kept"), committedValues(bootstrap, id));
+      for (String end : List.of("-kept", "-lost")) {
+        expect(end.equals("-kept") ? 1 : 0,
+            admin.listConsumerGroupOffsets(id + end).partitionsToOffsetAndMetadata().get().size());
+      }
     }
+  }
+
+  private static List<String> committedValues(String bootstrap, String id) {
+    List<TopicPartition> both = List.of(new TopicPartition(TOPIC, 0), new TopicPartition(TOPIC, 1));
+    return Records.read(bootstrap, both, "read_committed").stream()
+        .map(record -> record.value()).filter(value -> value.startsWith(id)).toList();
+  }
+
+  private static void expect(Object wanted, Object seen) {
+    if (!wanted.equals(seen)) throw new IllegalStateException(seen + " instead of " + wanted);
   }
 
   /** Waits until all have ended: who commits is answered before the markers are written. */

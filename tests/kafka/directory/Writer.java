@@ -81,6 +81,8 @@ final class Writer implements AutoCloseable {
         .containsKey("group.version")) {
       join("modern", round, Map.of("group.protocol", "consumer"));
     }
+    Transactions.commitAndAbort(bootstrap, round);
+    Transactions.settle(admin);
     if (!onKafka) return;
     if (admin.describeFeatures().featureMetadata().get().finalizedFeatures()
         .containsKey("share.version")) {
@@ -89,8 +91,6 @@ final class Writer implements AutoCloseable {
     ScramCredentialInfo scram = new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096 + round);
     admin.alterUserScramCredentials(
         List.of(new UserScramCredentialUpsertion("user", scram, "secret"))).all().get();
-    Transactions.commitAndAbort(bootstrap, round);
-    Transactions.settle(admin);
   }
 
   /**

@@ -16,7 +16,6 @@ import ports  # noqa: E402
 from journal import NAME as JOURNAL, Journal  # noqa: E402
 
 START_SECONDS_MAX = 60
-REFUSAL_SECONDS_MAX = 20
 TOPIC = "exchange"
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 RESERVE = "moldau.reserve"
@@ -131,15 +130,6 @@ class Place:
                 raise Failure(f"{who} did not start: {log.read_text(errors='replace')[-1500:]}")
             time.sleep(0.05)
         return log
-
-    def refused(self):
-        """What Moldau says when it does not start on the directory."""
-        log = self.launch("moldau")
-        code = self.process.wait(timeout=REFUSAL_SECONDS_MAX)
-        self.process = None
-        if code != 1:
-            raise Failure(f"a start that should be refused ended with exit code {code}")
-        return log.read_text(errors="replace")
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)

@@ -8,7 +8,6 @@ only the cases whose name has one of them.
 """
 
 import functools
-import hashlib
 import json
 import pathlib
 import sys
@@ -21,8 +20,6 @@ from client import Client  # noqa: E402
 from journey import PROPERTIES, Journey  # noqa: E402
 from kept import compact_own_topics  # noqa: E402
 from place import METADATA, Failure, Place  # noqa: E402
-
-LEFT_OPEN = "left-open"
 
 
 def check_metadata(place, static_quorum):
@@ -51,33 +48,14 @@ def hand_over(journey, static_quorum):
         raise Failure(f"Apache Kafka has not made {unwritten.name} anew")
 
 
-def files(folder):
-    """Content and times of all that is in it."""
-    return {str(path.relative_to(folder)): (
-        path.lstat().st_mode, path.lstat().st_mtime_ns, path.lstat().st_ctime_ns,
-        hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else "")
-        for path in [folder, *folder.rglob("*")]}
-
-
-def refuse_open_transaction(journey):
-    """Nothing but the lock is touched until Kafka has ended it."""
+def hand_over_open_transactions(journey):
+    """Each of the two ends what the other has begun. Apache Kafka runs, before and after."""
     place, client = journey.place, journey.client
-    client.ask(place, "leave_open", id=LEFT_OPEN)
-    place.stop()
-    before = files(place.data)
-    said = place.refused()
-    if f"{LEFT_OPEN} (Ongoing)" not in said or "Start Apache Kafka on it once more" not in said:
-        raise Failure(f"the refusal is {said[-1500:]}")
-    after = files(place.data)
-    changed = sorted(name for name in before.keys() | after.keys()
-                     if before.get(name) != after.get(name) and name not in (".", ".lock"))
-    if changed:
-        raise Failure(f"a start that was refused has touched {changed}")
-    place.start("kafka")
-    client.ask(place, "end", id=LEFT_OPEN)
-    journey.seen = journey.portray()
-    place.stop()
-    journey.start("moldau")
+    for who in ("moldau", "kafka"):
+        client.ask(place, "leave_open", id=f"for-{who}")
+        place.stop()
+        place.start(who)
+        client.ask(place, "end", id=f"for-{who}")
 
 
 def of_version(moldau, client, logs, homes, number):
@@ -88,7 +66,7 @@ def of_version(moldau, client, logs, homes, number):
         hand_over(journey, static_quorum)
         if number == len(homes) - 1:
             compact_own_topics(journey)
-            refuse_open_transaction(journey)
+            hand_over_open_transactions(journey)
         client.ask(place, "forget")
 
 

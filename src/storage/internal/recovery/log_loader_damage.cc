@@ -92,13 +92,12 @@ bool LogLoader::report_missing_segments() const {
   return true;
 }
 
-// A node does not start on transactions that somebody could still end: the end of these is lost, or
-// Apache Kafka left them behind.
+// Usually their coordinators end them soon. If damage took a marker, nobody does.
 void LogLoader::report_open_transactions() const {
   const LogState& log = *log_;
   const auto& open = log.producers->open_transactions();
   if (open.empty()) return;
-  LOG_WARN(log.store->loop->log(), "storage",
+  LOG_INFO(log.store->loop->log(), "storage",
            "{path} has {count} transactions without an end, the first one of producer "
            "{producer_id} from offset {offset} on: readers of committed records wait there",
            log.path, open.size(), open.begin()->second.value(), open.begin()->first);

@@ -1,0 +1,39 @@
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
+
+/**
+ * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER. It counts the records of
+ * "input" by the last digit of their key, and writes every new count to "counts", until it is killed.
+ */
+public final class ExactCounts {
+  private ExactCounts() {}
+
+  public static void main(String[] args) {
+    StreamsBuilder builder = new StreamsBuilder();
+    builder.<String, String>stream("input")
+        .groupBy((key, value) -> key.substring(key.length() - 1))
+        .count()
+        .toStream()
+        .mapValues(String::valueOf)
+        .to("counts");
+    Properties settings = new Properties();
+    settings.put("bootstrap.servers", args[0]);
+    settings.put("state.dir", args[1]);
+    settings.put("application.id", "exact-counts");
+    settings.put("group.instance.id", "only");
+    settings.put("processing.guarantee", "exactly_once_v2");
+    settings.put("statestore.cache.max.bytes", 0);
+    settings.put("default.key.serde", Serdes.StringSerde.class);
+    settings.put("default.value.serde", Serdes.StringSerde.class);
+    KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+    streams.setUncaughtExceptionHandler(error -> {
+      error.printStackTrace();
+      Runtime.getRuntime().halt(1);
+      return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+    });
+    streams.start();
+  }
+}
