@@ -22,6 +22,7 @@ void add_group(CLI::App& app, Action& action);
 void add_txn(CLI::App& app, Action& action);
 void add_config(CLI::App& app, Action& action);
 void add_quota(CLI::App& app, Action& action);
+void add_user(CLI::App& app, Action& action);
 void add_acl(CLI::App& app, Action& action);
 void add_cluster(CLI::App& app, Action& action);
 void add_quorum(CLI::App& app, Action& action);

@@ -51,6 +51,7 @@ int main(int argc, char** argv) {
   add_consume(app, action);
   add_config(app, action);
   add_quota(app, action);
+  add_user(app, action);
   add_acl(app, action);
   add_cluster(app, action);
   add_quorum(app, action);

@@ -16,6 +16,7 @@ if [ "$built" -eq 0 ]; then
     start "$suite" tests/clients/run.py "$suite" "$LOGS" \
       --megabytes "${CLIENTS_MEGABYTES:-1000}"
   done
+  start logins tests/sasl/run.py "$LOGS"
   collect
   # What they measured, each beside another; nothing asserts it but the latency beside the abuse.
   show stream partitions abuse matrix

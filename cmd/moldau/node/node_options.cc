@@ -20,6 +20,21 @@ struct Gathered {
   config::AppliedEnvironment environment;
 };
 
+// The file that Kafka's start scripts are given in KAFKA_OPTS; empty for none.
+std::string jaas_file_of(const config::Values& environment) {
+  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
+  const auto options = environment.find("KAFKA_OPTS");
+  const std::size_t at =
+      options == environment.end() ? std::string::npos : options->second.rfind(kOption);
+  if (at == std::string::npos) return {};
+  std::string path = options->second.substr(at + kOption.size());
+  path.resize(std::min(path.find_first_of(" \t\r\n"), path.size()));
+  // Java also takes a second `=`, and a URL.
+  if (path.starts_with('=')) path.erase(0, 1);
+  if (path.starts_with("file:")) path.erase(0, path.starts_with("file:///") ? 7 : 5);
+  return path;
+}
+
 std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
                                                      const config::Values& environment) {
   Gathered gathered;
@@ -31,6 +46,10 @@ std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
     properties.set(key, value);
     gathered.environment.variables.erase(key);
   };
+  const std::string jaas_file = jaas_file_of(environment);
+  if (!jaas_file.empty() && !properties.contains("moldau.sasl.jaas.file")) {
+    set("moldau.sasl.jaas.file", jaas_file);
+  }
   if (!options.data_dir.empty()) set("log.dirs", options.data_dir);
   for (const std::string& pair : options.overrides) {
     const auto equals = pair.find('=');

@@ -1,0 +1,253 @@
+// moldau user list|set|delete: the users that log in with SCRAM. A password is never an argument,
+// where other users of the machine could read it, and it never leaves this process.
+#include <array>
+#include <iostream>
+#include <memory>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/text_file.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "security/scram.h"
+#include "wire/alter_user_scram_credentials_request.h"
+#include "wire/alter_user_scram_credentials_response.h"
+#include "wire/describe_user_scram_credentials_request.h"
+#include "wire/describe_user_scram_credentials_response.h"
+
+namespace moldau::cmd {
+namespace {
+
+using security::ScramMechanism;
+using ScramUser = wire::DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult;
+using ScramChange = wire::AlterUserScramCredentialsRequest;
+
+struct UserOptions {
+  ClientOptions client;
+  std::string name;
+  std::string only;  // "256" or "512"; empty: both
+  std::int32_t iterations = security::kScramIterationsMin;
+  bool generate = false;
+
+  [[nodiscard]] bool concerns(ScramMechanism mechanism) const {
+    return security::scram_name(mechanism).ends_with(only);
+  }
+};
+
+std::unexpected<client::ClientError> user_refusal(const std::string& what, wire::ErrorCode code,
+                                                  const std::optional<std::string>& message) {
+  const std::string detail = message.value_or("");
+  return client::fail(code, what + ": " + (detail.empty() ? wire::to_string(code) : detail));
+}
+
+rt::Task<client::ClientResult<std::vector<ScramUser>>> scram_users(client::Cluster* cluster) {
+  auto response = CO_TRY(co_await cluster->call_any<wire::DescribeUserScramCredentialsResponse>(
+      wire::DescribeUserScramCredentialsRequest(), cluster->default_deadline()));
+  if (response.error_code != wire::ErrorCode::kNone) {
+    co_return user_refusal("cannot read the users", response.error_code, response.error_message);
+  }
+  co_return std::move(response.results);
+}
+
+// A request may name a user only once, so there is one for each mechanism.
+rt::Task<client::ClientResult<void>> change_scram_user(client::Cluster* cluster,
+                                                       ScramChange change) {
+  const auto response = CO_TRY(co_await cluster->call_any<wire::AlterUserScramCredentialsResponse>(
+      std::move(change), cluster->default_deadline()));
+  for (const auto& result : response.results) {
+    if (result.error_code == wire::ErrorCode::kNone) continue;
+    co_return user_refusal("cannot change user " + result.user, result.error_code,
+                           result.error_message);
+  }
+  co_return {};
+}
+
+rt::Task<int> list_users(client::Cluster* cluster, const UserOptions* options) {
+  const auto users = co_await scram_users(cluster);
+  if (!users) co_return failed(users.error());
+  Table table({"USER", "MECHANISM", ">ITERATIONS"});
+  boost::json::array documents;
+  for (const ScramUser& user : *users) {
+    for (const auto& info : user.credential_infos) {
+      const auto known = security::scram_numbered(info.mechanism);
+      const std::string mechanism(known ? security::scram_name(*known) : "unknown");
+      table.add({user.user, mechanism, std::to_string(info.iterations)});
+      documents.push_back(boost::json::object{
+          {"user", user.user}, {"mechanism", mechanism}, {"iterations", info.iterations}});
+    }
+  }
+  if (options->client.json) {
+    print_json(documents);
+  } else if (users->empty()) {
+    std::cout << "No SCRAM users: `moldau user set alice` adds one.\n";
+  } else {
+    table.print();
+  }
+  co_return kExitDone;
+}
+
+std::string hidden_line(std::string_view prompt) {
+  termios before{};
+  const bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
+  if (terminal) {
+    termios silent = before;
+    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSANOW, &silent);
+    std::cerr << prompt << std::flush;
+  }
+  std::string line;
+  std::getline(std::cin, line);
+  if (terminal) {
+    tcsetattr(STDIN_FILENO, TCSANOW, &before);
+    std::cerr << "\n";
+  }
+  if (line.starts_with("\xef\xbb\xbf")) line.erase(0, 3);
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
+}
+
+std::expected<std::string, std::string> new_password() {
+  std::string password = hidden_line("New password: ");
+  if (password.empty()) {
+    return std::unexpected(
+        "the password is empty: type it, give it as the first line of standard input, or use "
+        "--generate");
+  }
+  if (password.contains('\0') || !base::is_valid_utf8(password)) {
+    return std::unexpected("the password is not text in UTF-8, so no client could send it");
+  }
+  if (is_terminal(STDIN_FILENO) && hidden_line("Again: ") != password) {
+    return std::unexpected("the two passwords differ; nothing was changed");
+  }
+  return password;
+}
+
+std::string random_scram_bytes(rt::Loop& loop) {
+  std::array<std::byte, security::kScramRandomBytes> bytes{};
+  loop.fill_random(bytes);
+  return std::string(base::as_text(bytes));
+}
+
+void report_user(const UserOptions& options, std::string_view done,
+                 const std::vector<ScramMechanism>& mechanisms, const std::string& generated) {
+  boost::json::array names;
+  for (const ScramMechanism mechanism : mechanisms) {
+    names.emplace_back(security::scram_name(mechanism));
+    if (options.client.json) continue;
+    std::cout << done << " the " << security::scram_name(mechanism) << " password of "
+              << printable(options.name) << "\n";
+  }
+  if (options.client.json) {
+    boost::json::object document{{"user", options.name}, {"mechanisms", std::move(names)}};
+    if (!generated.empty()) document["password"] = generated;
+    print_json(document);
+  } else if (!generated.empty()) {
+    std::cout << "password: " << generated << "\n";
+  }
+}
+
+rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
+  const auto password = options->generate
+                            ? base::to_hex(base::as_bytes(random_scram_bytes(cluster->loop())))
+                            : new_password();
+  if (!password) {
+    print_error(password.error());
+    co_return kExitUsage;
+  }
+  std::vector<ScramMechanism> done;
+  int status = kExitDone;
+  for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+    if (!options->concerns(mechanism) || status != kExitDone) continue;
+    const std::string salt = random_scram_bytes(cluster->loop());
+    ScramChange change;
+    change.upsertions.push_back(
+        {.name = options->name,
+         .mechanism = static_cast<std::int8_t>(mechanism),
+         .iterations = options->iterations,
+         .salt = base::SharedBytes::copy_of(salt),
+         .salted_password = base::SharedBytes::copy_of(
+             stretch_password(digest_for(mechanism), *password, salt, options->iterations))});
+    const auto changed = co_await change_scram_user(cluster, std::move(change));
+    if (changed) {
+      done.push_back(mechanism);
+    } else {
+      status = failed(changed.error());
+    }
+  }
+  if (!done.empty()) report_user(*options, "set", done, options->generate ? *password : "");
+  co_return status;
+}
+
+rt::Task<int> delete_user(client::Cluster* cluster, const UserOptions* options) {
+  std::vector<ScramMechanism> done;
+  for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+    if (!options->concerns(mechanism)) continue;
+    ScramChange change;
+    change.deletions.push_back(
+        {.name = options->name, .mechanism = static_cast<std::int8_t>(mechanism)});
+    const auto changed = co_await change_scram_user(cluster, std::move(change));
+    if (changed) {
+      done.push_back(mechanism);
+    } else if (changed.error().code != wire::ErrorCode::kResourceNotFound) {
+      co_return failed(changed.error());
+    }
+  }
+  if (done.empty()) {
+    print_error("user " + options->name + " has no such SCRAM password; see `moldau user list`");
+    co_return kExitFailed;
+  }
+  report_user(*options, "deleted", done, "");
+  co_return kExitDone;
+}
+
+template <rt::Task<int> (*kTask)(client::Cluster*, const UserOptions*)>
+[[clang::coro_wrapper]] rt::Task<int> user_task(client::Cluster& cluster,
+                                                const UserOptions& options) {
+  return kTask(&cluster, &options);
+}
+
+void add_user_name(CLI::App& command, UserOptions& options) {
+  command.add_option("name", options.name, "The user, whose principal is User:NAME")->required();
+  command
+      .add_option("--scram", options.only, "Only SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)")
+      ->check(CLI::IsMember({"256", "512"}));
+}
+
+}  // namespace
+
+void add_user(CLI::App& app, Action& action) {
+  CLI::App* user = app.add_subcommand("user", "The users that log in with SCRAM");
+  user->require_subcommand(1);
+  user->footer(
+      "Examples:\n"
+      "  moldau user set alice\n"
+      "  moldau user list\n"
+      "  moldau user delete alice");
+
+  CLI::App* command =
+      add_client_command(*user, "list", "Show the users and their mechanisms",
+                         std::make_shared<UserOptions>(), &user_task<list_users>, action);
+  command->footer("Example:\n  moldau user list --json");
+
+  auto set = std::make_shared<UserOptions>();
+  command = add_client_command(*user, "set", "Add a user, or change a password", set,
+                               &user_task<set_user>, action);
+  add_user_name(*command, *set);
+  command->add_flag("--generate", set->generate, "Make a random password, and print it");
+  command->add_option("--iterations", set->iterations, "How often the password is hashed")
+      ->check(CLI::Range(security::kScramIterationsMin, security::kScramIterationsMax));
+  command->footer(
+      "The password is asked for, or is the first line of standard input.\n\n"
+      "Examples:\n"
+      "  moldau user set alice < password.txt\n"
+      "  moldau user set billing --generate");
+
+  auto gone = std::make_shared<UserOptions>();
+  command = add_client_command(*user, "delete", "Delete a user's passwords; its ACLs stay", gone,
+                               &user_task<delete_user>, action);
+  add_user_name(*command, *gone);
+  command->footer("Example:\n  moldau user delete alice");
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,110 @@
+// SCRAM against the example of RFC 7677, and the readers of settings and of a provider's responses.
+// Tokens need signatures: tests/sasl makes them with another implementation.
+#include <map>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "security/base64.h"
+#include "security/identity_provider.h"
+#include "security/jaas.h"
+#include "security/sasl_login.h"
+#include "security/scram.h"
+
+namespace moldau::security {
+namespace {
+
+TEST(ScramTest, TheClientSendsTheMessagesOfTheRfc) {
+  ScramClient client(ScramMechanism::kSha256, "user", false, "rOprNGfwEbeRWgbNEkqO");
+  EXPECT_EQ(client.hello(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
+  const std::string nonce = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
+  EXPECT_FALSE(client.read_challenge(nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=1"));
+  EXPECT_FALSE(client.read_challenge("r=other,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"));
+  const auto how = client.read_challenge(nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
+  ASSERT_TRUE(how);
+  EXPECT_EQ(client.proof(stretch_password(Digest::kSha256, "pencil", how->salt, how->iterations)),
+            "c=biws," + nonce + ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=");
+  EXPECT_TRUE(client.accepts("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="));
+  EXPECT_FALSE(client.accepts("v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="));
+}
+
+TEST(ScramTest, AProofHoldsForOneExchangeOnly) {
+  constexpr auto kMechanism = ScramMechanism::kSha512;
+  ScramClient client(kMechanism, "a,b=c", false, "nonce");
+  const auto hello = parse_scram_hello(client.hello());
+  ASSERT_TRUE(hello);
+  EXPECT_EQ(hello->user, "a,b=c");
+  const ScramCredential credential = scram_credential(kMechanism, "", "salted", "salt", 4'096);
+  const ScramServer server(kMechanism, *hello, credential, "first");
+  ASSERT_TRUE(client.read_challenge(server.challenge()));
+  EXPECT_FALSE(server.finish(client.proof("other")));
+  const std::string proof = client.proof("salted");
+  EXPECT_TRUE(client.accepts(server.finish(proof).value_or("")));
+  EXPECT_FALSE(ScramServer(kMechanism, *hello, credential, "second").finish(proof));
+}
+
+TEST(ScramTest, AddScramTakesAPasswordOrASaltedOne) {
+  const auto plain = parse_add_scram(R"(SCRAM-SHA-256=[name=alice,password="a,b"])", "salt");
+  ASSERT_TRUE(plain);
+  const std::string salted = to_base64(stretch_password(Digest::kSha256, "a,b", "salt", 4'096));
+  EXPECT_EQ(parse_add_scram(
+                "SCRAM-SHA-256=[name=alice,salt=\"c2FsdA==\",saltedpassword=" + salted + "]", "x"),
+            plain);
+  for (const char* wrong : {"SCRAM-SHA-1=[name=a,password=hush]", "SCRAM-SHA-256=[password=hush]",
+                            "SCRAM-SHA-256=[name=a,password=x,hush]",
+                            "SCRAM-SHA-256=[name=a,password=hush,iterations=1]"}) {
+    const auto refused = parse_add_scram(wrong, "salt");
+    ASSERT_FALSE(refused) << wrong;
+    EXPECT_FALSE(refused.error().contains("hush"));
+  }
+}
+
+TEST(JaasTest, ReadsSectionsCommentsAndEscapes) {
+  const auto file = parse_jaas_file(
+      "/* all */ KafkaServer { // ours\r\n A required\r\n user_a=\"x\\\"\\101;\" b=c; B optional; "
+      "};");
+  ASSERT_TRUE(file) << file.error();
+  ASSERT_EQ(file->at("KafkaServer").size(), 2U);
+  EXPECT_EQ(file->at("KafkaServer").front().option("user_a"), "x\"A;");
+  const auto open = parse_jaas_config("A required\n password=\"hush;");
+  ASSERT_FALSE(open);
+  EXPECT_EQ(open.error(), "line 2 lacks a closing quote");
+}
+
+std::expected<SaslLogin, std::string> login_with(std::map<std::string, std::string> keys) {
+  return sasl_login_of([&](std::string_view key) -> std::optional<std::string> {
+    const auto found = keys.find(std::string(key));
+    if (found == keys.end()) return std::nullopt;
+    return found->second;
+  });
+}
+
+TEST(SaslLoginTest, ReadsTheKeysOfJavaAndOfLibrdkafka) {
+  const auto java =
+      login_with({{"sasl.mechanism", "SCRAM-SHA-256"},
+                  {"sasl.jaas.config", std::string(kScramLoginModule) +
+                                           " required username=a password=b tokenauth=true;"}});
+  ASSERT_TRUE(java);
+  EXPECT_TRUE(java->user == "a" && java->password == "b" && java->by_token);
+  EXPECT_TRUE(
+      login_with({{"sasl.mechanisms", "PLAIN"}, {"sasl.username", "a"}, {"sasl.password", "b"}}));
+  EXPECT_FALSE(login_with({{"sasl.mechanism", "PLAIN"}, {"sasl.username", "a"}}));
+  EXPECT_TRUE(login_with({}).error().contains("Kerberos"));
+}
+
+TEST(ProviderTest, AResponseIsWholeOnlyAtItsEnd) {
+  for (const std::string text :
+       {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;x\r\n{\r\n1\r\n}\r\n0\r\n",
+        "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}"}) {
+    for (std::size_t size = 0; size < text.size(); ++size) {
+      const auto begun = parse_provider_response(text.substr(0, size), false);
+      EXPECT_TRUE(begun && !begun->has_value()) << size;
+      EXPECT_FALSE(parse_provider_response(text.substr(0, size), true)) << size;
+    }
+    const auto whole = parse_provider_response(text, false).value_or(std::nullopt);
+    EXPECT_EQ(whole.value_or(ProviderResponse()).body, "{}");
+  }
+}
+
+}  // namespace
+}  // namespace moldau::security
