@@ -12,6 +12,7 @@
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
 
@@ -117,7 +118,7 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 18> kScenarios = {{
+constexpr std::array<Scenario, 20> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -178,6 +179,15 @@ constexpr std::array<Scenario, 18> kScenarios = {{
     of_cluster("power-loss", run_power_loss, kLeaderMarks),
     of_cluster("damaged-replica", run_damaged_replica, kDamagedReplicaMarks),
     of_cluster("damaged-snapshot", run_damaged_snapshot, kDamagedSnapshotMarks),
+    of_cluster("one-address", run_one_address, kOneAddressMarks),
+    {.name = "one-address-groups",
+     .unit = "commits",
+     .run = run_one_address_groups,
+     .acknowledged_min = kOwnedCommitsMin,
+     .crashes_min = 1,
+     .seeds_for_marks = 10,
+     .required_marks = kBalancedMarks,
+     .needs_cluster = true},
 }};
 
 }  // namespace

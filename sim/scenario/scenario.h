@@ -20,6 +20,9 @@ namespace moldau::sim {
 // The machine that runs the broker; those of a cluster have their node id behind it.
 inline constexpr std::string_view kServerName = "server";
 inline constexpr std::uint16_t kServerPort = 9092;
+// Behind one address, clients reach this machine at kServerPort, and it the servers at kRoutedPort.
+inline constexpr std::string_view kBalancerName = "balancer";
+inline constexpr std::uint16_t kRoutedPort = 9094;
 inline constexpr std::string_view kDataDirectory = "/data";
 inline constexpr std::string_view kCompactedTopic = "keyed";
 inline constexpr std::size_t kClusterNodesMin = 3;
@@ -34,6 +37,7 @@ struct WorldOptions {
   std::uint64_t steps_max = kWorldStepsMax;
   // Sees every log line; changes nothing else.
   std::function<void(std::string_view line)> on_log;
+  bool one_address = false;  // of a cluster; the scenario sets it
 };
 
 struct WorldReport {

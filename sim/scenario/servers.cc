@@ -69,6 +69,18 @@ void set_node_properties(config::Properties& properties, std::size_t server,
   properties.set("advertised.listeners", "PLAINTEXT://" + host + ":9092" + controller);
 }
 
+void add_routed_listener(config::Properties& properties) {
+  const auto add = [&properties](const std::string& key, std::string_view host, int port) {
+    properties.set(
+        key, fmt::format("{},PUBLIC://{}:{}", properties.entries().at(key).value, host, port));
+  };
+  add("listeners", "", kRoutedPort);
+  add("advertised.listeners", kBalancerName, kServerPort);
+  properties.set("listener.security.protocol.map",
+                 "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PUBLIC:PLAINTEXT");
+  properties.set("listener.name.public.moldau.routing", "any");
+}
+
 std::string ids_text(const metadata::Replicas& ids) {
   std::string text;
   for (const base::BrokerId id : ids)
@@ -98,6 +110,7 @@ std::string unsettled_in(const metadata::Image& image, std::size_t servers) {
 std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
   std::vector<rt::Endpoint> endpoints;
   for (const auto& node : world.nodes()) {
+    if (node->name() == kBalancerName) return {{.host = node->name(), .port = kServerPort}};
     if (!node->name().starts_with(kServerName)) continue;
     endpoints.push_back({.host = node->name(), .port = kServerPort});
   }
@@ -119,11 +132,13 @@ Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rn
     voters_ = count == kClusterNodesMax && rng.chance(1, 2) ? count : kClusterNodesMin;
     set_quorum_properties(properties, voters_, dynamic_quorum_);
     set_cluster_properties(properties, rng);
+    if (options.one_address) properties.set("moldau.routing.view", one_of(rng, {"real", "single"}));
   }
   for (std::size_t i = 0; i < count; ++i) {
     Node& machine = world.add_node({.name = name_of_server(i, count), .loops = options.loops});
     machines_.push_back(&machine);
     if (count > 1) set_node_properties(properties, i, machine.name(), i < voters_);
+    if (options.one_address) add_routed_listener(properties);
     if (dynamic_quorum_)
       properties.set("controller.quorum.auto.join.enable", i < voters_ ? "true" : "false");
     processes_.push_back(std::make_unique<BrokerProcess>(

@@ -39,6 +39,7 @@ struct ServersOptions {
   std::size_t loops = 2;  // of each
   // The first server founds the quorum, and the other voters join it by themselves.
   bool dynamic_quorum = false;
+  bool one_address = false;  // they have a routed listener too, which names the balancer
 };
 
 class Servers {

@@ -41,9 +41,11 @@ Trial::Trial(const WorldOptions& world, const TrialOptions& options, base::Rng r
                {.properties = options.broker,
                 .count = std::max<std::size_t>(world.nodes, 1),
                 .loops = options.loops,
-                .dynamic_quorum = options.dynamic_quorum},
+                .dynamic_quorum = options.dynamic_quorum,
+                .one_address = world.one_address},
                rng_),
       watch_(servers_, problems_) {
+  if (world.one_address) balancer_.emplace(servers_, rng_.fork());
   watch_limits();
   if (servers_.is_cluster()) watch_replicas();
 }

@@ -17,6 +17,7 @@
 #include "rt/net.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"
+#include "sim/scenario/balancer.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/fault_plan.h"
 #include "sim/scenario/ledger.h"
@@ -103,6 +104,7 @@ class Trial {
   Simulation world_;
   Servers servers_;
   ReplicaWatch watch_;
+  std::optional<Balancer> balancer_;
   std::optional<FaultPlan> faults_;  // from their beginning to their end
   bool hurt_ = false;                // since the processes began there were faults that hurt
 };

@@ -52,7 +52,10 @@ class Gateway::Guest final : public Session {
   [[nodiscard]] base::Instant came() const { return came_; }
   [[nodiscard]] bool is_handed_back() const { return handed_back_.has_value(); }
   void hand_back(base::Instant now) {
-    if (!handed_back_) handed_back_ = now;
+    if (!handed_back_) {
+      handed_back_ = now;
+      gateway_->shard_->loop().mark("connection handed back");
+    }
     connection_->hand_back();
   }
   // Closes a connection that was handed back long ago. False while it is open.

@@ -45,7 +45,8 @@ start consumer-protocol worlds consumer-protocol 60
 start damage worlds damage 150
 start cluster worlds cluster 50
 for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
-  moving-replicas moved-leader power-loss damaged-replica damaged-snapshot; do
+  moving-replicas moved-leader power-loss damaged-replica damaged-snapshot one-address \
+  one-address-groups; do
   start "$scenario" worlds "$scenario" 10
 done
 for scenario in produce-consume groups consumer-protocol topics compaction full-disk; do

@@ -27,6 +27,7 @@ template <class Message>
 [[nodiscard]] inline Request request_of(const Request& whole, const base::ByteChain& frame) {
   Request part = whole;
   part.frame = frame.flatten();
+  part.share = nullptr;  // The whole request is counted, and parked, once.
   return part;
 }
 

@@ -44,7 +44,9 @@ class RelayedProduce {
   rt::Task<Answer> run() {
     const RequestContext& context = request_->context;
     const bool acknowledged = message_->acks != 0;
+    if (legs_.size() > 1) shard_->loop().mark("produce split by leader");
     std::optional<Request> own;
+    bool large = false;
     for (Leg& leg : legs_) {
       const auto frame = frame_for(leg.node);
       if (!frame) co_return router_->give_up(context, leg.node, kPartUnwritable);
@@ -53,11 +55,11 @@ class RelayedProduce {
         continue;
       }
       leg.sent = router_->targets().send(leg.node, context, *frame, acknowledged);
-      // A target takes smaller frames without waiting for memory. For this one it may wait, while
-      // its own requests wait for this node.
-      if (frame->size() > kFollowerFrameBytes && request_->share != nullptr)
-        request_->share->park();
+      large = large || frame->size() > kFollowerFrameBytes;
     }
+    // A target takes smaller frames without waiting for memory. For a large one it may wait, while
+    // its own requests wait for this node.
+    if (large && request_->share != nullptr) request_->share->park();
     Answer here;
     if (own) here = co_await shard_->serve_request(std::move(*own));
     const bool all_here = !refused_ && legs_.size() == 1 && !legs_.front().sent;

@@ -12,6 +12,7 @@ relay::Opening opening_for(const RequestContext& context) {
   relay::Opening opening;
   opening.principal_type = context.principal.type;
   opening.principal_name = context.principal.name;
+  opening.by_token = context.principal.by_token;
   opening.peer = context.peer;
   opening.server_name = context.server_name;
   opening.listener = context.listener->name;
@@ -21,7 +22,8 @@ relay::Opening opening_for(const RequestContext& context) {
 }
 
 bool speaks_for(const relay::Opening& opening, const Principal& principal) {
-  return opening.principal_name == principal.name && opening.principal_type == principal.type;
+  return opening.principal_name == principal.name && opening.principal_type == principal.type &&
+         opening.by_token == principal.by_token;
 }
 
 class Impatient final : public rt::StopCallback {
@@ -96,6 +98,7 @@ Reply Targets::failed(const Sent& sent) {
   const base::Instant since = failing_since_.try_emplace(sent.node, loop_->now()).first->second;
   if (loop_->now() - since > kUnreachableStay) connection_->hand_back();
   const bool unsent = sent.frame > stream.frames_sent();
+  loop_->mark(unsent ? "relayed request not sent" : "relayed request without a response");
   return {.outcome = unsent ? Reply::Outcome::kNotSent : Reply::Outcome::kUnknown, .frame = {}};
 }
 

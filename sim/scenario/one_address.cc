@@ -1,0 +1,104 @@
+// The script of the scenario one-address.
+#include "sim/scenario/one_address.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "sim/scenario/cluster_world.h"
+#include "sim/scenario/consumer_protocol.h"
+#include "sim/scenario/operations.h"
+#include "sim/scenario/plan.h"
+
+namespace moldau::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+WorldOptions behind_one_address(WorldOptions options) {
+  options.nodes = std::max(options.nodes, kClusterNodesMin);
+  options.one_address = true;
+  return options;
+}
+
+// Shorter or longer than a link may be silent.
+base::Duration draw_stall(base::Rng& rng) {
+  return up_to(rng, one_of<base::Duration>(rng, {400ms, 3s, 9s}));
+}
+
+// What an entry has relayed arrives late, when its client has long sent it again elsewhere.
+bool stall_a_link(ClusterWorld& world) {
+  Servers& servers = world.servers();
+  base::Rng& rng = world.rng();
+  const std::size_t leader = world.any_leader();
+  const Node& target = servers.machine(leader);
+  const Node& entry =
+      servers.machine((leader + 1 + rng.below(servers.size() - 1)) % servers.size());
+  world.note("the link between " + entry.name() + " and " + target.name() + " stalls");
+  Simulation& net = servers.world();
+  if (rng.chance(1, 2)) {
+    net.cut(entry, target);
+  } else {
+    net.clog(entry, target, up_to(rng, 1s));
+  }
+  const bool well = world.trial().run_for(draw_stall(rng));
+  if (rng.chance(1, 2)) net.reset_connections(entry, target);
+  net.clog(entry, target, base::Duration(0));
+  return well;
+}
+
+bool isolate_an_entry(ClusterWorld& world) {
+  world.isolate({world.any_leader()});
+  return world.trial().run_for(draw_stall(world.rng()));
+}
+
+bool kill_an_entry(ClusterWorld& world) {
+  world.crash(world.any_leader(), power_or_process(world.rng()));
+  return world.trial().run_for(draw_stall(world.rng()));
+}
+
+bool stop_an_entry(ClusterWorld& world) {
+  world.trial().stop(world.any_leader());
+  return world.run_up_to(1s);
+}
+
+// Where the cluster has another node, the leader is replaced by it.
+bool move_a_leader(ClusterWorld& world) {
+  const base::TopicPartition partition = world.any_partition();
+  const metadata::Partition now = world.registration(partition);
+  std::vector<base::BrokerId> replicas = now.replicas.to_vector();
+  for (std::size_t i = 0; i < world.servers().size(); ++i) {
+    if (std::ranges::count(replicas, id_of_server(i)) > 0) continue;
+    std::ranges::replace(replicas, now.leader, id_of_server(i));
+    return reassign(world, partition, replicas) && world.run_up_to(1s);
+  }
+  return stop_an_entry(world);
+}
+
+bool one_address_script(ClusterWorld& world) {
+  base::Rng& rng = world.rng();
+  for (std::uint64_t left = 4 + rng.below(3); left > 0; --left) {
+    const auto trouble =
+        one_of<ClusterWorld::Script>(rng, {stall_a_link, stall_a_link, isolate_an_entry,
+                                           kill_an_entry, stop_an_entry, move_a_leader});
+    if (!trouble(world)) return false;
+    if (rng.chance(1, 3) && !stall_a_link(world)) return false;
+    if (!world.heal()) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+WorldReport run_one_address(const WorldOptions& options) {
+  WorldOptions balanced = options;
+  balanced.one_address = true;
+  return ClusterWorld(balanced).run(one_address_script);
+}
+
+WorldReport run_one_address_groups(const WorldOptions& options) {
+  return run_consumer_protocol(behind_one_address(options));
+}
+
+}  // namespace moldau::sim

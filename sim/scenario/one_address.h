@@ -1,0 +1,28 @@
+// The scenarios of a cluster behind one address: clients reach only a load balancer, which passes
+// each connection to any node. One has troubles of its own; the others are those of groups and
+// transactions, with their checkers.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "sim/scenario/scenario.h"
+
+namespace moldau::sim {
+
+inline constexpr std::array<std::string_view, 6> kOneAddressMarks = {
+    "leader moved",
+    "connection ended by the balancer",
+    "connection handed back",
+    "relayed request without a response",
+    "relayed request not sent",
+    "produce split by leader",
+};
+inline constexpr std::array<std::string_view, 1> kBalancedMarks = {
+    "connection ended by the balancer",
+};
+
+[[nodiscard]] WorldReport run_one_address(const WorldOptions& options);
+[[nodiscard]] WorldReport run_one_address_groups(const WorldOptions& options);
+
+}  // namespace moldau::sim
