@@ -129,6 +129,12 @@ Answer rewrite_as(const Sight& sight, const RequestContext& context, Answer orig
 }  // namespace
 
 bool copes_with_real_view(std::string_view software, std::string_view version) {
+  // confluent-kafka-python tells the version of its librdkafka too: "2.12.0-rdkafka-2.12.1".
+  constexpr std::string_view kLibrary = "-rdkafka-";
+  if (const std::size_t at = version.find(kLibrary); at != std::string_view::npos) {
+    software = "librdkafka";
+    version.remove_prefix(at + kLibrary.size());
+  }
   const auto* good = std::ranges::find(kGoodSoftware, software, &GoodSoftware::name);
   return good != kGoodSoftware.end() && major_and_minor(version) >= good->since;
 }

@@ -199,7 +199,8 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(nodes_for("sarama", "v1.46.3"), 3U);
   EXPECT_EQ(nodes_for("librdkafka", "2.9.9"), 1U);
   EXPECT_EQ(nodes_for("kgo", "unknown"), 1U);
-  EXPECT_EQ(nodes_for("confluent-kafka-python", "2.12.0"), 1U);
+  EXPECT_EQ(nodes_for("confluent-kafka-python", "2.8.0-rdkafka-2.10.1"), 3U);
+  EXPECT_EQ(nodes_for("confluent-kafka-python", "2.12.0-rdkafka-2.8.0"), 1U);
   Channel* channel = channels.back().get();
   wire::MetadataRequest all;
   all.topics.reset();

@@ -15,7 +15,9 @@ def rewind(consumer, records):
 
 
 def copy(bootstrap, name, codec):
+    # After a new bootstrap, send_offsets_to_transaction() can hang (librdkafka's bug 5511).
     producer = kafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": name,
+                               "metadata.recovery.strategy": "none",
                                "compression.type": codec, "reconnect.backoff.max.ms": 500})
     producer.init_transactions()
     consumer = kafka.Consumer({
