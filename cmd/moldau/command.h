@@ -14,6 +14,7 @@ using Action = std::function<int()>;
 void add_start(CLI::App& app, Action& action);
 void add_edge(CLI::App& app, Action& action);
 void add_storage(CLI::App& app, Action& action);
+void add_security(CLI::App& app, Action& action);
 void add_topic(CLI::App& app, Action& action);
 void add_produce(CLI::App& app, Action& action);
 void add_consume(CLI::App& app, Action& action);

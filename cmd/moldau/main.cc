@@ -53,6 +53,7 @@ int main(int argc, char** argv) {
   add_quota(app, action);
   add_user(app, action);
   add_acl(app, action);
+  add_security(app, action);
   add_cluster(app, action);
   add_quorum(app, action);
   add_metrics(app, action);

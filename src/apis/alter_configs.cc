@@ -10,6 +10,7 @@
 
 #include "apis/admin_checks.h"
 #include "apis/append.h"
+#include "apis/broker_services.h"
 #include "apis/config_resources.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
@@ -18,6 +19,7 @@
 #include "config/table.h"
 #include "config/unused_settings.h"
 #include "controller_server/controller_answers.h"
+#include "rt/call.h"
 
 namespace moldau::broker {
 namespace {
@@ -129,6 +131,25 @@ std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
   return std::nullopt;
 }
 
+// A store that cannot be used is refused before the cluster keeps its name.
+template <class Resource>
+rt::Task<std::optional<ConfigRefusal>> check_tls_change(ApiContext* shard,
+                                                        const Resource* resource) {
+  const auto is_tls = [](const auto& config) { return config.name.contains("ssl."); };
+  if (resource->resource_name.empty() || std::ranges::none_of(resource->configs, is_tls)) {
+    co_return std::nullopt;
+  }
+  config::Layers layers = layers_of(*shard, *shard->image());
+  auto altered = altered_values(layers.dynamic_broker, *resource);
+  if (!altered) co_return altered.error();
+  layers.dynamic_broker = std::move(*altered);
+  BrokerServices* node = &shard->broker();
+  const auto usable =
+      co_await rt::call(shard->loop(), node->loop0(), node->try_tls(std::move(layers)));
+  if (usable) co_return std::nullopt;
+  co_return bad_change(usable.error());
+}
+
 // Kafka serves loggers only with the newer request.
 rt::Task<Verdict> judge_logger(ApiContext&, RequestContext, Legacy resource, bool) {
   co_return Verdict{
@@ -161,6 +182,12 @@ rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resour
     co_return co_await judge_logger(shard, std::move(context), std::move(resource), validate_only);
   }
   if (!refusal && type == ConfigType::kBroker) refusal = check_broker_change(shard, resource);
+  // The controller refuses who lacks the right; such a client must not learn which files exist.
+  if (!refusal && type == ConfigType::kBroker &&
+      shard.authorizer().allows(context, Operation::kAlterConfigs, ResourceType::kCluster,
+                                kClusterResource)) {
+    refusal = co_await check_tls_change(&shard, &resource);
+  }
   const bool known = type == ConfigType::kBroker || type == ConfigType::kTopic ||
                      type == ConfigType::kGroup || type == ConfigType::kClientMetrics;
   if (!refusal && !known) {

@@ -26,6 +26,9 @@ enum class HealthKind : std::uint8_t {
   kSettingUnreadable,
   kUnderReplicated,
   kVoterBehind,
+  kCertificateExpired,
+  kCertificateExpiring,
+  kCertificateNotReloaded,
 };
 
 struct HealthKindInfo {
@@ -35,7 +38,7 @@ struct HealthKindInfo {
   std::string_view many;  // follows any other count
 };
 
-inline constexpr std::array<HealthKindInfo, 13> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 16> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -63,6 +66,13 @@ inline constexpr std::array<HealthKindInfo, 13> kHealthKinds = {{
      "partitions are under-replicated"},
     {HealthKind::kVoterBehind, "voter-behind", "voter of the metadata quorum is behind",
      "voters of the metadata quorum are behind"},
+    {HealthKind::kCertificateExpired, "certificate-expired", "listener has an expired certificate",
+     "listeners have expired certificates"},
+    {HealthKind::kCertificateExpiring, "certificate-expiring",
+     "listener has a certificate that expires within 30 days",
+     "listeners have certificates that expire within 30 days"},
+    {HealthKind::kCertificateNotReloaded, "certificate-not-reloaded",
+     "listener cannot use its new stores", "listeners cannot use their new stores"},
 }};
 
 inline constexpr std::size_t kHealthExamplesMax = 3;

@@ -121,7 +121,12 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
       co_return failed_handshake(endpoint,
                                  {.kind = rt::TlsError::Kind::kRejected, .message = tls->failure});
     }
-    co_return std::unexpected(negotiated.error());
+    ClientError error = negotiated.error();
+    if (error.kind == ClientErrorKind::kConnection && channel->connection_->tls() == nullptr &&
+        channel->api_versions_.api_keys.empty()) {
+      error.message += " (a listener with TLS does that to a client without)";
+    }
+    co_return std::unexpected(std::move(error));
   }
   co_return channel;
 }

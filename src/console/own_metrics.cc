@@ -457,6 +457,29 @@ void group_part(MetricsText& text, const broker::GroupLags& groups) {
               static_cast<double>(groups.left_out));
 }
 
+void tls_part(MetricsText& text, const std::vector<broker::TlsState>& states) {
+  if (states.empty()) return;
+  constexpr std::string_view kExpiry = "moldau_tls_certificate_expiry_time_seconds";
+  text.describe(kExpiry, "gauge",
+                "When a listener's own chain ends, and the last certificate that it trusts.");
+  for (const broker::TlsState& of : states) {
+    for (const auto& [store, until] :
+         {std::pair("key", of.valid_until), std::pair("trust", of.trust_valid_until)}) {
+      if (until == base::kNoTimestamp) continue;
+      text.value(kExpiry, {{"listener", of.listener}, {"store", store}},
+                 static_cast<double>(until.value()) / 1000);
+    }
+  }
+  constexpr std::string_view kHandshakes = "moldau_tls_handshakes_total";
+  text.describe(kHandshakes, "counter", "TLS handshakes that Kafka's listeners have served.");
+  for (const broker::TlsState& of : states) {
+    text.value(kHandshakes, {{"listener", of.listener}, {"result", "ok"}},
+               static_cast<double>(of.handshakes));
+    text.value(kHandshakes, {{"listener", of.listener}, {"result", "failed"}},
+               static_cast<double>(of.failed_handshakes));
+  }
+}
+
 void audit_part(MetricsText& text, const broker::AuditSnapshot& audit) {
   text.describe("moldau_audit_entries_total", "counter", "Audit entries that this node has noted.");
   for (const broker::AuditKindSnapshot& of : audit.kinds) {
@@ -490,6 +513,7 @@ void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMe
   held_back_part(text, metrics.topics);
   topic_part(text, metrics.topics);
   group_part(text, metrics.groups);
+  tls_part(text, metrics.node.tls);
   audit_part(text, metrics.node.audit);
 }
 

@@ -5,10 +5,12 @@
 
 #include <openssl/bn.h>
 #include <openssl/pem.h>
+#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include "base/result.h"
 #include "io/internal/key_store.h"
+#include "io/internal/tls_context.h"
 #include "rt/net.h"
 
 namespace moldau::io {
@@ -50,7 +52,8 @@ bool fill_certificate(X509* made, const CertificateOrder& order, EVP_PKEY* key) 
 template <class Write>
 std::string written_as_pem(const Write& write) {
   const internal::OwnedBio bio(BIO_new(BIO_s_mem()));
-  ASSERT(bio != nullptr && write(bio.get()) == 1);
+  const bool written = bio != nullptr && write(bio.get()) == 1;
+  ASSERT(written);
   char* text = nullptr;
   const long size = BIO_ctrl(bio.get(), BIO_CTRL_INFO, 0, static_cast<void*>(&text));
   return {text, static_cast<std::size_t>(size)};
@@ -116,6 +119,20 @@ std::expected<IssuedCertificate, std::string> issue_certificate(const IssuedCert
   }
   return make_certificate(order, std::move(extensions), store->certificates.front().get(),
                           store->keys.front().get());
+}
+
+std::string random_password() {
+  constexpr std::string_view kLetters = "abcdefghijkmnpqrstuvwxyz23456789";
+  std::array<unsigned char, 32> chance{};
+  const int drawn = RAND_bytes(chance.data(), static_cast<int>(chance.size()));
+  ASSERT(drawn == 1);
+  std::string password;
+  for (const unsigned char byte : chance) password += kLetters[byte % kLetters.size()];
+  return password;
+}
+
+std::expected<rt::TlsContextRef, std::string> load_tls_now(const rt::TlsSettings& settings) {
+  return internal::make_tls_context(settings);
 }
 
 }  // namespace moldau::io

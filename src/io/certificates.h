@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "rt/tls.h"
 
 namespace moldau::io {
 
@@ -26,5 +27,11 @@ struct IssuedCertificate {
     const CertificateOrder& order);
 [[nodiscard]] std::expected<IssuedCertificate, std::string> issue_certificate(
     const IssuedCertificate& authority, const CertificateOrder& order);
+
+// 32 letters and digits from the system's source of chance.
+[[nodiscard]] std::string random_password();
+// As rt::Net::load_tls(), for a command that has no loop yet. The stores have their content.
+[[nodiscard]] std::expected<rt::TlsContextRef, std::string> load_tls_now(
+    const rt::TlsSettings& settings);
 
 }  // namespace moldau::io

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "apis/health.h"
+#include "apis/tls_state.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "rt/loop_stats.h"
@@ -102,6 +103,7 @@ struct NodeSnapshot {
   std::vector<ShardSnapshot> shards;
   std::vector<LimitUse> limits;  // of the node and of the cluster
   AuditSnapshot audit;
+  std::vector<TlsState> tls;
 };
 
 struct PartitionSnapshot {

@@ -150,6 +150,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   }
   node.shards = co_await calls;
   node.limits = limits_of(*broker_, node);
+  node.tls = broker_->security().states();
   node.audit = audit_of(broker_->audit_trail().counts());
   co_return node;
 }

@@ -93,6 +93,29 @@ void check_node_health(Broker& broker, Health& health) {
   }
 }
 
+void check_certificates(Broker& broker, Health& health) {
+  const std::int64_t now = broker.loop0().wall_now().value();
+  for (const TlsState& state : broker.security().states()) {
+    const auto check = [&](base::Timestamp until, const std::string& what) {
+      const std::chrono::milliseconds left(until.value() - now);
+      if (until == base::kNoTimestamp || left > kCertificateNotice) return false;
+      const auto days = std::chrono::ceil<std::chrono::days>(left).count();
+      health.add(
+          left.count() < 0 ? HealthKind::kCertificateExpired : HealthKind::kCertificateExpiring,
+          state.listener,
+          left.count() < 0
+              ? what
+              : what + ", in less than " + std::to_string(days + (days == 0 ? 1 : 0)) + " days");
+      return true;
+    };
+    if (!check(state.valid_until, state.subject)) {
+      check(state.trust_valid_until, "all of the trust store");
+    }
+    if (state.reload_failure.empty()) continue;
+    health.add(HealthKind::kCertificateNotReloaded, state.listener, state.reload_failure);
+  }
+}
+
 // Only the quorum's leader knows how far the voters are.
 rt::Task<Health> health_of_voters(Broker* broker) {
   Health health;
@@ -123,6 +146,7 @@ rt::Task<Health> Broker::health() {
   Health health;
   if (!serving()) co_return health;
   check_node_health(*this, health);
+  check_certificates(*this, health);
   health.merge(co_await health_of_voters(this));
   const ImagePtr seen = image();
   std::size_t checked = 0;

@@ -102,6 +102,15 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kSettingUnreadable, Gravity::kWarning,
      "The broker goes on with the value of its file.",
      "set it again with `moldau config set broker`, or remove it with `moldau config unset`"},
+    {broker::HealthKind::kCertificateExpired, Gravity::kDanger,
+     "Clients and other nodes refuse new connections.",
+     "replace the store; the broker takes it without a restart"},
+    {broker::HealthKind::kCertificateExpiring, Gravity::kWarning,
+     "From then on clients and other nodes refuse new connections.",
+     "replace the store; the broker takes it without a restart"},
+    {broker::HealthKind::kCertificateNotReloaded, Gravity::kWarning,
+     "The broker goes on with the old ones, and may not start again.",
+     "mend the store, or put the old one back"},
 };
 
 void health_of_brokers(const CheckFacts& facts, Findings& found) {

@@ -30,12 +30,19 @@ struct PageDeadline : rt::Timer {
 }  // namespace
 
 rt::Task<std::expected<std::string, std::string>> http_get(rt::Loop& loop, rt::Endpoint server,
-                                                           std::string path,
-                                                           base::Duration timeout) {
-  const std::string where = "http://" + server.to_string() + path;
+                                                           std::string path, base::Duration timeout,
+                                                           rt::TlsContextRef tls) {
+  const std::string where = (tls == nullptr ? "http://" : "https://") + server.to_string() + path;
   auto connection = co_await loop.net().connect(server, timeout, {});
   if (!connection) {
     co_return std::unexpected("cannot reach " + where + ": " + connection.error().to_string());
+  }
+  if (tls != nullptr) {
+    auto secured = co_await loop.net().start_tls(std::move(*connection), tls,
+                                                 {.host = server.host, .timeout = timeout}, {});
+    if (!secured)
+      co_return std::unexpected("cannot reach " + where + ": " + secured.error().message);
+    *connection = std::move(*secured);
   }
   const PageDeadline deadline(loop, **connection, timeout);
   // Version 1.0, whose answers end with the connection and never come in chunks.
@@ -52,7 +59,9 @@ rt::Task<std::expected<std::string, std::string>> http_get(rt::Loop& loop, rt::E
   const std::size_t head_end = answer.find("\r\n\r\n");
   const std::string status = answer.substr(0, answer.find("\r\n"));
   if (head_end == std::string::npos || !status.starts_with("HTTP/1.")) {
-    co_return std::unexpected(where + " gave no answer in HTTP; is it the right port?");
+    co_return std::unexpected(
+        where + " gave no answer in HTTP; is it the right port?" +
+        (tls == nullptr && answer.empty() ? " With TLS write https://host:port" : ""));
   }
   if (status.find(" 200") == std::string::npos) {
     co_return std::unexpected(where + " answered " + status.substr(status.find(' ') + 1));

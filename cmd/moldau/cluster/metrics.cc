@@ -29,7 +29,7 @@ struct MetricsOptions {
 std::string number_text(std::string_view name, double value) {
   if (name.ends_with("_total")) name.remove_suffix(std::string_view("_total").size());
   if (name.ends_with("_bytes")) return human_bytes(value);
-  if (name == "process_start_time_seconds") {
+  if (name == "process_start_time_seconds" || name.ends_with("_expiry_time_seconds")) {
     return iso_time(base::Timestamp(static_cast<std::int64_t>(value * 1000)));
   }
   if (name.ends_with("_seconds")) {
@@ -48,8 +48,16 @@ class MetricsRun : public ClientRun {
   rt::Task<int> run(client::Cluster& cluster) override {
     const rt::Endpoint& first = cluster.options().bootstrap.front();
     rt::Endpoint server{.host = first.host, .port = kHttpPort};
+    std::expected<rt::TlsContextRef, std::string> tls;
+    if (options_->http.starts_with("https://")) tls = options_->client.tls();
+    if (!tls) {
+      print_error(tls.error());
+      co_return kExitUsage;
+    }
     if (!options_->http.empty()) {
-      const auto named = config::parse_host_port(options_->http);
+      const std::size_t scheme = options_->http.find("://");
+      const auto named = config::parse_host_port(
+          options_->http.substr(scheme == std::string::npos ? 0 : scheme + 3));
       if (!named) {
         print_error("--http " + options_->http + ": write host:port, for example localhost:9644");
         co_return kExitUsage;
@@ -57,7 +65,7 @@ class MetricsRun : public ClientRun {
       server = {.host = named->host, .port = named->port};
     }
     const auto page = co_await http_get(cluster.loop(), server, "/metrics",
-                                        cluster.options().channel.connect_timeout);
+                                        cluster.options().channel.connect_timeout, *tls);
     if (!page) {
       print_error(page.error() + " (the node's moldau.http.listener; --http names another)");
       co_return kExitFailed;
@@ -158,7 +166,8 @@ void add_metrics(CLI::App& app, Action& action) {
   command->add_option("word", options->words, "Only metrics that have all these words");
   command
       ->add_option("--http", options->http,
-                   "The node's moldau.http.listener (default: port 9644 of the first broker)")
+                   "The node's moldau.http.listener, after https:// if it has TLS (default: port "
+                   "9644 of the first broker)")
       ->type_name("HOST:PORT");
   command->add_flag("--all,-a", options->everything, "Those that are 0 too");
   command->callback([options, &action] {

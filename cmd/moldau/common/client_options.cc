@@ -76,6 +76,7 @@ void ClientOptions::add_to(CLI::App& command, bool with_json) {
           ->capture_default_str()
           ->check(above_zero());
   add_profile_to(command, where, timeout);
+  add_security_to(command);
   if (with_json) command.add_flag("--json", json, "Answer in JSON");
 }
 
@@ -89,6 +90,7 @@ std::expected<client::ClusterOptions, std::string> ClientOptions::cluster_option
   options.channel.client_id = "moldau-cli";
   options.channel.request_timeout = timeout;
   options.channel.connect_timeout = std::min<base::Duration>(timeout, std::chrono::seconds(10));
+  options.channel.security = TRY(channel_security(security_settings_, security_flags_));
   options.call_timeout = timeout;
   options.patience = std::min<base::Duration>(timeout, kPatience);
   return options;

@@ -13,6 +13,7 @@
 
 #include "client/cluster.h"
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/common/client_security.h"
 #include "config/properties.h"
 #include "io/runtime.h"
 #include "rt/stop.h"
@@ -31,13 +32,20 @@ struct ClientOptions {
   // For commands that show what changes.
   void add_watch_to(CLI::App& command);
   [[nodiscard]] std::expected<client::ClusterOptions, std::string> cluster_options() const;
+  // For a server other than the brokers, with the same trust and certificate.
+  [[nodiscard]] std::expected<rt::TlsContextRef, std::string> tls() const {
+    return client_tls(security_settings_, security_flags_);
+  }
 
  private:
+  void add_security_to(CLI::App& command);
   void add_profile_to(CLI::App& command, const CLI::Option* where, const CLI::Option* timeout);
   void use_settings(const std::string& source, const config::Properties& settings,
                     bool with_bootstrap, bool with_timeout);
 
   std::string profile_;
+  config::Properties security_settings_;
+  SecurityFlags security_flags_;
   bool settled_ = false;  // the command line has said where the cluster is
 };
 

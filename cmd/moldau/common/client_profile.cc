@@ -43,6 +43,27 @@ void ClientOptions::add_profile_to(CLI::App& command, const CLI::Option* where,
   });
 }
 
+// No flag takes a secret: other users of the machine could read it.
+void ClientOptions::add_security_to(CLI::App& command) {
+  const auto add = [&command](const char* name, std::string& into, const char* type,
+                              const char* help) {
+    return command.add_option(name, into, help)->type_name(type)->group("Security");
+  };
+  SecurityFlags& flags = security_flags_;
+  command.add_flag("--tls", flags.tls, "Use TLS, and trust the system's authorities")
+      ->group("Security");
+  add("--tls-ca", flags.authority, "FILE", "Use TLS, and trust these certificates");
+  CLI::Option* certificate = add("--tls-cert", flags.certificate, "FILE",
+                                 "Use TLS, and show this certificate (MOLDAU_STORE_PASSWORD)");
+  add("--tls-key", flags.key, "FILE", "Its key, if that is in another file")->needs(certificate);
+  CLI::Option* user = add("--sasl-user", flags.user, "NAME", "Log in as this user");
+  add("--sasl-password-file", flags.password_file, "FILE", "Its password (or MOLDAU_PASSWORD)")
+      ->needs(user);
+  add("--sasl-mechanism", flags.mechanism, "NAME", "SCRAM-SHA-512 (default), SCRAM-SHA-256, PLAIN");
+  add("--sasl-token-file", flags.token_file, "FILE", "Log in with this OAUTHBEARER token")
+      ->excludes(user);
+}
+
 void ClientOptions::use_settings(const std::string& source, const config::Properties& settings,
                                  bool with_bootstrap, bool with_timeout) {
   const auto refuse = [&](const std::string& why) { throw CLI::ValidationError(source, why); };
@@ -52,10 +73,8 @@ void ClientOptions::use_settings(const std::string& source, const config::Proper
     if (!value) return std::nullopt;
     return std::string(config::trim(*value));
   };
-  if (const auto protocol = value_of("security.protocol");
-      protocol && CLI::detail::to_lower(*protocol) != "plaintext") {
-    refuse("security.protocol=" + *protocol + ": these commands speak PLAINTEXT only so far");
-  }
+  // A file that names no brokers comes before the profile that does.
+  if (!security_settings_.contains("security.protocol")) security_settings_ = settings;
   if (with_bootstrap) {
     const auto servers = value_of("bootstrap.servers");
     if (!servers) refuse("it has no bootstrap.servers");

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <unistd.h>
 
@@ -11,7 +12,9 @@
 
 #include "client/cluster.h"
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/common/client_security.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/profiles.h"
 #include "cmd/moldau/node/child_process.h"
 #include "io/runtime.h"
 #include "rt/scope.h"
@@ -49,6 +52,14 @@ class Launcher {
         nodes_(std::move(nodes)),
         start_options_(std::move(start_options)),
         processes_(nodes_.size()) {}
+
+  // The launcher asks the nodes of a secured cluster as its admin.
+  std::expected<void, std::string> use_profile(const std::string& path) {
+    config::Properties settings = TRY(read_client_properties(path));
+    security_ = TRY(channel_security(std::move(settings)));
+    profile_ = path;
+    return {};
+  }
 
   rt::Task<int> run() {
     if (!start_missing()) co_return kExitFailed;
@@ -99,7 +110,10 @@ class Launcher {
 
   // Returns the cluster id if the node's metadata lists every broker that runs.
   rt::Task<std::optional<std::string>> probe(rt::Endpoint address) {
-    client::Cluster cluster(*loop_, {.bootstrap = {std::move(address)}});
+    client::ClusterOptions options;
+    options.bootstrap = {std::move(address)};
+    options.channel.security = security_;
+    client::Cluster cluster(*loop_, std::move(options));
     const auto metadata = co_await cluster.refresh(std::nullopt, loop_->now() + kProbeTimeout);
     co_await cluster.close();
     if (!metadata || metadata->brokers.size() < running()) co_return std::nullopt;
@@ -121,10 +135,14 @@ class Launcher {
     }
     if (token.stop_requested()) co_return;
     ready_ = true;
+    // MOLDAU_BOOTSTRAP would win over the profile.
+    const std::string variable =
+        profile_.empty() ? "export MOLDAU_BOOTSTRAP=" + addresses
+                         : "unset MOLDAU_BOOTSTRAP; export MOLDAU_PROFILE='" + profile_ + "'";
     std::cout << fmt::format(
                      "\nCluster {0} is ready. Ctrl-C stops all nodes. In another terminal:\n\n"
-                     "  export MOLDAU_BOOTSTRAP={1}\n  {2}\n\n",
-                     cluster_id, addresses, shell_command({"cluster"}))
+                     "  {1}\n  {2}\n\n",
+                     cluster_id, variable, shell_command({"cluster"}))
               << std::flush;
   }
 
@@ -191,13 +209,27 @@ class Launcher {
   std::vector<LocalNode> nodes_;
   std::vector<std::string> start_options_;
   std::vector<ChildProcess> processes_;  // parallel to nodes_
+  client::ChannelSecurity security_;
+  std::string profile_;  // empty for an open cluster
   bool ready_ = false;
 };
 
 rt::Task<int> launch(rt::Loop* loop, LocalClusterOptions options) {
   auto nodes = co_await prepare_local_nodes(loop, options);
   if (!nodes) co_return nodes.error();
+  const bool secured = nodes->front().config.network.advertised_broker_listeners.front().protocol !=
+                       config::SecurityProtocol::kPlaintext;
   Launcher launcher(loop, std::move(*nodes), options.start_options);
+  if (secured) {
+    std::error_code ignored;
+    const auto path =
+        std::filesystem::absolute(options.security_folder() + "/admin.properties", ignored);
+    if (const auto usable = launcher.use_profile(path.string()); !usable) {
+      print_error("this cluster is secured, and its client's settings are needed: " +
+                  usable.error());
+      co_return kExitFailed;
+    }
+  }
   co_return co_await launcher.run();
 }
 

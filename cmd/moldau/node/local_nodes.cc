@@ -15,6 +15,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/node/child_process.h"
 #include "cmd/moldau/node/node_options.h"
+#include "cmd/moldau/node/security_files.h"
 #include "rt/disk.h"
 #include "rt/net.h"
 #include "rt/sleep.h"
@@ -36,6 +37,7 @@ using OrExitCode = std::expected<T, int>;
 struct LocalPorts {
   Ports clients;
   Ports controllers;
+  Ports brokers;  // of a secured cluster
   Ports http;
 };
 
@@ -88,13 +90,18 @@ rt::Task<OrExitCode<LocalPorts>> pick_ports(rt::Loop* loop, const LocalClusterOp
   ports.clients =
       CO_TRY(co_await free_ports(loop, options->first_port.value_or(kFirstClientPort), count));
   ports.controllers = CO_TRY(co_await free_ports(loop, ports.clients.back() + 1, count));
-  const int next = ports.controllers.back() + 1;
+  int next = ports.controllers.back() + 1;
+  if (options->secure) {
+    ports.brokers = CO_TRY(co_await free_ports(loop, next, count));
+    next = ports.brokers.back() + 1;
+  }
   const int first_http = options->first_port ? next : std::max<int>(next, kFirstHttpPort);
   ports.http = CO_TRY(co_await free_ports(loop, first_http, count));
   co_return ports;
 }
 
-std::string local_properties(const LocalClusterOptions& options, const LocalPorts& ports, int id) {
+std::string local_properties(const LocalClusterOptions& options, const LocalPorts& ports, int id,
+                             const SecurityFolder& security) {
   std::string quorum;
   for (const std::uint16_t port : ports.controllers) {
     quorum += fmt::format("{}{}:{}", quorum.empty() ? "" : ",", kLoopback, port);
@@ -118,16 +125,44 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   properties.set("offsets.topic.replication.factor", replicas);
   properties.set("min.insync.replicas",
                  std::to_string(std::min(options.nodes, kLocalInSyncReplicas)));
+  if (options.secure) {
+    properties.set(
+        "listeners",
+        fmt::format("CLIENTS://{0}:{1},INTERNAL://{0}:{2},CONTROLLER://{0}:{3}", kLoopback,
+                    ports.clients[index], ports.brokers[index], ports.controllers[index]));
+    add_security_settings(properties, security, id);
+  }
   return properties.to_text("Written once by `moldau start --cluster`, and read at every start.");
+}
+
+OrExitCode<SecurityFolder> write_local_security(const LocalClusterOptions& options,
+                                                const LocalPorts& ports) {
+  if (!options.secure) return SecurityFolder();
+  SecurityOrder order;
+  order.folder = options.security_folder();
+  for (const std::uint16_t port : ports.clients) {
+    order.hosts.push_back({kLoopback, "localhost"});
+    order.bootstrap += fmt::format("{}{}:{}", order.bootstrap.empty() ? "" : ",", kLoopback, port);
+  }
+  // An attempt that failed may have left one with other ports.
+  std::error_code ignored;
+  std::filesystem::remove(order.folder + "/admin.properties", ignored);
+  auto written = write_security_folder(order);
+  if (!written) return give_up(kExitFailed, written.error());
+  return std::move(*written);
 }
 
 rt::Task<OrExitCode<void>> write_local_nodes(rt::Loop* loop, const LocalClusterOptions* options) {
   const LocalPorts ports = CO_TRY(co_await pick_ports(loop, options));
+  const SecurityFolder security = CO_TRY(write_local_security(*options, ports));
   for (int id = 1; id <= options->nodes; ++id) {
     const std::string folder = node_folder(*options, id);
-    const std::string text = local_properties(*options, ports, id);
+    const std::string text = local_properties(*options, ports, id, security);
     auto written = co_await loop->disk().make_directories(folder);
-    if (written) {
+    if (written && options->secure) {
+      const auto kept = write_private_file(folder + "/server.properties", text);
+      if (!kept) co_return give_up(kExitFailed, kept.error());
+    } else if (written) {
       written =
           co_await rt::write_file_atomically(loop->disk(), folder + "/server.properties",
                                              base::SharedBytes::copy_of(base::as_bytes(text)));
@@ -299,6 +334,11 @@ rt::Task<std::expected<std::vector<LocalNode>, int>> prepare_local_nodes(
     static_cast<void>(co_await loop->disk().remove_tree(node_folder(options, id)));
   }
   const std::vector<LocalNode> nodes = CO_TRY(std::move(loaded));
+  if (options.secure && !nodes.front().config.access.acls) {
+    co_return give_up(kExitUsage, options.folder +
+                                      " holds an open cluster, and --secure makes a new one; name "
+                                      "another folder with --data-dir, or see docs/security.md");
+  }
   for (const LocalNode& node : nodes) CO_TRY(co_await check_ports(loop, &node));
   CO_TRY(co_await format_local_nodes(loop, &nodes, options.cluster_id));
   co_return nodes;

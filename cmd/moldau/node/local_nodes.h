@@ -28,6 +28,9 @@ struct LocalClusterOptions {
   std::optional<std::uint16_t> first_port;  // for a new cluster
   std::vector<std::string> overrides;       // "key=value", for every node
   std::vector<std::string> start_options;   // further arguments of every `moldau start`
+  bool secure = false;                      // for a new cluster
+
+  [[nodiscard]] std::string security_folder() const { return folder + "/security"; }
 };
 
 struct LocalNode {

@@ -50,6 +50,7 @@ struct StartOptions {
   std::string disk = "auto";
   std::string log_level = "info";
   int cluster_nodes = 0;
+  bool secure = false;
   std::optional<std::uint16_t> first_port;
 };
 
@@ -208,7 +209,8 @@ int start_cluster(const StartOptions& options) {
                             .cluster_id = options.cluster_id.value_or(""),
                             .first_port = options.first_port,
                             .overrides = options.node.overrides,
-                            .start_options = std::move(passed_on)});
+                            .start_options = std::move(passed_on),
+                            .secure = options.secure});
 }
 
 int start(const StartOptions& options) {
@@ -273,6 +275,10 @@ void add_start(CLI::App& app, Action& action) {
       ->add_option("--port", options->first_port,
                    "A new --cluster takes free ports from this one up (default: 9092)")
       ->check(CLI::Range(1, 65535))
+      ->needs(cluster);
+  command
+      ->add_flag("--secure", options->secure,
+                 "A new --cluster gets TLS, logins, ACLs and a user admin")
       ->needs(cluster);
   command->add_flag("--strict", options->node.strict,
                     "Do not start when a key is unknown or has no effect");

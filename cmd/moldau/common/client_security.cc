@@ -1,0 +1,151 @@
+#include "cmd/moldau/common/client_security.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <utility>
+
+#include "base/result.h"
+#include "base/text_file.h"
+#include "client/login.h"
+#include "client/tls_keys.h"
+#include "config/value.h"
+#include "io/certificates.h"
+#include "security/jaas.h"
+#include "security/sasl_login.h"
+
+namespace moldau::cmd {
+namespace {
+
+std::expected<std::string, std::string> read_credential_file(const std::string& path,
+                                                             const std::string& name) {
+  std::error_code ignored;
+  std::ifstream file(path, std::ios::binary);
+  if (!file || std::filesystem::is_directory(path, ignored)) {
+    return std::unexpected("cannot read " + name + ": no such file, or it may not be read");
+  }
+  std::string bytes;
+  for (char c = 0; file.get(c);) {
+    if (bytes.size() == rt::kTlsStoreBytesMax) return std::unexpected(name + " is too large");
+    bytes += c;
+  }
+  return bytes;
+}
+
+// Its first line.
+std::expected<std::string, std::string> read_secret_line(const std::string& flag,
+                                                         const std::string& path) {
+  const std::string name = flag + " " + path;
+  const auto text = base::decode_text_file(TRY(read_credential_file(path, name)));
+  if (!text) return std::unexpected(name + " " + text.error());
+  std::string line = text->substr(0, text->find_first_of("\r\n"));
+  if (line.empty()) return std::unexpected(name + " begins with an empty line");
+  return line;
+}
+
+std::string setting_in_capitals(const config::Properties& settings, std::string_view key) {
+  std::string text(config::trim(settings.get(key).value_or("")));
+  for (char& c : text) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  return text;
+}
+
+// The file that a flag names, else the one that librdkafka's key names.
+void prefer_store(std::optional<rt::TlsStore>& store, const config::Properties& settings,
+                  std::string_view key, std::pair<std::string_view, std::string_view> flag) {
+  const bool by_flag = !flag.second.empty();
+  const std::string_view path =
+      by_flag ? flag.second : config::trim(settings.get(key).value_or(""));
+  if (path.empty()) return;
+  store = {.setting = std::string(by_flag ? flag.first : key),
+           .path = std::string(path),
+           .content = {},
+           .password = {}};
+  const char* password = std::getenv("MOLDAU_STORE_PASSWORD");
+  if (by_flag && password != nullptr) store->password = password;
+}
+
+std::expected<void, std::string> apply_login_flags(config::Properties& settings,
+                                                   const SecurityFlags& flags) {
+  if (!flags.token_file.empty()) {
+    settings.erase("sasl.jaas.config");
+    settings.set("sasl.mechanism", "OAUTHBEARER");
+    settings.set("sasl.oauthbearer.token",
+                 TRY(read_secret_line("--sasl-token-file", flags.token_file)));
+  }
+  if (!flags.user.empty()) {
+    const char* from_environment = std::getenv("MOLDAU_PASSWORD");
+    if (flags.password_file.empty() && from_environment == nullptr) {
+      return std::unexpected("--sasl-user needs --sasl-password-file, or MOLDAU_PASSWORD");
+    }
+    std::string password = from_environment == nullptr ? "" : from_environment;
+    if (!flags.password_file.empty()) {
+      password = TRY(read_secret_line("--sasl-password-file", flags.password_file));
+    }
+    settings.erase("sasl.jaas.config");
+    settings.set("sasl.username", flags.user);
+    settings.set("sasl.password", password);
+    // Not a profile's PLAIN: that would send the password itself without being asked to.
+    settings.set("sasl.mechanism", "SCRAM-SHA-512");
+  }
+  if (!flags.mechanism.empty()) settings.set("sasl.mechanism", flags.mechanism);
+  return {};
+}
+
+}  // namespace
+
+std::expected<rt::TlsContextRef, std::string> client_tls(config::Properties settings,
+                                                         const SecurityFlags& flags) {
+  constexpr std::string_view kHostCheck = "ssl.endpoint.identification.algorithm";
+  if (setting_in_capitals(settings, kHostCheck) == "NONE") settings.set(kHostCheck, "");
+  const auto lookup = [&settings](std::string_view key) -> std::optional<client::TlsKey> {
+    const auto value = settings.get(key);
+    if (!value) return std::nullopt;
+    return client::TlsKey{.name = std::string(key), .value = std::string(*value)};
+  };
+  rt::TlsSettings tls = TRY(client::tls_settings_of(lookup, rt::TlsRole::kClient));
+  if (!flags.certificate.empty()) {
+    tls.key.reset();
+    settings.erase("ssl.key.location");
+  }
+  prefer_store(tls.trust, settings, "ssl.ca.location", {"--tls-ca", flags.authority});
+  prefer_store(tls.identity, settings, "ssl.certificate.location",
+               {"--tls-cert", flags.certificate});
+  prefer_store(tls.key, settings, "ssl.key.location", {"--tls-key", flags.key});
+  for (std::optional<rt::TlsStore>* slot : {&tls.trust, &tls.identity, &tls.key}) {
+    std::optional<rt::TlsStore>& store = *slot;
+    if (!store || store->content) continue;
+    store->content = TRY(read_credential_file(store->path, store->name()));
+  }
+  return io::load_tls_now(tls);
+}
+
+std::expected<client::ChannelSecurity, std::string> channel_security(config::Properties settings,
+                                                                     const SecurityFlags& flags) {
+  const std::string protocol = setting_in_capitals(settings, "security.protocol");
+  const bool known = protocol.empty() || protocol == "PLAINTEXT" || protocol == "SSL" ||
+                     protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL";
+  if (!known) {
+    return std::unexpected("security.protocol=" + protocol +
+                           " is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
+  }
+  client::ChannelSecurity secured;
+  if (protocol.ends_with("SSL") || flags.tls || !flags.authority.empty() ||
+      !flags.certificate.empty()) {
+    secured.tls = TRY(client_tls(settings, flags));
+  }
+  if (protocol.starts_with("SASL") || !flags.user.empty() || !flags.token_file.empty() ||
+      !flags.mechanism.empty()) {
+    TRY(apply_login_flags(settings, flags));
+    const auto lookup = [&settings](std::string_view key) -> std::optional<std::string> {
+      const auto value = settings.get(key);
+      if (!value) return std::nullopt;
+      return std::string(key == "sasl.password" ? *value : config::trim(*value));
+    };
+    secured.sasl = std::make_shared<client::Login>(TRY(security::sasl_login_of(lookup)));
+  }
+  return secured;
+}
+
+}  // namespace moldau::cmd

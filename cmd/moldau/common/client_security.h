@@ -1,0 +1,31 @@
+// TLS and the login of a command, from the settings of a Java client or of librdkafka.
+#pragma once
+
+#include <expected>
+#include <string>
+
+#include "client/channel.h"
+#include "config/properties.h"
+
+namespace moldau::cmd {
+
+// What the command line says. It wins over a profile.
+struct SecurityFlags {
+  bool tls = false;
+  std::string authority;
+  std::string certificate;
+  std::string key;
+  std::string mechanism;
+  std::string user;
+  std::string password_file;  // else MOLDAU_PASSWORD
+  std::string token_file;
+};
+
+// Reads the files that are named. The error is a sentence without a secret.
+[[nodiscard]] std::expected<client::ChannelSecurity, std::string> channel_security(
+    config::Properties settings, const SecurityFlags& flags = {});
+// The TLS of these settings, whatever their security.protocol says.
+[[nodiscard]] std::expected<rt::TlsContextRef, std::string> client_tls(config::Properties settings,
+                                                                       const SecurityFlags& flags);
+
+}  // namespace moldau::cmd
