@@ -131,6 +131,9 @@ rt::Task<> AuditCollector::collect(Source source) {
   options.client_id = kAuditTopic;
   options.request_timeout = broker_->config().network.request_timeout;
   options.connect_timeout = broker_->config().network.connection_setup_timeout;
+  const PeerSecurity& security = broker_->peer_security();
+  options.security =
+      source.listener == ListenerKind::kBroker ? security.to_brokers : security.to_controllers;
   ControllerChannel channel(
       *loop_, [this, source] { return address_of(source); }, std::move(options));
   base::Offset stored(0);

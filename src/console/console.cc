@@ -16,6 +16,7 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kAcceptRetryDelay = 100ms;
 constexpr std::string_view kPlain = "text/plain; charset=utf-8";
+constexpr std::string_view kNoSniffing = "\r\nX-Content-Type-Options: nosniff";
 constexpr std::string_view kMetrics = "text/plain; version=0.0.4; charset=utf-8";
 
 // Closes the connection when the time is over, or when the token stops the wait: whoever waits for
@@ -23,6 +24,29 @@ constexpr std::string_view kMetrics = "text/plain; version=0.0.4; charset=utf-8"
 rt::Task<> close_late(rt::TimedEvent& done, rt::Connection& connection, rt::StopToken token) {
   co_await done.wait(token);
   if (!done.happened()) connection.close();
+}
+
+broker::HttpCaller caller_of(const HttpRequest& request, rt::Connection& connection,
+                             const rt::Listener& listener) {
+  const rt::TlsPeer* tls = connection.tls();
+  return {.peer = connection.peer(),
+          .listener_host = listener.local().host,
+          .tls = tls != nullptr,
+          .certificate_name = tls == nullptr ? "" : tls->principal,
+          .route = request.method + " " + std::string(target_path(request.target)),
+          .authorization = request.authorization,
+          .host = request.host,
+          .origin = request.origin};
+}
+
+// Without TLS a browser must not ask its user for a password.
+std::string refusal_response(const broker::HttpRefusal& refusal, bool tls) {
+  std::string challenges;
+  if (refusal.status == 401) {
+    if (tls) challenges = "\r\nWWW-Authenticate: Basic realm=\"Moldau\", charset=\"UTF-8\"";
+    challenges += "\r\nWWW-Authenticate: Bearer realm=\"Moldau\"";
+  }
+  return http_response(refusal.status, kPlain, refusal.text + "\n", challenges);
 }
 
 }  // namespace
@@ -124,22 +148,31 @@ rt::Task<> Console::exchange(rt::Connection& connection) {
   } else if (request.method != "GET" && request.method != "HEAD") {
     response = http_response(405, kPlain, "Only GET and HEAD are served here.\n");
   } else {
-    response = co_await respond(std::move(request.target));
+    response = co_await respond(request.target, caller_of(request, connection, *listener_));
   }
   if (request.method == "HEAD") response.resize(response.find("\r\n\r\n") + 4);
   // A peer that has gone does not want the answer.
   static_cast<void>(co_await connection.send(base::as_bytes(response)));
 }
 
-rt::Task<std::string> Console::respond(std::string target) {
+rt::Task<std::string> Console::respond(std::string target, broker::HttpCaller caller) {
   const std::string_view path = target_path(target);
   if (path == "/healthz") co_return http_response(200, kPlain, "ok\n");
   if (path == "/readyz") co_return co_await readiness();
+  const bool tls = caller.tls;
+  if (path == "/v1/whoami") {
+    const auto admitted = co_await admin_->admit(std::move(caller), broker::HttpRoute::kData, {});
+    co_return admitted ? http_response(200, kPlain, admitted->to_string() + "\n", kNoSniffing)
+                       : refusal_response(admitted.error(), tls);
+  }
   if (path == "/metrics") {
+    const auto admitted = co_await admin_->admit(std::move(caller), broker::HttpRoute::kMetrics,
+                                                 std::vector<broker::HttpRight>(1));
+    if (!admitted) co_return refusal_response(admitted.error(), tls);
     co_return co_await metrics(
         std::string(query_value(target, "names").value_or(options_.metric_names)));
   }
-  co_return http_response(404, kPlain, "Here are /metrics, /healthz and /readyz.\n");
+  co_return http_response(404, kPlain, "Here are /metrics, /healthz, /readyz and /v1/whoami.\n");
 }
 
 rt::Task<std::string> Console::metrics(std::string names) {

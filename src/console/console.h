@@ -1,6 +1,7 @@
 // Console is the node's HTTP side: /metrics in Prometheus' text form (with ?names=kafka under the
 // names that dashboards for Kafka know), /healthz (the process
-// answers), /readyz (clients are served; if not, what the node is at). It is there before the node
+// answers), /readyz (clients are served; if not, what the node is at), /v1/whoami. Admin::admit()
+// decides who may use other routes than the health checks. It is there before the node
 // and ends before it, and knows it only through node/admin.h. A request is small: one over
 // kRequestBytesMax is refused, one that takes longer than kRequestTimeMax is cut off, and at most
 // kConnectionsMax connections are open: a new one ends the oldest that has sent no request.
@@ -53,7 +54,7 @@ class Console {
   rt::Task<> serve(rt::ConnectionPtr connection);
   rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection);
   rt::Task<> exchange(rt::Connection& connection);
-  rt::Task<std::string> respond(std::string target);
+  rt::Task<std::string> respond(std::string target, broker::HttpCaller caller);
   rt::Task<std::string> metrics(std::string names);
   rt::Task<std::string> readiness();
 

@@ -89,6 +89,25 @@ TEST_F(ConsoleTest, SaysWhatAStartIsAt) {
       "the log\n"));
 }
 
+TEST_F(ConsoleTest, AsksTheNodeWhoMayUseAllButTheHealthChecks) {
+  admin_.admission = broker::Principal{.name = "alice"};
+  EXPECT_TRUE(ask("GET /v1/whoami?a=b HTTP/1.1\r\nauthorization: Bearer t\r\nHost: h\r\n\r\n")
+                  .ends_with("\r\n\r\nUser:alice\n"));
+  EXPECT_EQ(admin_.asked.authorization, "Bearer t");
+  EXPECT_EQ(admin_.asked.host, "h");
+  EXPECT_EQ(admin_.asked.route, "GET /v1/whoami");
+  EXPECT_EQ(admin_.asked.peer.host, client_.address());
+  admin_.admission = std::unexpected(broker::HttpRefusal{.status = 401, .text = "Log in."});
+  for (const std::string target : {"/v1/whoami", "/metrics"}) {
+    const std::string page = get(target);
+    EXPECT_TRUE(page.starts_with("HTTP/1.1 401 ") && page.ends_with("\r\n\r\nLog in.\n")) << page;
+    EXPECT_TRUE(page.contains("WWW-Authenticate: Bearer") && !page.contains("Basic")) << page;
+  }
+  admin_.is_ready = true;
+  EXPECT_TRUE(get("/healthz").starts_with("HTTP/1.1 200 "));
+  EXPECT_TRUE(get("/readyz").starts_with("HTTP/1.1 200 "));
+}
+
 TEST_F(ConsoleTest, ListsWhatIsNotServedAndStaysReady) {
   admin_.is_ready = true;
   for (const char* name : {"t-0", "t-1", "t-2", "t-3"}) {

@@ -11,11 +11,18 @@ class FakeAdmin final : public broker::Admin {
   rt::Task<broker::TopicsSnapshot> topics() override { co_return seen; }
   rt::Task<broker::GroupLags> group_lags() override { co_return groups; }
   rt::Task<broker::Health> health() override { co_return findings; }
+  rt::Task<broker::HttpAdmission> admit(broker::HttpCaller caller, broker::HttpRoute,
+                                        std::vector<broker::HttpRight>) override {
+    asked = std::move(caller);
+    co_return admission;
+  }
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] std::string_view stage() const override { return "recovering its logs"; }
   [[nodiscard]] std::string_view api_name(std::int16_t) const override { return "Produce"; }
 
   bool is_ready = false;
+  broker::HttpCaller asked;
+  broker::HttpAdmission admission;
   broker::NodeSnapshot node;
   broker::TopicsSnapshot seen;
   broker::GroupLags groups;

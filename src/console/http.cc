@@ -36,16 +36,19 @@ HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   if (!parser.is_header_done()) return HttpParse::kNeedMore;
   into.method = parser.get().method_string();
   into.target = parser.get().target();
+  into.authorization = parser.get()[http::field::authorization];
+  into.host = parser.get()[http::field::host];
+  into.origin = parser.get()[http::field::origin];
   return HttpParse::kDone;
 }
 
-std::string http_response(int status, std::string_view content_type, std::string_view body) {
+std::string http_response(int status, std::string_view content_type, std::string_view body, std::string_view headers) {
   const auto reason = boost::beast::http::obsolete_reason(
       boost::beast::http::int_to_status(static_cast<unsigned>(status)));
   std::string response = "HTTP/1.1 " + std::to_string(status) + " " + std::string(reason) +
                          "\r\nContent-Type: " + std::string(content_type) +
                          "\r\nContent-Length: " + std::to_string(body.size()) +
-                         (status == 405 ? "\r\nAllow: GET, HEAD" : "") +
+                         (status == 405 ? "\r\nAllow: GET, HEAD" : "") + std::string(headers) +
                          "\r\nConnection: close\r\n\r\n";
   response += body;
   return response;

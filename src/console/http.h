@@ -11,6 +11,10 @@ namespace moldau::console {
 struct HttpRequest {
   std::string method;
   std::string target;
+  // Headers; empty when they are missing.
+  std::string authorization;
+  std::string host;
+  std::string origin;
 };
 
 // "/metrics" of "http://host/metrics?names=kafka".
@@ -24,7 +28,8 @@ enum class HttpParse { kNeedMore, kBad, kDone };
 // Parses the head of a request from all bytes so far.
 [[nodiscard]] HttpParse parse_request(std::string_view bytes, HttpRequest& into);
 
+// Each of `headers` begins with its line break.
 [[nodiscard]] std::string http_response(int status, std::string_view content_type,
-                                        std::string_view body);
+                                        std::string_view body, std::string_view headers = {});
 
 }  // namespace moldau::console

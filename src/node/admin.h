@@ -14,6 +14,7 @@
 #include "apis/tls_state.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/http_caller.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
 #include "server/request_stats.h"
@@ -169,6 +170,9 @@ class Admin {
   [[nodiscard]] virtual rt::Task<GroupLags> group_lags() = 0;
   // What is not served, or is at risk.
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
+  // Logs the caller in and asks the ACLs: each route but the health checks begins with this.
+  [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
+                                                      std::vector<HttpRight> rights) = 0;
   // Clients are served; a node without a broker takes part in its quorum.
   [[nodiscard]] virtual bool ready() const = 0;
   // What the node is at until then: "opening the data directories".

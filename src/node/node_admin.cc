@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "apis/audit_trail.h"
+#include "node/http_access.h"
 #include "node/read_topics.h"
 #include "rt/call_all.h"
 #include "wire/registry.h"
@@ -156,6 +157,11 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
 }
 
 rt::Task<TopicsSnapshot> NodeAdmin::topics() { co_return co_await read_topics(*broker_); }
+
+rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
+                                         std::vector<HttpRight> rights) {
+  co_return co_await admit_http(broker_, std::move(caller), route, std::move(rights));
+}
 
 rt::Task<GroupLags> NodeAdmin::group_lags() { co_return co_await group_lag_.read(); }
 

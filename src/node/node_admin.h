@@ -17,6 +17,8 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] rt::Task<Health> health() override { co_return co_await broker_->health(); }
   [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
+  [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
+                                              std::vector<HttpRight> rights) override;
   [[nodiscard]] std::string_view api_name(std::int16_t key) const override;
 
  private:

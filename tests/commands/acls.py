@@ -72,7 +72,7 @@ def acls_leave_an_audit_trail(commands):
     node, client = guarded(commands, "audit", f"moldau.audit.file={file}")
     client.run("acl", "deny", "*", "all", "group:a\"\n\x1b[2J")
     client.run("acl", "allow", "alice", "all", "topic:secret")
-    client.run("topic", "create", "secret", status=1)
+    client.run("topic", "describe", "secret", status=1)
     client.run("produce", "__moldau_audit", text=b"{}\n", status=1)
     until = time.monotonic() + WAIT_SECONDS_MAX
     while b'"denial"' not in (kept := client.run("consume", "__moldau_audit", *ALL).stdout):

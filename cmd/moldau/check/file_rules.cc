@@ -30,9 +30,7 @@ Finding finding_of(const config::Problem& problem) {
           .rule = "no-effect",
           .what = problem.message,
           .why = "Apache Kafka acts on it, Moldau does not.",
-          .fix = problem.key == "authorizer.class.name"
-                     ? "let only trusted networks reach the node"
-                     : "remove the line if only Moldau reads this file"};
+          .fix = "remove the line if only Moldau reads this file"};
 }
 
 // Two names of one thing, like log.retention.hours beside log.retention.ms.
@@ -68,6 +66,25 @@ bool is_alone(const config::BrokerConfig& node) {
   });
 }
 
+// Of a file only: a running broker of Apache Kafka hides super.users.
+void nodes_without_rights(const config::BrokerConfig& node, const std::string& name,
+                          Findings& found) {
+  const std::vector<std::string>& users = node.access.super_users;
+  if (!node.access.acls || (is_alone(node) && node.access.open_without_acls)) return;
+  const bool anonymous = node.network.controller_protocol == config::SecurityProtocol::kPlaintext;
+  if (anonymous ? std::ranges::count(users, "User:ANONYMOUS") > 0 : !users.empty()) return;
+  found.push_back(
+      {.gravity = Gravity::kDanger,
+       .rule = "nodes-not-super-users",
+       .where = name,
+       .what = anonymous ? "the nodes are User:ANONYMOUS, which is not in super.users"
+                         : "super.users does not name the nodes",
+       .why = "Until a node has read the ACLs it serves only super users, so the nodes cannot "
+              "form a quorum or register.",
+       .fix = "let the nodes log in on the controller listener, and put their principal into "
+              "super.users"});
+}
+
 }  // namespace
 
 Findings check_file(const config::Properties& file, const std::string& name) {
@@ -78,6 +95,7 @@ Findings check_file(const config::Properties& file, const std::string& name) {
     found.back().where = problem.line > 0 ? name + ":" + std::to_string(problem.line) : name;
   }
   overruled_lines(file, name, found);
+  nodes_without_rights(loaded.config, name, found);
   const config::QuorumSettings& quorum = loaded.config.quorum;
   const std::size_t nodes =
       std::max<std::size_t>({1, quorum.voters.size(), quorum.bootstrap_servers.size()});

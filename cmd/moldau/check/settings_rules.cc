@@ -94,7 +94,14 @@ void advertised_to_itself(const NodeSettings& node, Findings& found) {
 
 void open_to_everybody(const NodeSettings& node, Findings& found) {
   const bool has_authorizer = node.config.layers.get("authorizer.class.name").value_or("") != "";
-  if (has_authorizer && node.authorizer_works) return;
+  const bool anonymous_rules =
+      std::ranges::count(node.config.access.super_users, "User:ANONYMOUS") > 0;
+  if (has_authorizer && node.authorizer_works && !anonymous_rules) return;
+  std::string cause = "no authorizer is set.";
+  if (has_authorizer) {
+    cause = node.authorizer_works ? "its clients are User:ANONYMOUS, which is in super.users."
+                                  : "authorizer.class.name has no effect in this release.";
+  }
   for (const config::Listener& listener : node.config.network.broker_listeners) {
     if (listener.protocol != config::SecurityProtocol::kPlaintext || is_loopback(listener.host)) {
       continue;
@@ -103,9 +110,7 @@ void open_to_everybody(const NodeSettings& node, Findings& found) {
                      .rule = "open-listener",
                      .what = "whoever reaches port " + std::to_string(listener.port) +
                              " may read, write and delete everything",
-                     .why = "Listener " + listener.name + " is PLAINTEXT, and " +
-                            (has_authorizer ? "authorizer.class.name has no effect in Moldau."
-                                            : "no authorizer is set."),
+                     .why = "Listener " + listener.name + " is PLAINTEXT, and " + cause,
                      .fix = "let only trusted networks reach the port, or bind it to 127.0.0.1"});
   }
 }

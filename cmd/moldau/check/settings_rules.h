@@ -15,7 +15,7 @@ struct NodeSettings {
   const config::BrokerConfig& config;
   std::size_t nodes = 1;          // of the cluster
   bool maybe_more = false;        // `nodes` are those that a file tells of
-  bool authorizer_works = false;  // the node is one of Apache Kafka
+  bool authorizer_works = true;  // not in releases of Moldau without ACLs
 };
 
 // The min.insync.replicas with which a failure loses no acknowledged record and, from three copies

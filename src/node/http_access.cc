@@ -1,0 +1,129 @@
+// Logins by the Authorization header or a certificate, and what holds on a node without logins.
+#include "node/http_access.h"
+
+#include <algorithm>
+#include <cctype>
+#include <optional>
+
+#include "security/base64.h"
+#include "server/logins.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr int kHttpUnauthorized = 401;
+constexpr int kHttpForbidden = 403;
+constexpr int kHttpUnavailable = 503;
+
+std::unexpected<HttpRefusal> refuse_http(int status, std::string text) {
+  return std::unexpected(HttpRefusal{.status = status, .text = std::move(text)});
+}
+
+bool is_loopback_address(std::string_view host) {
+  return metadata::acl_host_matches("127.0.0.0/8", host) || metadata::acl_host_matches("::1", host);
+}
+
+// A web page can make its own name resolve to this machine, and would then read from it.
+bool names_this_machine(std::string_view header) {
+  const std::string_view host = header.starts_with('[') ? header.substr(1, header.find(']') - 1)
+                                                        : header.substr(0, header.find(':'));
+  return header.empty() || host == "localhost" || is_loopback_address(host);
+}
+
+// What follows the scheme in an Authorization header; `scheme` is in lower case.
+std::optional<std::string> credentials_of(std::string_view header, std::string_view scheme) {
+  const std::size_t space = header.find(' ');
+  const std::size_t value = header.find_first_not_of(' ', space);
+  const auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
+  if (value == std::string_view::npos ||
+      !std::ranges::equal(header.substr(0, space), scheme, {}, lower)) {
+    return std::nullopt;
+  }
+  return std::string(header.substr(value));
+}
+
+rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCaller* caller,
+                                         RequestContext context) {
+  std::string_view mechanism = "Basic";
+  LoginResult result = std::unexpected("the header is malformed");
+  if (auto token = credentials_of(caller->authorization, "bearer")) {
+    mechanism = "Bearer";
+    result = co_await broker->shard(0).logins().check_bearer(&broker->loop0(), std::move(*token));
+  } else if (const auto basic = credentials_of(caller->authorization, "basic")) {
+    const std::string pair = security::from_base64(*basic).value_or("");
+    const std::size_t colon = pair.find(':');
+    if (colon != std::string::npos) context.principal.name = pair.substr(0, colon);
+    if (!caller->tls) {
+      broker->shard(0).audit().login(context, mechanism, "a password without TLS");
+      co_return refuse_http(kHttpForbidden,
+                            "Passwords are taken only over TLS: set moldau.http.tls=true.");
+    }
+    if (colon != std::string::npos) {
+      result = co_await broker->shard(0).logins().check_password(&broker->loop0(), context.principal.name,
+                                                        pair.substr(colon + 1));
+    }
+  }
+  if (result) context.principal = *result;
+  broker->shard(0).audit().login(context, mechanism, result ? "" : result.error());
+  if (!result) co_return refuse_http(kHttpUnauthorized, "The login has failed.");
+  co_return context.principal;
+}
+
+HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller, HttpRoute route) {
+  if (broker.shard(0).logins().any()) {
+    return refuse_http(kHttpUnauthorized,
+                       "Log in, with a user's password (Basic, over TLS) or a bearer token.");
+  }
+  if (route == HttpRoute::kMetrics) {
+    return refuse_http(kHttpForbidden,
+                       "moldau.http.metrics.login is set and no listener has SASL, so only a client "
+                       "certificate can log in.");
+  }
+  if (broker.config().access.http_data ||
+      (is_loopback_address(caller.listener_host) && names_this_machine(caller.host))) {
+    return Principal{};
+  }
+  return refuse_http(kHttpForbidden,
+                     "This node has no logins, so it serves /v1 only as localhost, on an HTTP "
+                     "listener that is bound to a loopback address. Set up SASL, or set "
+                     "moldau.http.data=true to serve everybody who reaches this port.");
+}
+
+}  // namespace
+
+rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, HttpRoute route,
+                                   std::vector<HttpRight> rights) {
+  const config::AccessSettings& access = broker->config().access;
+  if (route == HttpRoute::kMetrics && !access.http_metrics_login) co_return Principal{};
+  // Before that the node may know neither its users nor its ACLs.
+  if (!broker->serving() || (access.acls && !broker->acls_loaded())) {
+    co_return refuse_http(kHttpUnavailable, "The node is not ready: see /readyz.");
+  }
+  // A browser sends its saved password along with the requests of any page.
+  if (!caller.origin.empty() && !caller.origin.ends_with("://" + caller.host)) {
+    co_return refuse_http(kHttpForbidden, "Pages of other sites may not ask this node.");
+  }
+  ListenerInfo listener;
+  listener.name = kHttpListener;
+  RequestContext context;
+  context.listener = &listener;
+  context.peer = caller.peer;
+  context.client_id = caller.route;
+  if (!caller.authorization.empty() && broker->shard(0).logins().any()) {
+    context.principal = CO_TRY(co_await log_in_by_header(broker, &caller, context));
+  } else if (!caller.certificate_name.empty()) {
+    context.principal.name = caller.certificate_name;
+    broker->shard(0).audit().login(context, "SSL", "");
+  } else {
+    context.principal = CO_TRY(admit_anonymous(*broker, caller, route));
+  }
+  for (const auto& [operation, type, name] : rights) {
+    if (broker->shard(0).authorizer().authorize(context, operation, type, name)) continue;
+    co_return refuse_http(kHttpForbidden, "This needs the operation " +
+                                              std::string(name_of(operation)) + " on the " +
+                                              std::string(name_of(type)) + ".");
+  }
+  co_return context.principal;
+}
+
+}  // namespace moldau::broker

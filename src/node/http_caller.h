@@ -1,0 +1,47 @@
+// Who sends an HTTP request, and what its route needs: the question of Admin::admit(). Values; any
+// loop.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "metadata/acl.h"
+#include "rt/net.h"
+#include "server/request_context.h"
+
+namespace moldau::broker {
+
+struct HttpCaller {
+  rt::Endpoint peer;
+  std::string listener_host;  // the numeric address that the listener is bound to
+  bool tls = false;
+  std::string certificate_name;  // the principal's name by its certificate; empty without one
+  std::string route;             // "GET /metrics", for the audit trail
+  // Headers; empty when they are missing.
+  std::string authorization;
+  std::string host;
+  std::string origin;
+};
+
+// By default what /metrics needs.
+struct HttpRight {
+  metadata::AclOperation operation = metadata::AclOperation::kDescribe;
+  metadata::AclResource type = metadata::AclResource::kCluster;
+  std::string name{metadata::kAclCluster};
+};
+
+enum class HttpRoute : std::uint8_t {
+  kMetrics,  // open to all, unless moldau.http.metrics.login is set
+  kData,     // all of /v1
+};
+
+struct HttpRefusal {
+  int status = 403;
+  std::string text;  // a sentence without anything that the caller has sent
+};
+
+using HttpAdmission = std::expected<Principal, HttpRefusal>;
+
+}  // namespace moldau::broker
