@@ -82,6 +82,19 @@ wire::WriteTxnMarkersResponse markers_response(const wire::WriteTxnMarkersReques
   return response;
 }
 
+void audit_markers(ApiContext& shard, const RequestContext& context,
+                   const wire::WriteTxnMarkersRequest& request) {
+  for (const auto& marker : request.markers) {
+    for (const auto& topic : marker.topics) {
+      shard.audit().change(
+          AuditKind::kChange, context,
+          std::string("asked to ") + (marker.transaction_result ? "commit" : "abort") +
+              " the transaction of producer " + std::to_string(marker.producer_id.value()) +
+              " in topic " + topic.name.value());
+    }
+  }
+}
+
 rt::Task<wire::WriteTxnMarkersResponse> write_markers(ApiContext* shard,
                                                       wire::WriteTxnMarkersRequest request,
                                                       bool allowed) {
@@ -140,10 +153,12 @@ rt::Task<std::optional<wire::WriteTxnMarkersResponse>> send_markers(
     ApiContext& shard, RequestContext context, wire::WriteTxnMarkersRequest request) {
   // An operator who aborts a hanging transaction needs Alter; brokers have ClusterAction.
   const Authorizer& authorizer = shard.authorizer();
-  const bool allowed =
-      authorizer.authorize(context, Operation::kClusterAction, ResourceType::kCluster,
-                           kClusterResource) ||
-      authorizer.authorize(context, Operation::kAlter, ResourceType::kCluster, kClusterResource);
+  const bool may_act = authorizer.allows(context, Operation::kClusterAction, ResourceType::kCluster,
+                                         kClusterResource);
+  const bool allowed = may_act || authorizer.authorize(context, Operation::kAlter,
+                                                       ResourceType::kCluster, kClusterResource);
+  const bool by_coordinator = may_act && context.client_id.starts_with("broker-");
+  if (allowed && !by_coordinator) audit_markers(shard, context, request);
   return write_markers(&shard, std::move(request), allowed);
 }
 

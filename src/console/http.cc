@@ -42,7 +42,8 @@ HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   return HttpParse::kDone;
 }
 
-std::string http_response(int status, std::string_view content_type, std::string_view body, std::string_view headers) {
+std::string http_response(int status, std::string_view content_type, std::string_view body,
+                          std::string_view headers) {
   const auto reason = boost::beast::http::obsolete_reason(
       boost::beast::http::int_to_status(static_cast<unsigned>(status)));
   std::string response = "HTTP/1.1 " + std::to_string(status) + " " + std::string(reason) +

@@ -59,8 +59,8 @@ rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCalle
                             "Passwords are taken only over TLS: set moldau.http.tls=true.");
     }
     if (colon != std::string::npos) {
-      result = co_await broker->shard(0).logins().check_password(&broker->loop0(), context.principal.name,
-                                                        pair.substr(colon + 1));
+      result = co_await broker->shard(0).logins().check_password(
+          &broker->loop0(), context.principal.name, pair.substr(colon + 1));
     }
   }
   if (result) context.principal = *result;
@@ -75,9 +75,10 @@ HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller, 
                        "Log in, with a user's password (Basic, over TLS) or a bearer token.");
   }
   if (route == HttpRoute::kMetrics) {
-    return refuse_http(kHttpForbidden,
-                       "moldau.http.metrics.login is set and no listener has SASL, so only a client "
-                       "certificate can log in.");
+    return refuse_http(
+        kHttpForbidden,
+        "moldau.http.metrics.login is set and no listener has SASL, so only a client "
+        "certificate can log in.");
   }
   if (broker.config().access.http_data ||
       (is_loopback_address(caller.listener_host) && names_this_machine(caller.host))) {

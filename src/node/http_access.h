@@ -1,5 +1,5 @@
-// The one place that lets an HTTP request in: it takes the users of the Kafka listeners and the same
-// ACLs, and audits as they do. Loop 0.
+// The one place that lets an HTTP request in: it takes the users of the Kafka listeners and the
+// same ACLs, and audits as they do. Loop 0.
 #pragma once
 
 #include <vector>

@@ -13,8 +13,8 @@ namespace moldau::cmd {
 
 struct NodeSettings {
   const config::BrokerConfig& config;
-  std::size_t nodes = 1;          // of the cluster
-  bool maybe_more = false;        // `nodes` are those that a file tells of
+  std::size_t nodes = 1;         // of the cluster
+  bool maybe_more = false;       // `nodes` are those that a file tells of
   bool authorizer_works = true;  // not in releases of Moldau without ACLs
 };
 

@@ -171,9 +171,11 @@ bool file_has_rule(std::string_view lines, std::string_view rule) {
 }
 
 TEST(SettingsRules, AnAuthorizerNeedsSuperUsersWhoAreNotEverybody) {
-  const std::string acls = "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\nauthorizer.class.name=" +
-                           std::string(config::kStandardAuthorizer) + "\nsuper.users=User:";
-  EXPECT_EQ(rules_of(check_text(acls + "admin")), std::vector<std::string>{"nodes-not-super-users"});
+  const std::string acls =
+      "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\nauthorizer.class.name=" +
+      std::string(config::kStandardAuthorizer) + "\nsuper.users=User:";
+  EXPECT_EQ(rules_of(check_text(acls + "admin")),
+            std::vector<std::string>{"nodes-not-super-users"});
   EXPECT_EQ(rules_of(check_text(acls + "ANONYMOUS")), std::vector<std::string>{"open-listener"});
 }
 

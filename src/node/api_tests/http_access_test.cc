@@ -48,8 +48,12 @@ TEST(HttpAccess, TakesTheUsersAndTheAclsOfTheListeners) {
   EXPECT_EQ(admitted_as(node, alice, HttpRoute::kData, reading), "403");
   node.ask(allowing("alice", Operation::kRead, "t", "10.0.0.1"), 3);
   EXPECT_EQ(admitted_as(node, alice, HttpRoute::kData, reading), "alice");
-  const std::vector<std::string> wrong{basic_header("alice:a"), basic_header("alice"), "Basic",
-                                       "Basic ?", "Bearer a.b.c", "Digest a"};
+  const std::vector<std::string> wrong{basic_header("alice:a"),
+                                       basic_header("alice"),
+                                       "Basic",
+                                       "Basic ?",
+                                       "Bearer a.b.c",
+                                       "Digest a"};
   for (const std::string& header : wrong) {
     EXPECT_EQ(admitted_as(node, http_caller(header)), "401") << header;
   }
