@@ -175,8 +175,7 @@ TEST(BrokerConfig, AListenerPrefixIsLookedThrough) {
       "listener.name.plaintext.nonsense=1\n"
       "listener.name.plaintext.plain.sasl.jaas.config=secret\n");
   EXPECT_TRUE(loaded.ok());
-  EXPECT_EQ(find(loaded, "listener.name.plaintext.ssl.keystore.type")->kind,
-            Problem::Kind::kNoEffect);
+  EXPECT_EQ(find(loaded, "listener.name.plaintext.ssl.keystore.type"), nullptr);
   EXPECT_EQ(find(loaded, "listener.name.plaintext.max.connections"), nullptr);
   EXPECT_EQ(find(loaded, "listener.name.elsewhere.max.connections")->message,
             "listener.name.elsewhere.max.connections has no effect: no listener for clients has "
@@ -185,8 +184,7 @@ TEST(BrokerConfig, AListenerPrefixIsLookedThrough) {
             "listener.name.plaintext.queued.max.request.bytes has no effect: it cannot differ "
             "between listeners");
   EXPECT_EQ(find(loaded, "listener.name.plaintext.nonsense")->kind, Problem::Kind::kUnknownKey);
-  EXPECT_EQ(find(loaded, "listener.name.plaintext.plain.sasl.jaas.config")->kind,
-            Problem::Kind::kNoEffect);
+  EXPECT_EQ(find(loaded, "listener.name.plaintext.plain.sasl.jaas.config"), nullptr);
 }
 
 TEST(BrokerConfig, AListenersLimitsComeFromTheStrongestLayerThatHasThem) {

@@ -54,8 +54,7 @@ TEST(StoredChecks, ANodeTakesWhatKafkaTakesAndSaysWhatHasNoEffect) {
   EXPECT_EQ(running({{"remote.fetch.max.wait.ms", "5"}}), "ok");
   EXPECT_EQ(no_stored_effect("remote.fetch.max.wait.ms"), "tiered storage is not served yet");
   EXPECT_EQ(running({{"listener.name.x.ssl.keystore.location", "/x"}}), "ok");
-  EXPECT_EQ(no_stored_effect("listener.name.x.ssl.keystore.location"),
-            "TLS and SASL are not served yet");
+  EXPECT_EQ(no_stored_effect("listener.name.x.ssl.keystore.location"), std::nullopt);
   EXPECT_EQ(running({{"listener.name.x.max.connections", "5"}}), "ok");
   EXPECT_EQ(no_stored_effect("listener.name.x.max.connections"), std::nullopt);
   EXPECT_EQ(no_stored_effect("listener.name.X.max.connections"),

@@ -26,6 +26,10 @@ namespace {
 constexpr std::size_t kAnswersPerSendMax = 16;
 constexpr std::size_t kSendPieceBytes = std::size_t{128} << 10;
 
+// From the refusal of a login until the connection is closed, unless the client closes it first:
+// kafka-python drops a response that arrives together with the end of the connection.
+constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
+
 std::size_t piece_bytes(const AnswerBudget& budget) {
   return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
 }
@@ -401,6 +405,9 @@ rt::Task<bool> ClientConnection::send_ready() {
   }
   sending_ = false;
   const base::Instant sent = processor_->loop().now();
+  if (hang_up && slots_[count - 1].logs_in) {
+    co_await rt::sleep_for(processor_->loop(), kRefusalReadTime, scope_.token());
+  }
   for (std::size_t i = 0; i < count; ++i) {
     const ServedRequest& request = slots_.front().request;
     processor_->count_request(request, request.phases(sending, sent), peer());

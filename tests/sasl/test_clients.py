@@ -51,7 +51,8 @@ def test_clients(place):
         "connections.max.reauth.ms=60000"])
     _, token, mac = node.connect().plain("alice", "alice-secret").create_token()
     files = (str(place.authority.ca), str(place.authority.alice))
-    environment = {**os.environ, "NODE_PATH": str(BUILT / "node" / "node_modules")}
+    environment = {**os.environ, "NODE_PATH": str(BUILT / "node" / "node_modules"),
+                   "KAFKA_LOG_LEVEL": "OFF"}
     wrong = []
     for name in os.environ.get("CLIENTS", " ".join(PROGRAMS)).split():
         cases = cases_of(name, place, node, (token, base64.b64encode(mac).decode()))

@@ -19,6 +19,8 @@ async function attempt([address, protocol, mechanism, username, password, ca, id
     await producer.send({ topic: "logins", messages: [{ value: "x" }] });
     return "ok";
   } catch (error) {
+    // It takes the refusal of a token for a success, and finds out at its next request.
+    if (mechanism === "OAUTHBEARER" && error.message === "Closed connection") return "refused";
     return error.name === "KafkaJSSASLAuthenticationError" ? "refused" : String(error);
   } finally {
     await producer.disconnect();

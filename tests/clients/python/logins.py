@@ -69,11 +69,12 @@ def kafkapython(case):
                     "sasl_plain_password": case.secret, "sasl_oauth_token_provider": Tokens()}
     try:
         producer = kafka.KafkaProducer(bootstrap_servers=case.address, ssl_cafile=case.ca,
-                                       security_protocol=case.protocol, **settings)
+                                       security_protocol=case.protocol, bootstrap_timeout_ms=3000,
+                                       **settings)
         producer.send("logins", b"x").get(30)
         producer.close()
     except kafka.errors.KafkaError as error:
-        return "refused" if "SaslAuthenticationFailed" in f"{error!r} {heard}" else repr(error)
+        return "refused" if "SaslAuthenticationFailed" in f"{error!r} {heard}" else f"{error!r} {heard}"
     return "ok"
 
 
