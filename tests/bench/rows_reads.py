@@ -24,8 +24,9 @@ RAISED = "writers' p99 beside a reader, by that without"
 
 @functools.cache
 def build_reader():
-    subprocess.run(["bash", "-c", 'source tools/setup.sh && need go && cd tests/clients/go && '
-                    'go build -mod=readonly -o "$0" ./reads', READER], cwd=brokers.ROOT, check=True)
+    script = ('source tools/setup.sh && need go && cd tests/clients/go && '
+              'go build -mod=readonly -o "$1" ./reads')
+    subprocess.run(["bash", "-c", script, "build", READER], cwd=brokers.ROOT, check=True)
 
 
 def reader_command(bench, topic, records, groups):
