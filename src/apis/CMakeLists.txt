@@ -1,4 +1,4 @@
 add_module(apis
-  DEPS base config rt wire record security logstate metadata raft controller replica coord storage
+  DEPS base config rt wire record security logstate metadata raft controller replica coord txn storage
        client relay peers server quorum replication coordinator membership controller_server
   PRIVATE_LIBS dep::re2)

@@ -7,10 +7,11 @@ TEST(Bootstrap, DefaultsToOurLevel) {
   const auto options = bootstrap_options(std::nullopt, {});
   ASSERT_TRUE(options);
   const auto records = bootstrap_records(*options);
-  ASSERT_EQ(records.size(), 2u);
+  ASSERT_EQ(records.size(), 4u);
   EXPECT_EQ(bootstrap_level(records, metadata::kElrFeature), 1);
   EXPECT_EQ(bootstrap_level(records, "metadata.version"), 30);
-  EXPECT_EQ(bootstrap_level(records, "group.version"), 0);
+  EXPECT_EQ(bootstrap_level(records, "group.version"), 1);
+  EXPECT_EQ(bootstrap_level(records, "transaction.version"), 2);
 }
 
 TEST(Bootstrap, TakesReleasesAndRefusesWhatIsNotServed) {
@@ -21,10 +22,10 @@ TEST(Bootstrap, TakesReleasesAndRefusesWhatIsNotServed) {
   EXPECT_FALSE(bootstrap_options("nonsense", {}));
   EXPECT_FALSE(bootstrap_options("4.0", {{"metadata.version", 21}}));
   EXPECT_TRUE(bootstrap_options(std::nullopt, {{"group.version", 0}}));
-  EXPECT_EQ(bootstrap_options(std::nullopt, {{"group.version", 1}}).error(),
-            "Feature group.version at level 1 is not served. Served are "
-            "eligible.leader.replicas.version 0 to 1, kraft.version 0 to 1, "
-            "metadata.version 7 to 30.");
+  EXPECT_EQ(bootstrap_options(std::nullopt, {{"share.version", 1}}).error(),
+            "Feature share.version at level 1 is not served. Served are "
+            "eligible.leader.replicas.version 0 to 1, group.version 0 to 1, kraft.version 0 to 1, "
+            "metadata.version 7 to 30, transaction.version 0 to 2.");
 }
 
 TEST(Bootstrap, EligibleLeaderReplicasFollowTheRelease) {
@@ -34,6 +35,16 @@ TEST(Bootstrap, EligibleLeaderReplicasFollowTheRelease) {
   EXPECT_FALSE(bootstrap_options("4.0", {})->features.contains(elr));
   EXPECT_TRUE(bootstrap_options("4.0", {{elr, 1}})->features.contains(elr));
   EXPECT_FALSE(bootstrap_options("3.9", {{elr, 1}}));
+}
+
+TEST(Bootstrap, GroupsAndTransactionsFollowTheRelease) {
+  using Levels = std::map<std::string, std::int16_t>;
+  EXPECT_EQ(bootstrap_options("3.9", {})->features, Levels());
+  EXPECT_EQ(bootstrap_options("4.0-IV0", {})->features, (Levels{{"group.version", 1}}));
+  EXPECT_EQ(bootstrap_options("4.0", {})->features,
+            (Levels{{"group.version", 1}, {"transaction.version", 2}}));
+  EXPECT_EQ(bootstrap_options("4.0", {{"group.version", 0}, {"transaction.version", 1}})->features,
+            (Levels{{"transaction.version", 1}}));
 }
 
 }  // namespace

@@ -396,13 +396,13 @@ TEST_F(ControllerDriverTest, ADecisionThatIsTooLargeIsRefusedAsThat) {
 TEST_F(ControllerDriverTest, BootstrapRecordsThatAreNotServedStopItBeforeItWrites) {
   auto bootstrap = controller::bootstrap_records({});
   wire::FeatureLevelRecord record;
-  record.name = "group.version";
+  record.name = "share.version";
   record.feature_level = 1;
   bootstrap.push_back({.record = record, .version = 0});
   ControllerDriver driver(loop(), raft_, settings(), std::move(bootstrap));
   lead(driver);
   ASSERT_TRUE(driver.failed().has_value());
-  EXPECT_NE(driver.failed()->find("feature group.version is finalized at level 1"),
+  EXPECT_NE(driver.failed()->find("feature share.version is finalized at level 1"),
             std::string::npos)
       << *driver.failed();
   EXPECT_EQ(raft_.appended, 0U);

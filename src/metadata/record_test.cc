@@ -145,7 +145,9 @@ TEST(MetadataVersion, EachRecordThatIsChosenIsWritable) {
   EXPECT_FALSE(is_writable(wire::BeginTransactionRecord(), 0, *MetadataVersion::from_level(12)));
 }
 
-TEST(MetadataVersion, ServesThreeFeatures) {
+TEST(MetadataVersion, ServesFiveFeatures) {
+  EXPECT_EQ(supported_range("group.version"), (FeatureRange{.min = 0, .max = 1}));
+  EXPECT_EQ(supported_range("transaction.version"), (FeatureRange{.min = 0, .max = 2}));
   EXPECT_EQ(supported_range(kElrFeature), (FeatureRange{.min = 0, .max = 1}));
   EXPECT_EQ(supported_range("metadata.version"), (FeatureRange{.min = 7, .max = 30}));
   EXPECT_EQ(supported_range("kraft.version"), (FeatureRange{.min = 0, .max = 1}));

@@ -157,7 +157,7 @@ TEST_F(ControllerListener, DescribesQuorumAndControllers) {
 
 TEST_F(ControllerListener, RefusesFeaturesThatAreNotServed) {
   EXPECT_EQ(update("metadata.version", 31), ErrorCode::kInvalidUpdateVersion);
-  EXPECT_EQ(update("group.version", 1), ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(update("share.version", 1), ErrorCode::kInvalidUpdateVersion);
   EXPECT_EQ(update("metadata.version", 30), ErrorCode::kNone);
 }
 

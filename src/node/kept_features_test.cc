@@ -98,7 +98,7 @@ TEST_F(KeptFeatures, TheirApisAreNotAdvertised) {
     EXPECT_GT(feature.max_version, 0) << feature.name;
   }
   using enum wire::ApiKey;
-  for (const auto key : {kConsumerGroupHeartbeat, kShareFetch, kStreamsGroupHeartbeat, kEndTxn}) {
+  for (const auto key : {kShareGroupHeartbeat, kShareFetch, kStreamsGroupHeartbeat}) {
     EXPECT_EQ(std::ranges::count(said.api_keys, static_cast<std::int16_t>(key),
                                  &wire::ApiVersionsResponse::ApiVersion::api_key),
               0)

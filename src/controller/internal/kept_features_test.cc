@@ -27,15 +27,15 @@ class KeptFeaturesTest : public ControllerTest {
 };
 
 TEST_F(KeptFeaturesTest, ANodeThatIsItsWholeClusterKeepsThem) {
-  finalize("transaction.version", 2);
+  finalize("share.version", 2);
   finalize("metadata.version", 33);
   EXPECT_EQ(refusal(), "");
   start_broker(kSelf);
   EXPECT_EQ(refusal(), "");
-  EXPECT_EQ(controller_.image().feature_level("transaction.version"), 2);
+  EXPECT_EQ(controller_.image().feature_level("share.version"), 2);
   // Whoever comes would have to follow them, even if it can.
   auto newcomer = registration(1);
-  newcomer.features.push_back({.name = "transaction.version",
+  newcomer.features.push_back({.name = "share.version",
                                .min_supported_version = 0,
                                .max_supported_version = 2,
                                .unknown_tags = {}});
@@ -55,7 +55,7 @@ TEST_F(KeptFeaturesTest, AControllerThatIsNoBrokerOrNotTheOnlyVoterServesOthers)
   apart.combined = false;
   Settings among = combined();
   among.voters.push_back(BrokerId(101));
-  const auto bootstrap = bootstrap_records({.features = {{"group.version", 1}}});
+  const auto bootstrap = bootstrap_records({.features = {{"share.version", 1}}});
   EXPECT_TRUE(Controller(apart).why_refused(bootstrap));
   EXPECT_TRUE(Controller(among).why_refused(bootstrap));
   EXPECT_FALSE(Controller(combined()).why_refused(bootstrap));
@@ -74,7 +74,7 @@ TEST_F(KeptFeaturesTest, TheyCanBeLoweredAndNotRaised) {
   start_broker(kSelf);
   wire::UpdateFeaturesRequest request;
   auto& update = request.feature_updates.emplace_back();
-  update.feature = "group.version";
+  update.feature = "share.version";
   update.max_version_level = 1;
   EXPECT_EQ(serve(request).error_code, ErrorCode::kInvalidUpdateVersion);
   update.feature = "streams.version";
