@@ -45,6 +45,16 @@ struct GroupsSnapshot {
   std::uint64_t memory_bytes = 0;
 };
 
+// Of the transaction coordinators that are on this loop; totals are since the start of the node.
+struct CoordinatedTransactions {
+  std::uint64_t ids = 0;
+  std::uint64_t open = 0;
+  std::uint64_t committed = 0;
+  std::uint64_t aborted = 0;
+  std::uint64_t timed_out = 0;
+  std::uint64_t marker_retries = 0;
+};
+
 // How much of a limit is taken.
 struct LimitUse {
   std::string_view name;  // the key that sets it, if there is one
@@ -71,6 +81,7 @@ struct ShardSnapshot {
   std::size_t fetch_sessions = 0;
   std::size_t fetch_session_bytes = 0;
   GroupsSnapshot groups;
+  CoordinatedTransactions transactions;
   std::vector<LimitUse> limits;
 };
 

@@ -36,6 +36,18 @@ GroupsSnapshot groups_of(Shard& shard) {
   return groups;
 }
 
+CoordinatedTransactions coordinated_by(const TransactionHost& host) {
+  CoordinatedTransactions transactions{.committed = host.outcomes().committed,
+                                       .aborted = host.outcomes().aborted,
+                                       .timed_out = host.outcomes().timed_out,
+                                       .marker_retries = host.marker_retries()};
+  host.for_each([&](const txn::TransactionCoordinator& coordinator) {
+    transactions.ids += coordinator.id_count();
+    transactions.open += coordinator.open_count();
+  });
+  return transactions;
+}
+
 rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   ShardSnapshot snapshot;
   snapshot.requests = shard.stats();
@@ -55,6 +67,7 @@ rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   snapshot.fetch_sessions = shard.fetch_sessions().size();
   snapshot.fetch_session_bytes = shard.fetch_sessions().memory_bytes();
   snapshot.groups = groups_of(shard);
+  snapshot.transactions = coordinated_by(shard.transactions());
   snapshot.limits = {{.name = "queued.max.request.bytes",
                       .used = shard.frame_budget().used(),
                       .max = shard.frame_budget().bytes_max()},
@@ -104,6 +117,10 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
                                   {.name = "moldau.groups.bytes",
                                    .used = broker.group_count().bytes(),
                                    .max = broker.group_count().bytes_max()}};
+  const TransactionHost& transactions = broker.shard(0).transactions();
+  limits.push_back({.name = "moldau.transactions.bytes",
+                    .used = transactions.node_bytes(),
+                    .max = transactions.settings().bytes_max});
   if (broker.config().access.acls) {
     limits.push_back({.name = "moldau.acls.max",
                       .used = broker.image()->acls().size(),
