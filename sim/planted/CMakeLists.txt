@@ -17,7 +17,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/replica/replica.cc ${src}/replication/partition_repair.cc
           ${src}/replication/replica_fetcher_partitions.cc ${src}/storage/log.cc
           ${src}/txn/internal/transitions.cc ${src}/txn/transaction_coordinator.cc
-          ${src}/coordinator/marker_sender.cc
+          ${src}/coordinator/marker_sender.cc ${src}/replication/partition_data.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

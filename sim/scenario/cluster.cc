@@ -61,17 +61,6 @@ bool disturb_cluster(ClusterWorld& world, std::uint64_t troubles) {
   return true;
 }
 
-bool cluster_script(ClusterWorld& world) {
-  world.trial().begin_faults();
-  if (!disturb_cluster(world, 4 + world.rng().below(5))) return false;
-  heal_between(world.trial().world(), world.servers().machines());
-  if (!world.trial().end_faults() || !world.progress()) return false;
-  if (world.rng().chance(2, 3)) return true;
-  const std::size_t server = world.any_leader();
-  world.crash(server, power_or_process(world.rng()));
-  return world.replace_disk(server);
-}
-
 // The troubles come while the voter is joining again.
 bool voters_script(ClusterWorld& world) {
   base::Rng& rng = world.rng();
@@ -89,6 +78,17 @@ bool voters_script(ClusterWorld& world) {
 }
 
 }  // namespace
+
+bool cluster_script(ClusterWorld& world) {
+  world.trial().begin_faults();
+  if (!disturb_cluster(world, 4 + world.rng().below(5))) return false;
+  heal_between(world.trial().world(), world.servers().machines());
+  if (!world.trial().end_faults() || !world.progress()) return false;
+  if (world.rng().chance(2, 3)) return true;
+  const std::size_t server = world.any_leader();
+  world.crash(server, power_or_process(world.rng()));
+  return world.replace_disk(server);
+}
 
 WorldReport run_cluster(const WorldOptions& options) {
   return ClusterWorld(options).run(cluster_script);

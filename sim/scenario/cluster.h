@@ -7,6 +7,10 @@
 
 namespace moldau::sim {
 
+class ClusterWorld;
+
+// The troubles, for other scenarios that want them all.
+[[nodiscard]] bool cluster_script(ClusterWorld& world);
 [[nodiscard]] WorldReport run_cluster(const WorldOptions& options);
 // The same troubles with a dynamic quorum, which grows from one node. Voters are removed and join
 // again, and a voter with an empty disk takes the place of its former self.

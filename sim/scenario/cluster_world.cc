@@ -33,6 +33,11 @@ TrialOptions cluster_trial(ClusterShape shape, base::Rng& rng) {
   // A follower that comes back needs many fetches, or one.
   set("replica.fetch.max.bytes", one_of(rng, {2'000, 1'048'576}));
   if (shape.replica_lag_ms > 0) set("replica.lag.time.max.ms", shape.replica_lag_ms);
+  if (shape.bank) {
+    set("offsets.topic.num.partitions", 2);
+    set("transaction.state.log.num.partitions", one_of(rng, {1, 3}));
+    set("transaction.abort.timed.out.transaction.cleanup.interval.ms", 200);
+  }
   properties.set("moldau.disk.reserve.bytes", std::to_string(kClusterReserveBytes));
   return {.broker = std::move(properties),
           .loops = 1 + rng.below(2),
@@ -66,12 +71,16 @@ ClusterWorld::ClusterWorld(const WorldOptions& options, ClusterShape shape)
   WorkloadOptions workload = cluster_workload(rng_);
   workload_ = std::make_unique<Workload>(servers(), clients_, std::move(workload), rng_.fork(),
                                          trial_.problems());
+  if (shape.bank) {
+    bank_ = std::make_unique<Bank>(servers(), *shape.bank, rng_.fork(), trial_.problems());
+  }
 }
 
 WorldReport ClusterWorld::run(Script script) {
   if (begin() && script(*this) && heal()) end();
   const std::uint64_t batches = workload_->batches();
   workload_.reset();
+  bank_.reset();
   return trial_.report(batches, crashes_);
 }
 
@@ -82,12 +91,14 @@ bool ClusterWorld::begin() {
   const auto created = [this] { return workload_->created(); };
   if (!trial_.run_until(created, kProgressLimit, "the topics cannot be created")) return false;
   workload_->start();
+  if (bank_ != nullptr) bank_->open();
   return progress();
 }
 
 void ClusterWorld::end() {
   workload_->wind_down();
-  const auto finished = [this] { return workload_->finished(); };
+  if (bank_ != nullptr) bank_->wind_down();
+  const auto finished = [this] { return workload_->finished() && (bank_ == nullptr || bank_->finished()); };
   if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end")) return;
   if (!verify()) return;
   for (std::size_t i = 0; i < servers().size(); ++i) crash(i, CrashKind::kPower);
@@ -97,6 +108,7 @@ void ClusterWorld::end() {
 
 bool ClusterWorld::verify() {
   workload_->verify(true);
+  if (bank_ != nullptr) bank_->verify();
   return trial_.compare_replicas();
 }
 
@@ -170,8 +182,11 @@ bool ClusterWorld::run_up_to(base::Duration longest) {
 
 bool ClusterWorld::progress() {
   const std::uint64_t wanted = workload_->batches() + kBatchesOfProgress;
+  if (bank_ != nullptr) bank_->expect_progress();
   return trial_.run_until([&] { return workload_->batches() >= wanted; }, kProgressLimit,
-                          "the producers make no progress");
+                          "the producers make no progress") &&
+         (bank_ == nullptr || trial_.run_until([&] { return bank_->progressed(); }, kProgressLimit,
+                                               "a teller commits nothing any more"));
 }
 
 }  // namespace moldau::sim

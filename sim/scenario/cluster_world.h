@@ -7,11 +7,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/rng.h"
 #include "metadata/image.h"
+#include "sim/scenario/bank.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/trial.h"
 #include "sim/scenario/workload.h"
@@ -26,6 +28,7 @@ inline constexpr std::uint64_t kClusterReserveBytes = std::uint64_t{1} << 20;  /
 struct ClusterShape {
   int replica_lag_ms = 0;  // 0: drawn
   bool dynamic_quorum = false;
+  std::optional<BankHabits> bank;  // with transactions beside the other load
 };
 
 class ClusterWorld {
@@ -41,6 +44,8 @@ class ClusterWorld {
   [[nodiscard]] Trial& trial() { return trial_; }
   [[nodiscard]] Servers& servers() { return trial_.servers(); }
   [[nodiscard]] Node& clients() { return clients_; }
+  // Only in a world whose shape has one.
+  [[nodiscard]] Bank& bank() { return *bank_; }
   // A machine for what an operator does.
   [[nodiscard]] Node& operator_machine() { return operator_; }
 
@@ -63,7 +68,7 @@ class ClusterWorld {
   [[nodiscard]] bool heal();
   // For up to so long, while clients work.
   [[nodiscard]] bool run_up_to(base::Duration longest);
-  // Until the producers have got some more batches acknowledged.
+  // Until the producers have got some more batches acknowledged, and the tellers commits.
   [[nodiscard]] bool progress();
 
  private:
@@ -76,6 +81,7 @@ class ClusterWorld {
   Node& clients_;
   Node& operator_;
   std::unique_ptr<Workload> workload_;
+  std::unique_ptr<Bank> bank_;
   std::uint64_t crashes_ = 0;
 };
 

@@ -8,6 +8,8 @@
 #include "sim/scenario/patient_client.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
+#include "wire/elect_leaders_request.h"
+#include "wire/elect_leaders_response.h"
 #include "wire/remove_raft_voter_request.h"
 #include "wire/remove_raft_voter_response.h"
 
@@ -20,6 +22,12 @@ wire::ErrorCode outcome_of(const wire::AlterPartitionReassignmentsResponse& resp
     return wire::ErrorCode::kUnknownServerError;
   }
   return response.responses.front().partitions.front().error_code;
+}
+
+wire::ErrorCode outcome_of(const wire::ElectLeadersResponse& response) {
+  if (response.error_code != wire::ErrorCode::kNone) return response.error_code;
+  const wire::ErrorCode code = response.replica_election_results.at(0).partition_result.at(0).error_code;
+  return code == wire::ErrorCode::kElectionNotNeeded ? wire::ErrorCode::kNone : code;
 }
 
 wire::ErrorCode outcome_of(const wire::RemoveRaftVoterResponse& response) {
@@ -63,6 +71,17 @@ bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
   } else if (replicas || code != wire::ErrorCode::kNoReassignmentInProgress) {
     world.trial().problems().add(partition.to_string() +
                                  " cannot be reassigned: " + wire::to_string(code));
+  }
+  return world.trial().problems().empty();
+}
+
+bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition) {
+  if (!world.registration(partition).has_leader()) world.trial().mark("unclean election");
+  wire::ElectLeadersRequest request{.election_type = 1};
+  request.topic_partitions.emplace().push_back({.topic = partition.topic, .partitions = {partition.partition}});
+  const wire::ErrorCode code = operate<wire::ElectLeadersResponse>(world, request);
+  if (code != wire::ErrorCode::kNone) {
+    world.trial().problems().add(partition.to_string() + " gets no leader: " + wire::to_string(code));
   }
   return world.trial().problems().empty();
 }

@@ -15,6 +15,9 @@ namespace moldau::sim {
 [[nodiscard]] bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
                             const std::optional<std::vector<base::BrokerId>>& replicas);
 
+// Of any replica that runs, in sync or not.
+[[nodiscard]] bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition);
+
 // Of a whole cluster with a dynamic quorum.
 [[nodiscard]] bool remove_voter(ClusterWorld& world, std::size_t server);
 

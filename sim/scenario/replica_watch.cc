@@ -39,7 +39,7 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
 
 // The scenarios name the topics that are compacted at some time so.
 bool is_ever_compacted(std::string_view topic) {
-  return topic == "__consumer_offsets" || topic == kCompactedTopic;
+  return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == kCompactedTopic;
 }
 
 }  // namespace
@@ -132,7 +132,7 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
 void ReplicaWatch::compare_logs() {
   for (const auto& [id, copies] : all_copies()) {
     for (const auto& [server, copy] : copies) {
-      if (spared_.contains(server)) continue;
+      if (spared_.contains(server) || spared_topics_.contains(copy->topic())) continue;
       const storage::Log& log = *copy->log();
       const bool dense = !is_ever_compacted(copy->topic().view());
       const base::Offset upto = std::min(log.high_watermark(), log.durable_end());

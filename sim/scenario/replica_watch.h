@@ -34,6 +34,8 @@ class ReplicaWatch {
   [[nodiscard]] std::string lagging() const;
   // The disk has damaged a file of this server: what its files hold proves nothing.
   void spare(std::size_t server) { spared_.insert(server); }
+  // An unclean election may take committed records of this topic.
+  void spare(const base::TopicName& topic) { spared_topics_.insert(topic); }
 
  private:
   // By server, in order; of logs that are open and work.
@@ -52,6 +54,7 @@ class ReplicaWatch {
   std::map<base::Offset, std::shared_ptr<const metadata::Image>> images_;  // the newest few
   std::vector<std::shared_ptr<const metadata::Image>> seen_;  // of each server, last time
   std::set<std::size_t> spared_;
+  std::set<base::TopicName> spared_topics_;
 };
 
 }  // namespace moldau::sim

@@ -15,6 +15,7 @@
 #include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
+#include "sim/scenario/transfers.h"
 
 namespace moldau::sim {
 namespace {
@@ -97,6 +98,14 @@ constexpr std::array<std::string_view, 2> kDamagedReplicaMarks = {"file damaged"
                                                                   "damaged node leads"};
 constexpr std::array<std::string_view, 1> kDamagedSnapshotMarks = {"file damaged"};
 
+constexpr std::array<std::string_view, 5> kTransfersMarks = {
+    "leader moved", "network partition", "late Produce refused", "late EndTxn refused", "offset not stable",
+};
+constexpr std::array<std::string_view, 1> kLateProduceMarks = {"late Produce refused"};
+constexpr std::array<std::string_view, 1> kLateEndMarks = {"late EndTxn refused"};
+constexpr std::array<std::string_view, 1> kLateCommitMarks = {"commit after the timeout refused"};
+constexpr std::array<std::string_view, 1> kUncleanMarks = {"unclean election"};
+
 constexpr Scenario of_cluster(std::string_view name, WorldReport (*run)(const WorldOptions&),
                               std::span<const std::string_view> marks, std::uint64_t seeds = 10) {
   return {.name = name,
@@ -118,7 +127,7 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 20> kScenarios = {{
+constexpr std::array<Scenario, 28> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -179,6 +188,14 @@ constexpr std::array<Scenario, 20> kScenarios = {{
     of_cluster("power-loss", run_power_loss, kLeaderMarks),
     of_cluster("damaged-replica", run_damaged_replica, kDamagedReplicaMarks),
     of_cluster("damaged-snapshot", run_damaged_snapshot, kDamagedSnapshotMarks),
+    of_cluster("transfers", run_transfers, kTransfersMarks, 20),
+    of_cluster("late-produce", run_late_produce, kLateProduceMarks, 5),
+    of_cluster("late-end", run_late_end, kLateEndMarks, 5),
+    of_cluster("late-commit", run_late_commit, kLateCommitMarks, 5),
+    of_cluster("moved-coordinator", run_moved_coordinator, kLeaderMarks, 5),
+    of_cluster("aborted-read", run_aborted_read, kLeaderMarks, 5),
+    of_cluster("aborted-codecs", run_aborted_codecs, kLeaderMarks, 5),
+    of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     {.name = "one-address-groups",
      .unit = "commits",

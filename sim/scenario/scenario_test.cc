@@ -70,6 +70,7 @@ TEST(ClusterScenarios, KeepTheirPromises) {
   expect_kept("cluster", 2, 1);
   expect_kept("moving-replicas", 1, 1);
   expect_kept("groups", 1, 3);
+  expect_kept("transfers", 1, 1);
 }
 
 }  // namespace

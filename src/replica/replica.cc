@@ -591,6 +591,7 @@ base::Offset Replica::fetchable_end(Isolation isolation,
     case Isolation::kHighWatermark:
       return high_watermark_;
     case Isolation::kCommitted:
+      if (base::planted(base::PlantedBug::kOpenCountsAsStable)) return high_watermark_;
       // Retention and DeleteRecords may have taken the beginning of an open transaction.
       return first_unstable ? std::min(high_watermark_, std::max(*first_unstable, log_start()))
                             : high_watermark_;

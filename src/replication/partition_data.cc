@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "replication/partition.h"
 
 namespace moldau::broker {
@@ -54,6 +55,10 @@ void fill_partition_data(PartitionData& data, ReadOutcome& outcome) {
   if (outcome.decision.diverging) {
     data.diverging_epoch.epoch = outcome.decision.diverging->epoch;
     data.diverging_epoch.end_offset = outcome.decision.diverging->end_offset;
+  }
+  if (base::planted(base::PlantedBug::kCompressedAbortsNotListed)) {
+    const auto first = record::BatchView::parse(outcome.records.flatten());
+    if (first && first->header().attributes.compressed()) outcome.aborted.reset();
   }
   if (outcome.aborted) {
     add_aborted(data, *outcome.aborted);

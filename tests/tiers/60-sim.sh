@@ -44,6 +44,11 @@ start groups worlds groups 150
 start consumer-protocol worlds consumer-protocol 60
 start damage worlds damage 150
 start cluster worlds cluster 50
+start transfers worlds transfers 20
+for scenario in late-produce late-end late-commit moved-coordinator aborted-read aborted-codecs \
+  unclean-election; do
+  start "$scenario" worlds "$scenario" 5
+done
 for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
   moving-replicas moved-leader power-loss damaged-replica damaged-snapshot one-address \
   one-address-groups; do
