@@ -9,6 +9,7 @@ import collections
 import contextlib
 import itertools
 import subprocess
+import threading
 
 import frameworks
 from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
@@ -175,37 +176,42 @@ def test_connect_has_an_exactly_once_source(folder):
     settings = ("exactly.once.source.support=enabled\nscheduled.rebalance.max.delay.ms=0\n" +
                 "".join(f"{topic}.storage.replication.factor=3\n{topic}.storage.partitions=1\n"
                         for topic in ("offset", "config", "status")))
-    source, lines = folder / "source.txt", []
+    source, lines, ended = folder / "source.txt", [], threading.Event()
+    source.touch()
 
     def add_lines():
-        more = [f"line {n}" for n in range(len(lines), len(lines) + 10 * RECORDS_IN_STEP)]
-        with source.open("a") as file:
-            file.write("".join(f"{line}\n" for line in more))
-        lines.extend(more)
+        with source.open("a", buffering=1) as file:
+            while not ended.wait(0.005):
+                lines.append(f"line {len(lines)}")
+                file.write(lines[-1] + "\n")
 
     def copied():
         return [value for _, _, value in read(cluster, "input")]
 
+    def wait_for(count):
+        worker.wait("lines are missing", lambda: len(copied()) >= count)
+
     with Cluster(folder, settings=SETTINGS) as cluster:
         cluster.create_topic("input", 1)
         worker = frameworks.Worker(cluster, folder, settings)
+        writer = threading.Thread(target=add_lines)
+        writer.start()
         try:
             worker.wait("the worker does not respond", worker.answers)
-            add_lines()
+            # The connector keeps back what exceeds a batch until the file grows again.
             worker.add("source", "FileStreamSourceConnector", file=str(source), topic="input",
-                       **{"exactly.once.support": "required", "batch.size": "50"})
-            for crash in [*crashes_of(cluster), None]:
-                worker.wait("lines are missing", lambda: len(copied()) >= len(lines))
-                add_lines()
-                before = len(lines) - 10 * RECORDS_IN_STEP
-                worker.wait("no more lines come", lambda before=before: len(copied()) > before)
-                if crash:
-                    crash()
-                else:
-                    worker.end()
-                    worker = frameworks.Worker(cluster, folder, settings)
-            add_lines()
-            worker.wait("lines are missing", lambda: len(copied()) >= len(lines))
+                       **{"exactly.once.support": "required", "batch.size": "1000000"})
+            for crash in crashes_of(cluster):
+                wait_for(len(lines) + 1)
+                crash()
+            wait_for(len(lines) + 1)
+            worker.end()
+            worker = frameworks.Worker(cluster, folder, settings)
+            wait_for(len(lines) + 1)
+            ended.set()
+            writer.join()
+            wait_for(len(lines))
         finally:
+            ended.set()
             worker.end()
         expect(copied() == lines, "the topic does not have each line once, in order")

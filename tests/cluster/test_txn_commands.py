@@ -194,7 +194,7 @@ def test_kafka_transactions_tool(folder):
         said = cluster.kafka("transactions", "find-hanging", *where, "--max-transaction-timeout", 0)
         expect("\norders" in said, said)
         said = cluster.kafka("transactions", "describe-producers", *where)
-        expect(said.split()[-1] == "0", said)
+        expect(said.splitlines()[1].split()[-1] == "0", said)
         cluster.kafka("transactions", "abort", *where, "--start-offset", 0)
         expect(values(cluster) == ["behind"], values(cluster))
         with left_open(cluster, "slow", "lost"):
