@@ -67,7 +67,7 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
     outcome.message = "The transaction's coordinator could not confirm the partition: " +
                       std::string(name(error));
   } else if (error == ErrorCode::kInvalidTxnState) {
-    outcome.message = "The partition was not added to the transaction.";
+    outcome.message = "Partition was not added to the transaction";
   }
   if (const replica::Replica* replica = partition.replica(); replica != nullptr) {
     outcome.leader = replica->leader();

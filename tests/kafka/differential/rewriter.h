@@ -67,13 +67,14 @@ class ToAliases : public Rewriter<ToAliases> {
       : aliases_(aliases),
         now_(now),
         metadata_log_(api == wire::ApiKey::kDescribeQuorum),
-        of_consumers_(api == wire::ApiKey::kConsumerGroupHeartbeat ||
-                      api == wire::ApiKey::kConsumerGroupDescribe) {}
+        partition_sets_(api == wire::ApiKey::kConsumerGroupHeartbeat ||
+                        api == wire::ApiKey::kConsumerGroupDescribe ||
+                      api == wire::ApiKey::kDescribeTransactions) {}
 
   using Rewriter::value;
-  // A member's partitions are a set.
+  // The partitions of a member or a transaction are a set.
   void value(std::string_view, std::vector<base::PartitionIndex>& partitions, bool) {
-    if (of_consumers_) std::ranges::sort(partitions);
+    if (partition_sets_) std::ranges::sort(partitions);
   }
 
   template <class T>
@@ -112,7 +113,7 @@ class ToAliases : public Rewriter<ToAliases> {
   Aliases& aliases_;
   base::Timestamp now_;
   bool metadata_log_;
-  bool of_consumers_;
+  bool partition_sets_;
 };
 
 class ToActual : public Rewriter<ToActual> {

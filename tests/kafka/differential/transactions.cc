@@ -12,6 +12,8 @@
 #include "wire/fields/add_partitions_to_txn_response.h"
 #include "wire/fields/create_topics_request.h"
 #include "wire/fields/create_topics_response.h"
+#include "wire/fields/delete_groups_request.h"
+#include "wire/fields/delete_groups_response.h"
 #include "wire/fields/describe_producers_request.h"
 #include "wire/fields/describe_producers_response.h"
 #include "wire/fields/describe_transactions_request.h"
@@ -57,6 +59,7 @@ struct TxnModel {
   Topic topic;
   base::GroupId group;
   TxnIdentity self;
+  bool open = false;
   std::array<std::int32_t, kTxnPartitions> sequences{};
 
   void take(base::ProducerId producer_id, base::ProducerEpoch epoch) {
@@ -104,7 +107,11 @@ rt::Task<> settle_txn(TxnModel* model) {
     for (int looks = 0; looks < kTxnLooksMax; ++looks) {
       const auto said =
           co_await side->request<wire::DescribeTransactionsResponse>(request, std::int16_t{0});
-      if (!said || std::ranges::none_of(said->transaction_states, is_busy)) break;
+      if (!said) break;
+      model->open = std::ranges::any_of(said->transaction_states, [](const auto& txn) {
+        return txn.transaction_state == "Ongoing";
+      });
+      if (std::ranges::none_of(said->transaction_states, is_busy)) break;
       co_await side->pause();
     }
   }
@@ -120,7 +127,8 @@ rt::Task<> txn_init(TxnModel* model) {
   if (known && world.rng.chance(1, 8)) {
     request.transaction_timeout_ms = base::Milliseconds32(world.pick({0, -1, 900'001}));
   } else if (known && version >= 3 && world.rng.chance(1, 2)) {
-    const TxnIdentity identity = model->draw_identity();
+    // Apache Kafka lets a fenced producer abort its successor's open transaction; Moldau refuses.
+    const TxnIdentity identity = model->open ? model->self : model->draw_identity();
     request.producer_id = identity.producer_id;
     request.producer_epoch = identity.epoch;
   }
@@ -159,7 +167,9 @@ rt::Task<> txn_add_partitions(TxnModel* model) {
 }
 
 rt::Task<> txn_produce(TxnModel* model) {
-  const TxnIdentity identity = model->draw_identity();
+  TxnIdentity identity = model->draw_identity();
+  // Apache Kafka remembers a refused batch of a later epoch, and then refuses the producer's own.
+  identity.epoch = std::min(identity.epoch, model->self.epoch);
   const base::PartitionIndex index = model->draw_partition();
   std::int32_t& sequence = model->sequences[static_cast<std::size_t>(index.value())];
   const bool own =
@@ -292,6 +302,18 @@ rt::Task<> txn_look(TxnModel* model) {
   co_await both.ask<wire::OffsetFetchResponse>(offsets, 7);
 }
 
+// Later worlds compare lists of groups byte by byte.
+rt::Task<> forget_txn_group(TxnModel* model) {
+  wire::InitProducerIdRequest fence;
+  fence.transactional_id = model->self.id;
+  fence.transaction_timeout_ms = kTxnTimeout;
+  co_await model->world->both.ask<wire::InitProducerIdResponse>(fence, 5);
+  co_await settle_txn(model);
+  wire::DeleteGroupsRequest removal;
+  removal.groups_names = {model->group};
+  co_await model->world->both.ask<wire::DeleteGroupsResponse>(removal, 2);
+}
+
 rt::Task<> run_txn_model(World* world, bool implicit) {
   TxnModel model{.world = world,
                  .implicit = implicit,
@@ -325,6 +347,7 @@ rt::Task<> run_txn_model(World* world, bool implicit) {
     co_await settle_txn(&model);
   }
   co_await txn_look(&model);
+  co_await forget_txn_group(&model);
 }
 
 rt::Task<> run_both_txn_versions(World* world) {
