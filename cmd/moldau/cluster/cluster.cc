@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "cmd/moldau/cluster/cluster_facts.h"
+#include "cmd/moldau/cluster/feature_upgrade.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_run.h"
@@ -199,6 +200,8 @@ void add_cluster(CLI::App& app, Action& action) {
                          &show_features, action);
   overview->client.add_watch_to(*features);
   features->footer("Example:\n  moldau cluster features");
+  features->require_subcommand(0, 1);
+  add_feature_upgrade(*features, action);
 
   CLI::App* disks =
       add_client_command(*cluster, "disks", "Data directories, what they hold and what is free",

@@ -1,0 +1,102 @@
+// Reads NAME=LEVEL, and asks the controller for all levels in one UpdateFeatures.
+#include "cmd/moldau/cluster/feature_upgrade.h"
+
+#include <charconv>
+#include <iostream>
+#include <memory>
+#include <optional>
+
+#include "cmd/moldau/cluster/cluster_facts.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "metadata/metadata_version.h"
+#include "wire/update_features_request.h"
+#include "wire/update_features_response.h"
+
+namespace moldau::cmd {
+namespace {
+
+struct FeatureUpgradeOptions {
+  ClientOptions client;
+  std::vector<std::string> levels;
+  bool dry_run = false;
+};
+
+using WantedLevel = wire::UpdateFeaturesRequest::FeatureUpdateKey;
+
+std::optional<WantedLevel> wanted_level(std::string_view text) {
+  const std::size_t sign = text.find('=');
+  if (sign == 0 || sign == std::string_view::npos) return std::nullopt;
+  WantedLevel wanted;
+  wanted.feature = text.substr(0, sign);
+  const std::string_view level = text.substr(sign + 1);
+  const char* end = level.data() + level.size();
+  const auto read = std::from_chars(level.data(), end, wanted.max_version_level);
+  if (read.ec == std::errc() && read.ptr == end) return wanted;
+  const auto release = metadata::MetadataVersion::from_name(level);
+  if (!release || wanted.feature != metadata::kMetadataVersionFeature) return std::nullopt;
+  wanted.max_version_level = release->level();
+  return wanted;
+}
+
+void tell_levels(const std::vector<WantedLevel>& levels, const FeatureUpgradeOptions& options) {
+  boost::json::array documents;
+  for (const WantedLevel& one : levels) {
+    documents.push_back(boost::json::object{
+        {"feature", one.feature}, {"level", one.max_version_level}, {"done", !options.dry_run}});
+    if (options.client.json) continue;
+    std::cout << escaped(one.feature) << (options.dry_run ? " can be raised to " : " is now ")
+              << level_text(one.feature, one.max_version_level) << "\n";
+  }
+  if (options.client.json) print_json(documents);
+}
+
+rt::Task<int> raise_features(client::Cluster* cluster, const FeatureUpgradeOptions* options) {
+  wire::UpdateFeaturesRequest request;
+  request.validate_only = options->dry_run;
+  for (const std::string& text : options->levels) {
+    auto wanted = wanted_level(text);
+    if (!wanted) {
+      print_error(text + " is not NAME=LEVEL; `moldau cluster features` lists names and levels");
+      co_return kExitUsage;
+    }
+    request.feature_updates.push_back(std::move(*wanted));
+  }
+  const auto response =
+      co_await cluster->call_any<wire::UpdateFeaturesResponse>(request, cluster->default_deadline());
+  if (!response) co_return failed(response.error());
+  const auto is_refusal = [](const auto& said) {
+    if (said.error_code == wire::ErrorCode::kNone) return false;
+    print_error("the cluster refuses: " + said.error_message.value_or("") + " (" +
+                wire::to_string(said.error_code) + ")");
+    return true;
+  };
+  // Kafka before 4.0 responds for each feature.
+  if (is_refusal(*response) || std::ranges::count_if(response->results, is_refusal) > 0) {
+    co_return kExitFailed;
+  }
+  tell_levels(request.feature_updates, *options);
+  co_return kExitDone;
+}
+
+[[clang::coro_wrapper]] rt::Task<int> raise_features_task(client::Cluster& cluster,
+                                                          const FeatureUpgradeOptions& options) {
+  return raise_features(&cluster, &options);
+}
+
+}  // namespace
+
+void add_feature_upgrade(CLI::App& features, Action& action) {
+  const auto options = std::make_shared<FeatureUpgradeOptions>();
+  CLI::App* command = add_client_command(
+      features, "upgrade", "Raise feature levels; earlier versions may not start afterwards", options,
+      &raise_features_task, action);
+  command->add_option("levels", options->levels, "Features and their new levels")
+      ->required()
+      ->type_name("NAME=LEVEL");
+  command->add_flag("--dry-run", options->dry_run, "Let the cluster judge it, and change nothing");
+  command->footer(
+      "Example:\n  moldau cluster features upgrade group.version=1 transaction.version=2");
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,10 @@
+// moldau cluster features upgrade: raises feature levels while the cluster serves.
+#pragma once
+
+#include "cmd/moldau/common/client_options.h"
+
+namespace moldau::cmd {
+
+void add_feature_upgrade(CLI::App& features, Action& action);
+
+}  // namespace moldau::cmd
