@@ -25,9 +25,11 @@ rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection) {
   under_way_.erase(place);
   ended_.notify_one();
   if (!secured) {
-    // Load balancers and controllers connect without a word, to see that the port is open.
+    // Load balancers and controllers connect without a word, to see that the port is open. Nodes
+    // that start together give up on a controller listener that does not serve yet.
     const Kind kind = secured.error().kind;
-    if (kind != Kind::kSilent && kind != Kind::kStopped) {
+    const bool impatient = kind == Kind::kBroken && listener_->kind == ListenerKind::kController;
+    if (kind != Kind::kSilent && kind != Kind::kStopped && !impatient) {
       refuse(context, secured.error().message, kind == Kind::kRejected);
     }
     co_return nullptr;

@@ -100,7 +100,7 @@ def files_of_settings_and_offsets(client):
     file.write_text("acks=all\n")
     elsewhere.run("topic", "list", "--command-config", str(file), "--bootstrap-server", bootstrap)
     client.run("topic", "list", "--command-config", str(file))
-    file.write_text("security.protocol=SSL\n")
+    file.write_text("security.protocol=TLS\n")
     client.run("topic", "list", "--command-config", str(file), status=2)
 
     client.run("produce", "sheet", text=b"a\nb\n")

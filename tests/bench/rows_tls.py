@@ -1,0 +1,91 @@
+"""Produce and consume over TLS, and handshakes a second."""
+
+import multiprocessing
+import socket
+import ssl
+import struct
+import subprocess
+import time
+import types
+
+from feature_row import FeatureRow, Target
+import ports
+
+SECONDS, SHAKERS = 4, 4
+PRODUCED, CONSUMED = "produce: broker CPU, us a record", "consume: broker CPU, us a record"
+HANDSHAKES = "handshakes/s"
+
+
+def with_tls_listener(nodes):
+    node = nodes[0]
+    node.tls_port = ports.free_ports(1)[0]
+    node.folder.mkdir(parents=True, exist_ok=True)
+    key, own, node.trusted = (node.folder / name for name in ("key.pem", "own.pem", "trusted.pem"))
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=broker", "-addext",
+                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", node.trusted],
+                   check=True, capture_output=True)
+    own.write_text(key.read_text() + node.trusted.read_text())
+    served = f"PLAINTEXT://127.0.0.1:{node.port},SSL://127.0.0.1:{node.tls_port}"
+    node.configure([f"listeners={served},CONTROLLER://127.0.0.1:{node.port + 1}",
+                    f"advertised.listeners={served}",
+                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+                    "ssl.keystore.type=PEM", f"ssl.keystore.location={own}"])
+
+
+def shake_hands(port, seconds):
+    """Full handshakes, each with one ApiVersions. The client checks nothing, to cost little."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    count, until = 0, time.monotonic() + seconds
+    while time.monotonic() < until:
+        plain = socket.create_connection(("127.0.0.1", port), timeout=30)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        plain.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        with context.wrap_socket(plain) as connection:
+            connection.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
+            count += bool(connection.recv(4096))
+    return count
+
+
+def measure(bench, row):
+    node, seconds = bench.broker, bench.chosen.seconds or SECONDS
+    load = types.SimpleNamespace(key="tls", load="produce", size=1024, partitions=6,
+                                 options={"--tls-ca": node.trusted})
+    topic = bench.create_topic(load)
+
+    def over_tls(action, *arguments):
+        plain, node.port = node.port, node.tls_port
+        try:
+            return bench.measured(action, *arguments)
+        finally:
+            node.port = plain
+
+    over_tls(bench.load, load, topic, seconds)  # for Java's compiler
+    before = bench.offsets(topic, load.partitions)
+    result, costs = over_tls(bench.load, load, topic, seconds)
+    end = bench.offsets(topic, load.partitions)
+    bench.check(load, result, end - before, seconds)
+    bench.add(row, "produce: records/s", result["records_per_second"])
+    bench.add(row, PRODUCED, costs.broker / (end - before) * 1e6)
+
+    records = min(end, 2_000_000)
+    read = ["consume", topic, "--from", "beginning", "--count", str(records), "--format", "r",
+            "--tls-ca", str(node.trusted)]
+    for _ in range(2):
+        text, costs = over_tls(bench.client, read, 120)
+        if len(text) != records:
+            raise node.error(f"{len(text)} of {records} records were read")
+    bench.add(row, CONSUMED, costs.broker / records * 1e6)
+
+    with multiprocessing.get_context("fork").Pool(SHAKERS) as pool:
+        for _ in range(2):
+            cpu = node.cpu_seconds()
+            count = sum(pool.starmap(shake_hands, [(node.tls_port, seconds)] * SHAKERS))
+    bench.add(row, HANDSHAKES, count / seconds)
+    bench.add(row, "broker CPU, us a handshake", (node.cpu_seconds() - cpu) / count * 1e6)
+
+
+ROWS = [FeatureRow("tls", "TLS: produce, consume, handshakes", measure, prepare=with_tls_listener,
+                   targets=(Target(PRODUCED, at_most=0.6), Target(CONSUMED, at_most=0.6),
+                            Target(HANDSHAKES, at_least=2)))]
