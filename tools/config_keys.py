@@ -22,6 +22,7 @@ READ_OTHERWISE = {
     "controller.listener.names": r"controller_listener_names",
     "controller.quorum.bootstrap.servers": r"bootstrap_servers",
     "controller.quorum.voters": r"quorum\.voters",
+    "delegation.token.expiry.check.interval.ms": r"tokens\.sweep_interval",
     "follower.replication.throttled.rate": r"resolve_follower_throttle",
     "leader.replication.throttled.rate": r"resolve_leader_throttle",
     "group.consumer.migration.policy": r"groups\.downgrades",

@@ -541,6 +541,7 @@ constexpr std::string_view kRightsAsked =
     "EndTxn: 4 of 5 \n"
     "DescribeTransactions: 8 of 5 payments\n"
     "ListTransactions: \n"
+    "WriteTxnMarkers: 7 of 4 kafka-cluster, 9 of 4 kafka-cluster\n"
     "DescribeAcls: 8 of 4 kafka-cluster\n"
     "CreateAcls: 7 of 4 kafka-cluster\n"
     "DeleteAcls: 7 of 4 kafka-cluster\n"

@@ -71,7 +71,7 @@ TEST(JaasTest, ReadsSectionsCommentsAndEscapes) {
   EXPECT_EQ(open.error(), "line 2 lacks a closing quote");
 }
 
-std::expected<SaslLogin, std::string> login_with(std::map<std::string, std::string> keys) {
+std::expected<SaslLogin, std::string> login_with(const std::map<std::string, std::string>& keys) {
   return sasl_login_of([&](std::string_view key) -> std::optional<std::string> {
     const auto found = keys.find(std::string(key));
     if (found == keys.end()) return std::nullopt;

@@ -84,7 +84,8 @@ class Place:
             "inter.broker.listener.name=SASL", "moldau.cores=2",
             "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
             "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
-            "sasl.mechanism.controller.protocol=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "sasl.mechanism.controller.protocol=PLAIN",
+            "sasl.mechanism.inter.broker.protocol=PLAIN",
             *(f"listener.name.{listener}.plain.sasl.jaas.config={PLAIN_USERS}"
               for listener in ("sasl", "secure", "controller")),
             *(f"listener.name.{listener}.oauthbearer.sasl.jaas.config={BEARER} {self.trust};"

@@ -137,6 +137,13 @@ class Connection:
         response.string(), response.string(), response.take(24)
         return error, response.string(), response.blob()
 
+    def create_token_for(self, kind, owner):
+        """The error."""
+        names = b"".join(bytes([len(name) + 1]) + name.encode() for name in (kind, owner))
+        response = self.call(CREATE_TOKEN, 3, names + struct.pack(">bqb", 1, -1, 0), flexible=True)
+        response.take(1)
+        return response.number(2)
+
     def change_token(self, key, mac, period):
         return self.call(key, 1, blob(mac) + struct.pack(">q", period)).number(2)
 

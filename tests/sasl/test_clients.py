@@ -1,6 +1,6 @@
 """Real clients log in with each mechanism that they have, with and without TLS.
 
-A program reads cases from standard input, one a line, with tabs between: address, security.protocol,
+A program reads cases from standard input, one a line, with tabs between: address, protocol,
 mechanism, user, password or token, the CA's file, and the path of a certificate without .crt and
 .key. It writes a record to the topic `logins`, and prints a line for each case: "ok", "refused" for
 its library's authentication error, or any other error. Only alice may write.

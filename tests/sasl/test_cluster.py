@@ -1,4 +1,4 @@
-"""Three nodes that log in to each other: controllers with SCRAM, brokers with short-lived tokens."""
+"""Three nodes that log in to each other: controllers with SCRAM, brokers with brief tokens."""
 
 import time
 

@@ -174,6 +174,10 @@ def test_delegation_tokens(place):
     alice, bob = (node.connect().plain(user, f"{user}-secret") for user in ("alice", "bob"))
     expect(alice.tokens()[name] == mac and by_token().is_served(), "after a restart")
     expect(len(bob.tokens()) == 1 and name not in bob.tokens(), "bob sees what he may renew")
+    root = node.connect().plain("node", "node-secret")
+    expect(bob.create_token_for("User", "node") == 65, "no token for another without the right")
+    expect(root.create_token_for("Group", "bob") == 67, "only users own tokens")
+    expect(root.create_token_for("User", "bob") == 0 and len(bob.tokens()) == 2, "for another")
     expect(alice.change_token(raw.EXPIRE_TOKEN, mac, -1) == 0, "the owner ends it")
     refusal(by_token)
     stop_without_secrets(node, password)
@@ -204,7 +208,8 @@ def test_the_user_command(place):
 def test_files(place):
     """A JAAS file as Kafka's scripts name it, and keys in a file, both as Windows saves them."""
     jaas, keys = place.folder / "server.jaas", place.folder / "keys.json"
-    jaas.write_text(f"// users\r\nKafkaServer {{\r\n {PLAIN_USERS}\r\n}};\r\n", encoding="utf-8-sig")
+    jaas.write_text(f"// users\r\nKafkaServer {{\r\n {PLAIN_USERS}\r\n}};\r\n",
+                    encoding="utf-8-sig")
     keys.write_text(json.dumps(place.provider.key_set()), encoding="utf-8-sig")
     node = place.node("files", [f"sasl.oauthbearer.jwks.endpoint.url=file://{keys}"],
                       {"KAFKA_OPTS": f"-Xss1m -Djava.security.auth.login.config={jaas} -Dx=y"})
@@ -225,7 +230,7 @@ def test_what_cannot_be_honoured_stops_the_start(place):
     for setting, named in (
             ("sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos"),
             ("sasl.mechanism.controller.protocol=GSSAPI", "Kerberos"),
-            (f"{own}.plain.sasl.server.callback.handler.class=com.example.Ldap", "com.example.Ldap"),
+            (f"{own}.plain.sasl.server.callback.handler.class=com.example.Ldap", "example.Ldap"),
             (f'{own}.plain.sasl.jaas.config=com.example.Own required a="b-secret";', "example.Own"),
             (f"{own}.plain.sasl.jaas.config={PLAIN_USERS[:-2]}", "closing quote"),
             ("sasl.oauthbearer.expected.audience=", "expected.audience"),

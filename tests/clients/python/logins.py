@@ -74,7 +74,8 @@ def kafkapython(case):
         producer.send("logins", b"x").get(30)
         producer.close()
     except kafka.errors.KafkaError as error:
-        return "refused" if "SaslAuthenticationFailed" in f"{error!r} {heard}" else f"{error!r} {heard}"
+        told = f"{error!r} {heard}"
+        return "refused" if "SaslAuthenticationFailed" in told else told
     return "ok"
 
 
