@@ -33,7 +33,7 @@ class TableError(Exception):
 
 
 # One token of a row: a string, a number, a name with its scope, or a sign.
-TOKEN = re.compile(r'\s+|//[^\n]*|"(?P<text>(?:[^"\\]|\\.)*)"|(?P<word>-?[\w:.]+)'
+TOKEN = re.compile(r'\s+|//[^\n]*|"(?P<text>(?:[^"\\]|\\.)*)"|(?P<word>-?[\w:.\']+)'
                    r'|(?P<sign>[{}(),])')
 
 
@@ -45,7 +45,9 @@ def tokens(source):
             raise TableError(f"cannot read {source[at:at + 40]!r}")
         at = found.end()
         if found.lastgroup:
-            yield found.lastgroup, found.group(found.lastgroup)
+            value = found.group(found.lastgroup)
+            # A number may have separators between its digits.
+            yield found.lastgroup, value.replace("'", "") if found.lastgroup == "word" else value
 
 
 def nested(stream, end):

@@ -158,8 +158,9 @@ rt::Task<Verdict> judge_logger(ApiContext&, RequestContext, Legacy resource, boo
 }
 rt::Task<Verdict> judge_logger(ApiContext& shard, RequestContext context, Incremental resource,
                                bool validate_only) {
-  if (!shard.authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
-                                    kClusterResource)) {
+  const bool of_controller = context.listener->kind == ListenerKind::kController;  // as Kafka
+  const Operation needed = of_controller ? Operation::kClusterAction : Operation::kAlterConfigs;
+  if (!shard.authorizer().authorize(context, needed, ResourceType::kCluster, kClusterResource)) {
     co_return Verdict{.answered = true,
                       .refusal = ConfigRefusal{.code = wire::ErrorCode::kClusterAuthorizationFailed,
                                                .message = std::nullopt}};

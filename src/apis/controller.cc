@@ -50,6 +50,21 @@ RaftRequestInfo raft_info(const RequestContext& context) {
   return {.listener = context.listener->name, .api_version = context.api_version};
 }
 
+void refuse_partitions(const wire::FetchRequest& request, std::int16_t version,
+                       wire::FetchResponse& response) {
+  if (version >= kFetchTopicIdVersion) return;
+  for (const auto& topic : request.topics) {
+    auto& refused = response.responses.emplace_back();
+    refused.topic = topic.topic;
+    for (const auto& partition : topic.partitions) {
+      auto& data = refused.partitions.emplace_back();
+      data.partition_index = partition.partition;
+      set_error(data, response.error_code);
+      data.aborted_transactions.emplace();
+    }
+  }
+}
+
 rt::Task<wire::ElectLeadersResponse> handle_elect_leaders(ApiContext& shard, RequestContext context,
                                                           wire::ElectLeadersRequest request) {
   const std::int8_t type = request.election_type;
@@ -66,6 +81,15 @@ rt::Task<wire::AlterPartitionReassignmentsResponse> handle_alter_reassignments(
       co_await handle_by_controller<wire::AlterPartitionReassignmentsRequest, Operation::kAlter>(
           shard, context, request);
   tell(shard.admin_log(), context, changes_of(request, response));
+  if (response.error_code != wire::ErrorCode::kClusterAuthorizationFailed) co_return response;
+  for (const auto& topic : request.topics) {
+    auto& refused = response.responses.emplace_back();
+    refused.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      refused.partitions.emplace_back().partition_index = partition.partition_index;
+      refused.partitions.back().error_code = response.error_code;
+    }
+  }
   co_return response;
 }
 

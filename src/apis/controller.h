@@ -30,6 +30,11 @@ rt::Task<ResponseOf<Request>> handle_by_controller(ApiContext& shard, RequestCon
 rt::Task<wire::AlterPartitionReassignmentsResponse> handle_alter_reassignments(
     ApiContext& shard, RequestContext context, wire::AlterPartitionReassignmentsRequest request);
 
+// Repeats the response's error for each partition, in the versions that name topics: the oldest
+// ones have no other place for it.
+void refuse_partitions(const wire::FetchRequest& request, std::int16_t version,
+                       wire::FetchResponse& response);
+
 // Serves a request of the raft driver.
 template <class Request, class Response,
           rt::Task<Response> (RaftDriver::*kMethod)(Request, RaftRequestInfo),
@@ -39,6 +44,9 @@ rt::Task<Response> handle_by_raft(ApiContext& shard, RequestContext context, Req
                                     kClusterResource)) {
     Response refused;
     refused.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+    if constexpr (std::is_same_v<Request, wire::FetchRequest>) {
+      refuse_partitions(request, context.api_version, refused);
+    }
     co_return refused;
   }
   co_return co_await rt::call(

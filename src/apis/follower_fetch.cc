@@ -48,6 +48,7 @@ class FollowerFetchOperation {
       wire::FetchResponse::PartitionData data;
       data.partition_index = target.partition;
       set_error(data, error);
+      if (!allowed) data.aborted_transactions.emplace();
       add_to_response(target.topic, target.topic_id, std::move(data));
     }
     for (const auto& topic : request.forgotten_topics_data) {

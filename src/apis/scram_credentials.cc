@@ -17,6 +17,8 @@ rt::Task<wire::DescribeUserScramCredentialsResponse> handle_describe_scram_crede
                                     kClusterResource)) {
     response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
     response.error_message = std::nullopt;
+    response.results.resize(request.users ? request.users->size() : 0);
+    for (auto& result : response.results) result.error_code = response.error_code;
     co_return response;
   }
   const ImagePtr image = shard.image();

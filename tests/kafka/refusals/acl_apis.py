@@ -36,7 +36,7 @@ FILTERS = [
 DELETIONS = [
     [{"resource_name_filter": "nothing"}],
     [{"permission_type": DENY}, {"permission_type": DENY}, {"host_filter": "10.0.0.7"}],
-    [{"resource_type_filter": TOPIC, "pattern_type_filter": MATCH, "resource_name_filter": "pay-x"}],
+    [{"resource_type_filter": TOPIC, "pattern_type_filter": MATCH, "resource_name_filter": "pay2"}],
     [{}],
 ]
 

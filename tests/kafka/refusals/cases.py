@@ -5,8 +5,8 @@ import struct
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5
 RESOURCES = {"topic": TOPIC, "group": GROUP, "cluster": CLUSTER, "txn": TRANSACTIONAL_ID}
 OPERATIONS = {name: number for number, name in enumerate(
-    "read write create delete alter describe action describeconfigs alterconfigs idempotent".split(),
-    3)}
+    ["read", "write", "create", "delete", "alter", "describe", "action", "describeconfigs",
+     "alterconfigs", "idempotent"], 3)}
 LITERAL, ALLOW = 3, 3
 ERRORS = {29: "TOPIC_AUTHORIZATION_FAILED", 30: "GROUP_AUTHORIZATION_FAILED",
           31: "CLUSTER_AUTHORIZATION_FAILED", 53: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",

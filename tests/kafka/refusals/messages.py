@@ -1,7 +1,7 @@
 """Any request of schema/api, in any version, over a plain connection; responses as dicts.
 
-A request is filled by the types of its fields, so that an API needs no code here: each array has one
-element, and each topic, group and transactional id is the one of `names`.
+A request is filled by the types of its fields, so that an API needs no code here: each array has
+one element, and each topic, group and transactional id is the one of `names`.
 """
 
 import dataclasses
@@ -64,8 +64,10 @@ class Writer:
         self.flexible = is_flexible(message, version)
 
     def sample(self, field):
+        if field.default == "null":
+            return None
         if field.default is not None:
-            return None if field.default == "null" else field.default == "true" or int(field.default)
+            return field.default == "true" or int(field.default)
         if field.struct:
             return [{}] if field.is_array else {}
         named = getattr(self.names, field.type_name, None)

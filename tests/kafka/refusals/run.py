@@ -30,7 +30,8 @@ from side import Side, ToolError  # noqa: E402
 from table import read_table  # noqa: E402
 
 # Differences from Apache Kafka that may be: (kind of request, listener), and why.
-OURS = {}
+OURS = {("DescribeUserScramCredentials", "controller"):
+        "Apache Kafka advertises it there, and fails it with UNKNOWN_SERVER_ERROR for everybody"}
 
 
 def refusals_in(response):
