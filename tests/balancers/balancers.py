@@ -146,6 +146,19 @@ def add_listener(cluster, name, protocol="PLAINTEXT", advertised=None, settings=
     return chosen
 
 
+def log_in_to_controllers(cluster):
+    """With ACLs only super users can form a quorum, and anonymous clients must not be such."""
+    for node in cluster:
+        protocols = node.settings["listener.security.protocol.map"]
+        node.settings |= {
+            "listener.security.protocol.map": protocols.replace("CONTROLLER:", "CONTROLLER:SASL_"),
+            "super.users": "User:node", "sasl.mechanism.controller.protocol": "PLAIN",
+            "listener.name.controller.sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.controller.plain.sasl.jaas.config":
+                "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                'username="node" password="secret" user_node="secret";'}
+
+
 PROXIED = {"moldau.proxy.protocol": "required", "moldau.proxy.trusted": BALANCER_HOST}
 
 
@@ -159,6 +172,8 @@ class Balanced(contextlib.AbstractContextManager):
         self.cluster = Cluster(folder, 3, settings, start=False)
         self.ports = add_listener(self.cluster, "FRONT", advertised=self.bootstrap,
                                   settings={"moldau.routing": "any", **PROXIED})
+        if "authorizer.class.name" in self.cluster.settings:
+            log_in_to_controllers(self.cluster)
         self.parts = contextlib.ExitStack()
         self.prefix = []
 
