@@ -1,5 +1,5 @@
-"""What stands between clients and a cluster in these tests: HAProxy, an edge, and a network in which
-clients reach nothing but one address. README.md shows how to use it."""
+"""What stands between clients and a cluster in these tests: HAProxy, an edge, and a network in
+which clients reach nothing but one address. README.md shows how to use it."""
 
 import atexit
 import contextlib
@@ -83,7 +83,7 @@ class Process(contextlib.AbstractContextManager):
 
 
 class LonelyNetwork(Process):
-    """A network namespace with only a loopback, and in it one listening socket, which is handed out.
+    """A network namespace with only a loopback, and one listening socket, which is handed out.
     `prefix` runs a command there. It is empty where the machine allows no namespace."""
 
     def __init__(self, folder, port):

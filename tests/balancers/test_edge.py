@@ -35,8 +35,8 @@ def test_ten_consumers_cost_the_link_little_more_than_one(folder):
                                      text=True, check=True, timeout=WAIT_SECONDS_MAX).stdout
             named = {word for word in listing.split() if word.startswith("127.0.0.1:")}
             expect({each.split("/")[0] for each in named} == {edge.bootstrap}, listing)
-            moldau("produce", "t", "-b", edge.bootstrap, "--acks", 0, "--no-idempotence", "--linger",
-                   0, "--batch-bytes", 2000, text="\n".join(lines[:100]) + "\n")
+            moldau("produce", "t", "-b", edge.bootstrap, "--acks", 0, "--no-idempotence",
+                   "--linger", 0, "--batch-bytes", 2000, text="\n".join(lines[:100]) + "\n")
             moldau("consume", "t", "-b", edge.bootstrap, "--from", "beginning", "-n", 3100)
 
 
@@ -115,7 +115,7 @@ def test_logins_and_who_may_be_an_edge(folder):
             expect("authoriz" in produce("bob", "right", 1), "bob is not refused by the ACLs")
             for user, password in (("alice", "wrong"), ("nobody", "right"), ("root", "right")):
                 expect("credentials" in produce(user, password, 1), f"{user} is not refused")
-            expect("super.users" in edge.log.read_text(), "the log does not say why root is refused")
+            expect("super.users" in edge.log.read_text(), "the log lacks why root is refused")
             read = subprocess.run(
                 ["kcat", "-C", "-e", "-q", "-t", "t", "-b", edge.bootstrap, "-X",
                  "security.protocol=SASL_SSL", "-X", f"ssl.ca.location={folder}/ca.pem", "-X",
@@ -127,8 +127,8 @@ def test_logins_and_who_may_be_an_edge(folder):
                 "User:alice" in each and "edge User:CN=edge" in each
                 for each in (folder / "audit").read_text().splitlines()))
         # Without a login its clients are ANONYMOUS, who is a super user here.
-        with Edge(folder, servers, {"cluster.security.protocol": "SSL",
-                                    **stores(folder, "edge", "cluster.")}, name="open").start() as edge:
+        link = {"cluster.security.protocol": "SSL", **stores(folder, "edge", "cluster.")}
+        with Edge(folder, servers, link, name="open").start() as edge:
             moldau("topic", "list", "-b", edge.bootstrap, "--timeout", 2, status=1)
             expect("may not speak for" in edge.log.read_text(), "a super user is not refused")
 

@@ -79,7 +79,8 @@ def measure_one_address(bench, row):
     loads, p50 = {}, {}
     with failing_as(trio), balancers.Haproxy(first.folder, first.balancer, servers):
         bench.load(PRODUCE, topic, 1)
-        for way, trio.port in (("direct", first.port), ("through HAProxy", first.balancer)):
+        for way, port in (("direct", first.port), ("through HAProxy", first.balancer)):
+            trio.port = port
             p50[way] = bench.checked_load(END_TO_END, paced, seconds).result["latency_ms"]["p50"]
             loads[way] = bench.checked_load(PRODUCE, topic, seconds)
             bench.add(row, f"records/s {way}", loads[way].result["records_per_second"])
@@ -97,10 +98,11 @@ def far_from_clients(nodes):
     balancers.make_certificates(node.folder, "broker", "edge")
     add_listeners(node, {"FAR": ("SASL_SSL", node.far, node.far_relay),
                          "EDGES": ("SSL", node.edges, node.edges)})
-    node.configure([f"{key}={value}" for key, value in balancers.stores(node.folder, "broker").items()]
-                   + ["sasl.enabled.mechanisms=SCRAM-SHA-256",
-                      "listener.name.edges.ssl.client.auth=required",
-                      "listener.name.edges.moldau.edge.principals=User:CN=edge"])
+    stores = balancers.stores(node.folder, "broker")
+    node.configure([*(f"{key}={value}" for key, value in stores.items()),
+                    "sasl.enabled.mechanisms=SCRAM-SHA-256",
+                    "listener.name.edges.ssl.client.auth=required",
+                    "listener.name.edges.moldau.edge.principals=User:CN=edge"])
 
 
 def first_record_seconds(folder, port, user):
@@ -136,8 +138,11 @@ def measure_edge(bench, row):
     with (failing_as(node), DelayRelay(node.far_relay, node.far, ROUND_TRIP_SECONDS),
           DelayRelay(node.edges_relay, node.edges, ROUND_TRIP_SECONDS) as relay, edge.start()):
         balancers.moldau("produce", "first", "-b", f"127.0.0.1:{node.port}", text="v\n")
-        direct, near = (statistics.median(first_record_seconds(folder, port, user) for user in users)
-                        for port in (node.far_relay, edge.port))
+        for user in users:
+            balancers.moldau("user", "set", user, "-b", f"127.0.0.1:{node.port}", text="secret\n")
+        direct, near = (
+            statistics.median(first_record_seconds(folder, port, user) for user in users)
+            for port in (node.far_relay, edge.port))
         bench.add(row, "first acknowledged record, direct, ms", direct * 1000)
         bench.add(row, "first acknowledged record through the edge, ms", near * 1000)
         bench.add(row, FIRST, near / direct)
