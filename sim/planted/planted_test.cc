@@ -108,13 +108,14 @@ INSTANTIATE_TEST_SUITE_P(
 
 INSTANTIATE_TEST_SUITE_P(
     OfTransactions, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kEveryProduceVerified, "late-produce"},
-                      Plant{PlantedBug::kEndTxnOfAnyEpoch, "late-end", "transfer"},
-                      Plant{PlantedBug::kLateCommitIsFatal, "late-commit", "an error that ends it"},
-                      Plant{PlantedBug::kBeginOnlyInMemory, "moved-coordinator"},
-                      Plant{PlantedBug::kOpenCountsAsStable, "aborted-read", "an aborted read"},
-                      Plant{PlantedBug::kCompressedAbortsNotListed, "aborted-codecs", "an aborted read"},
-                      Plant{PlantedBug::kOutdatedMarkerRetried, "unclean-election", "commits nothing"}));
+    ::testing::Values(
+        Plant{PlantedBug::kEveryProduceVerified, "late-produce"},
+        Plant{PlantedBug::kEndTxnOfAnyEpoch, "late-end", "transfer"},
+        Plant{PlantedBug::kLateCommitIsFatal, "late-commit", "an error that ends it"},
+        Plant{PlantedBug::kBeginOnlyInMemory, "moved-coordinator"},
+        Plant{PlantedBug::kOpenCountsAsStable, "aborted-read", "an aborted read"},
+        Plant{PlantedBug::kCompressedAbortsNotListed, "aborted-codecs", "an aborted read"},
+        Plant{PlantedBug::kOutdatedMarkerRetried, "unclean-election", "commits nothing"}));
 
 }  // namespace
 }  // namespace moldau::sim

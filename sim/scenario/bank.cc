@@ -126,7 +126,8 @@ rt::Task<> Bank::work(std::size_t index) {
       co_await initialize(&teller);
     } else {
       co_await transfer(index);
-      if (teller.rng.chance(1, 2)) co_await rt::sleep_for(loop(), up_to(teller.rng, kTellerPauseMax));
+      if (teller.rng.chance(1, 2))
+        co_await rt::sleep_for(loop(), up_to(teller.rng, kTellerPauseMax));
     }
   }
   --running_;
@@ -229,8 +230,9 @@ rt::Task<BankResponse> Bank::insist(Teller* teller, BankRequest request) {
   }
   if (response.error != wire::ErrorCode::kNone) teller->needs_epoch = true;
   if (!is_survivable(response.error, request) && !habits_.unclean) {
-    constexpr std::array kNames = {"InitProducerId",  "AddPartitionsToTxn", "Produce", "AddOffsetsToTxn",
-                                   "TxnOffsetCommit", "a commit",           "an abort"};
+    constexpr std::array kNames = {"InitProducerId",  "AddPartitionsToTxn", "Produce",
+                                   "AddOffsetsToTxn", "TxnOffsetCommit",    "a commit",
+                                   "an abort"};
     problems_->add(fmt::format("{} of {} in version {} at epoch {} gets an error that ends it: {}",
                                kNames.at(static_cast<std::size_t>(request.kind)), request.teller,
                                request.version, request.producer.epoch.value(),
@@ -273,8 +275,9 @@ rt::Task<> Bank::watch_accounts(base::Rng rng) {
       const auto reached = static_cast<std::uint64_t>(positions[index].value());
       positions[index] = base::Offset(static_cast<std::int64_t>(rng.below(reached + 1)));
     }
-    const auto statement = co_await line.fetch(base::PartitionIndex(static_cast<std::int32_t>(index)),
-                                               positions[index], one_of(rng, {1, 500, 100'000}));
+    const auto statement =
+        co_await line.fetch(base::PartitionIndex(static_cast<std::int32_t>(index)),
+                            positions[index], one_of(rng, {1, 500, 100'000}));
     if (statement) {
       for (const Posting& posting : statement->postings) ledger_.see(posting);
       positions[index] = statement->next;
@@ -295,7 +298,8 @@ rt::Task<> Bank::watch_offsets(base::Rng rng) {
     co_await servers_->await_metadata(&loop());
     const auto offset = co_await line.offset_of(tellers_[index].self.teller);
     if (offset) ledger_.see_offset(index, *offset, floor);
-    if (offset == std::unexpected(wire::ErrorCode::kUnstableOffsetCommit)) loop().mark("offset not stable");
+    if (offset == std::unexpected(wire::ErrorCode::kUnstableOffsetCommit))
+      loop().mark("offset not stable");
     co_await rt::sleep_for(loop(), up_to(rng, 2 * kTellerPauseMax));
   }
   co_await line.close();
@@ -323,7 +327,8 @@ rt::Task<bool> Bank::read_account(BankLine* line, base::PartitionIndex account,
     }
   }
   problems_->add(fmt::format("the last stable offset of account {} stays at {}, below its end {}",
-                             account.value(), last.last_stable.value(), last.high_watermark.value()));
+                             account.value(), last.last_stable.value(),
+                             last.high_watermark.value()));
   co_return false;
 }
 
@@ -345,7 +350,8 @@ rt::Task<> Bank::audit() {
     } else if (loop().now() < give_up) {
       co_await rt::sleep_for(loop(), 4 * kBankRetryPause);
     } else {
-      problems_->add("the offset of " + group + " stays unknown: " + wire::to_string(offset.error()));
+      problems_->add("the offset of " + group +
+                     " stays unknown: " + wire::to_string(offset.error()));
       ended = false;
     }
   }

@@ -78,7 +78,8 @@ class Bank {
   rt::Task<> watch_accounts(base::Rng rng);
   rt::Task<> watch_offsets(base::Rng rng);
   rt::Task<> audit();
-  rt::Task<bool> read_account(BankLine* line, base::PartitionIndex account, std::vector<Posting>* postings);
+  rt::Task<bool> read_account(BankLine* line, base::PartitionIndex account,
+                              std::vector<Posting>* postings);
   [[nodiscard]] rt::Loop& loop() const { return node_->loop(0); }
 
   const Servers* servers_;

@@ -10,13 +10,15 @@
 namespace moldau::sim {
 
 std::int64_t BankLedger::begin(std::size_t teller, Amounts amounts, bool moves_offset) {
-  transfers_.push_back({.teller = teller, .amounts = std::move(amounts), .moves_offset = moves_offset});
+  transfers_.push_back(
+      {.teller = teller, .amounts = std::move(amounts), .moves_offset = moves_offset});
   return static_cast<std::int64_t>(transfers_.size()) - 1;
 }
 
 std::string BankLedger::value_of(std::int64_t number, base::PartitionIndex account) const {
   const Transfer& transfer = transfers_.at(static_cast<std::size_t>(number));
-  return fmt::format("{} adds {} to account {}", number, transfer.amounts.at(account), account.value());
+  return fmt::format("{} adds {} to account {}", number, transfer.amounts.at(account),
+                     account.value());
 }
 
 BankLedger::Transfer* BankLedger::find(std::int64_t number) {
@@ -71,9 +73,10 @@ void BankLedger::see_offset(std::size_t teller, std::int64_t offset, std::int64_
   if (transfer != nullptr && transfer->teller == teller && transfer->commit_asked) {
     return acknowledge_commit(offset);
   }
-  problems_->add(fmt::format(
-      "the group of teller {} has offset {}: an aborted read, since it has not asked to commit that",
-      teller, offset));
+  problems_->add(
+      fmt::format("the group of teller {} has offset {}: an aborted read, since it has not asked "
+                  "to commit that",
+                  teller, offset));
 }
 
 void BankLedger::audit(const std::vector<Posting>& postings,

@@ -66,8 +66,9 @@ TEST_F(BankLedgerTest, FindsARecordTwice) {
 
 TEST_F(BankLedgerTest, FindsATornTransfer) {
   ledger_.audit({posting(committed(), kTo)}, {-1});
-  EXPECT_EQ(told(),
-            "transfer 0 is torn: 1 of its 2 accounts have it\nthe accounts add up to 5, not to 0\n");
+  EXPECT_EQ(
+      told(),
+      "transfer 0 is torn: 1 of its 2 accounts have it\nthe accounts add up to 5, not to 0\n");
 }
 
 TEST_F(BankLedgerTest, WhatWasSeenHasToStay) {

@@ -118,7 +118,8 @@ std::unexpected<wire::ErrorCode> BankLine::failed(wire::ErrorCode error) {
 }
 
 rt::Task<BankLine::Or<base::BrokerId>> BankLine::coordinator(Key key) {
-  if (const auto known = coordinators_.find(key); known != coordinators_.end()) co_return known->second;
+  if (const auto known = coordinators_.find(key); known != coordinators_.end())
+    co_return known->second;
   // The cluster learns the brokers' addresses with the topic.
   CO_TRY(co_await leader(base::PartitionIndex(0)));
   wire::FindCoordinatorRequest request{.key_type = key.first, .coordinator_keys = {key.second}};
@@ -142,7 +143,8 @@ rt::Task<BankResponse> BankLine::send(BankRequest request) {
   if (request.kind == BankRequest::Kind::kPost) {
     broker = co_await leader(request.account);
   } else {
-    Key key(request.kind == BankRequest::Kind::kOffset ? kGroupKey : kTransactionKey, request.teller);
+    Key key(request.kind == BankRequest::Kind::kOffset ? kGroupKey : kTransactionKey,
+            request.teller);
     broker = co_await coordinator(std::move(key));
   }
   if (!broker) co_return BankResponse{.error = broker.error()};
@@ -162,7 +164,8 @@ rt::Task<BankResponse> BankLine::send_to(base::BrokerId broker, const BankReques
                                      .transaction_timeout_ms = request->timeout,
                                      .producer_id = producer,
                                      .producer_epoch = epoch};
-    const auto told = co_await cluster_.call_broker<wire::InitProducerIdResponse>(broker, std::move(init));
+    const auto told =
+        co_await cluster_.call_broker<wire::InitProducerIdResponse>(broker, std::move(init));
     if (!told) co_return {};
     co_return {.error = told->error_code, .producer = {told->producer_id, told->producer_epoch}};
   }
@@ -182,7 +185,8 @@ rt::Task<BankResponse> BankLine::send_to(base::BrokerId broker, const BankReques
                                      .producer_id = producer,
                                      .producer_epoch = epoch,
                                      .group_id = base::GroupId(request->teller)};
-    const auto told = co_await cluster_.call_broker<wire::AddOffsetsToTxnResponse>(broker, std::move(add));
+    const auto told =
+        co_await cluster_.call_broker<wire::AddOffsetsToTxnResponse>(broker, std::move(add));
     co_return {.error = told ? told->error_code : kNoResponse};
   }
   wire::EndTxnRequest end{.transactional_id = id,
@@ -214,7 +218,8 @@ rt::Task<BankResponse> BankLine::post(base::BrokerId broker, const BankRequest* 
   batch->append_to(data.records.emplace());
   const auto told = co_await cluster_.call_broker<wire::ProduceResponse>(
       broker, std::move(produce), api_version_for(*request, kLastProduceOfVersion1));
-  co_return {.error = told ? told->responses.at(0).partition_responses.at(0).error_code : kNoResponse};
+  co_return {.error =
+                 told ? told->responses.at(0).partition_responses.at(0).error_code : kNoResponse};
 }
 
 rt::Task<BankResponse> BankLine::commit_offset(base::BrokerId broker, const BankRequest* request) {
@@ -254,7 +259,8 @@ rt::Task<BankLine::Or<std::int64_t>> BankLine::offset_of(std::string group) {
   Key key(kGroupKey, group);
   const base::BrokerId broker = CO_TRY(co_await coordinator(std::move(key)));
   wire::OffsetFetchRequest request{.group_id = base::GroupId(group), .require_stable = true};
-  request.topics.emplace().push_back({.name = topic_, .partition_indexes = {base::PartitionIndex(0)}});
+  request.topics.emplace().push_back(
+      {.name = topic_, .partition_indexes = {base::PartitionIndex(0)}});
   const auto told = co_await cluster_.call_broker<wire::OffsetFetchResponse>(
       broker, std::move(request), kLastOffsetFetchOfOneGroup);
   if (!told) co_return failed(kNoResponse);

@@ -24,7 +24,15 @@ namespace moldau::sim {
 inline constexpr std::string_view kAccountsTopic = "accounts";
 
 struct BankRequest {
-  enum class Kind : std::uint8_t { kInit, kAddAccount, kPost, kAddOffsets, kOffset, kCommit, kAbort };
+  enum class Kind : std::uint8_t {
+    kInit,
+    kAddAccount,
+    kPost,
+    kAddOffsets,
+    kOffset,
+    kCommit,
+    kAbort
+  };
 
   Kind kind = Kind::kInit;
   std::string teller;        // its transactional id, and its group
@@ -60,7 +68,8 @@ class BankLine {
 
   [[nodiscard]] client::Cluster& cluster() { return cluster_; }
   rt::Task<BankResponse> send(BankRequest request);
-  rt::Task<Or<Statement>> fetch(base::PartitionIndex account, base::Offset from, std::int32_t bytes_max);
+  rt::Task<Or<Statement>> fetch(base::PartitionIndex account, base::Offset from,
+                                std::int32_t bytes_max);
   // With require_stable; -1 for none.
   rt::Task<Or<std::int64_t>> offset_of(std::string group);
   // As an operator does. Yields how many were open.

@@ -98,7 +98,9 @@ bool ClusterWorld::begin() {
 void ClusterWorld::end() {
   workload_->wind_down();
   if (bank_ != nullptr) bank_->wind_down();
-  const auto finished = [this] { return workload_->finished() && (bank_ == nullptr || bank_->finished()); };
+  const auto finished = [this] {
+    return workload_->finished() && (bank_ == nullptr || bank_->finished());
+  };
   if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end")) return;
   if (!verify()) return;
   for (std::size_t i = 0; i < servers().size(); ++i) crash(i, CrashKind::kPower);

@@ -26,7 +26,8 @@ wire::ErrorCode outcome_of(const wire::AlterPartitionReassignmentsResponse& resp
 
 wire::ErrorCode outcome_of(const wire::ElectLeadersResponse& response) {
   if (response.error_code != wire::ErrorCode::kNone) return response.error_code;
-  const wire::ErrorCode code = response.replica_election_results.at(0).partition_result.at(0).error_code;
+  const wire::ErrorCode code =
+      response.replica_election_results.at(0).partition_result.at(0).error_code;
   return code == wire::ErrorCode::kElectionNotNeeded ? wire::ErrorCode::kNone : code;
 }
 
@@ -78,10 +79,12 @@ bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
 bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition) {
   if (!world.registration(partition).has_leader()) world.trial().mark("unclean election");
   wire::ElectLeadersRequest request{.election_type = 1};
-  request.topic_partitions.emplace().push_back({.topic = partition.topic, .partitions = {partition.partition}});
+  request.topic_partitions.emplace().push_back(
+      {.topic = partition.topic, .partitions = {partition.partition}});
   const wire::ErrorCode code = operate<wire::ElectLeadersResponse>(world, request);
   if (code != wire::ErrorCode::kNone) {
-    world.trial().problems().add(partition.to_string() + " gets no leader: " + wire::to_string(code));
+    world.trial().problems().add(partition.to_string() +
+                                 " gets no leader: " + wire::to_string(code));
   }
   return world.trial().problems().empty();
 }

@@ -99,7 +99,8 @@ constexpr std::array<std::string_view, 2> kDamagedReplicaMarks = {"file damaged"
 constexpr std::array<std::string_view, 1> kDamagedSnapshotMarks = {"file damaged"};
 
 constexpr std::array<std::string_view, 5> kTransfersMarks = {
-    "leader moved", "network partition", "late Produce refused", "late EndTxn refused", "offset not stable",
+    "leader moved",        "network partition", "late Produce refused",
+    "late EndTxn refused", "offset not stable",
 };
 constexpr std::array<std::string_view, 1> kLateProduceMarks = {"late Produce refused"};
 constexpr std::array<std::string_view, 1> kLateEndMarks = {"late EndTxn refused"};

@@ -45,7 +45,9 @@ bool end_leaders_of(ClusterWorld& world, std::string_view topic) {
   return true;
 }
 
-bool end_coordinators(ClusterWorld& world) { return end_leaders_of(world, broker::kTransactionsTopic); }
+bool end_coordinators(ClusterWorld& world) {
+  return end_leaders_of(world, broker::kTransactionsTopic);
+}
 bool end_account_leaders(ClusterWorld& world) { return end_leaders_of(world, kAccountsTopic); }
 
 bool work_and_restart(ClusterWorld& world) {
@@ -85,7 +87,9 @@ bool elect_stale_replica(ClusterWorld& world) {
 
 }  // namespace
 
-WorldReport run_transfers(const WorldOptions& options) { return run_bank(options, {}, cluster_script); }
+WorldReport run_transfers(const WorldOptions& options) {
+  return run_bank(options, {}, cluster_script);
+}
 
 WorldReport run_late_produce(const WorldOptions& options) {
   BankHabits habits = kOrderlyTellers;

@@ -1,5 +1,5 @@
-// The scenarios of transactions: a ClusterWorld with a Bank. The first has all troubles; each of the
-// others does again and again what broke transactions in a released system of this family.
+// The scenarios of transactions: a ClusterWorld with a Bank. The first has all troubles; each of
+// the others does again and again what broke transactions in a released system of this family.
 #pragma once
 
 #include "sim/scenario/scenario.h"

@@ -53,7 +53,8 @@ class Coordinator : public ::testing::Test {
   }
   void take(Output output) {
     for (Answer& answer : output.answers) {
-      EXPECT_TRUE(replies_.emplace(answer.token, std::move(answer.reply)).second) << "answered twice";
+      EXPECT_TRUE(replies_.emplace(answer.token, std::move(answer.reply)).second)
+          << "answered twice";
     }
     for (Markers& markers : output.markers) markers_.push_back(std::move(markers));
     for (const std::string& note : output.notes) notes_ += note + "\n";
@@ -68,7 +69,8 @@ class Coordinator : public ::testing::Test {
     }
   }
   void write_markers() {
-    for (const Markers& each : std::exchange(markers_, {})) take(core_->markers_written(each.id, now_));
+    for (const Markers& each : std::exchange(markers_, {}))
+      take(core_->markers_written(each.id, now_));
     commit();
   }
   void pass(base::Milliseconds64 time) {
@@ -78,7 +80,8 @@ class Coordinator : public ::testing::Test {
   }
 
   coord::Token send(Body body, base::ProducerId unused = base::kNoProducerId) {
-    const Caller caller{.token = ++token_, .unused_id = unused, .node_bytes = core_->memory_bytes()};
+    const Caller caller{
+        .token = ++token_, .unused_id = unused, .node_bytes = core_->memory_bytes()};
     take(core_->step(caller, {.id = id_, .body = std::move(body)}, now_));
     return token_;
   }
@@ -182,7 +185,8 @@ TEST_F(Coordinator, ALateEndTxnEndsTheNextTransactionOnlyInVersion1) {
     const End late{begin(version), true, version};
     const Reply ended = ask(late);
     write_markers();
-    ASSERT_EQ(ask(Add{version == 2 ? ended.producer : late.producer, of({2}), version}).error, kNone);
+    ASSERT_EQ(ask(Add{version == 2 ? ended.producer : late.producer, of({2}), version}).error,
+              kNone);
     EXPECT_EQ(ask(late).error, version == 2 ? kProducerFenced : kNone);
     write_markers();
     EXPECT_EQ(state(), version == 2 ? State::kOngoing : State::kCompleteCommit);

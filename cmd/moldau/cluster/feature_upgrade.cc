@@ -62,8 +62,8 @@ rt::Task<int> raise_features(client::Cluster* cluster, const FeatureUpgradeOptio
     }
     request.feature_updates.push_back(std::move(*wanted));
   }
-  const auto response =
-      co_await cluster->call_any<wire::UpdateFeaturesResponse>(request, cluster->default_deadline());
+  const auto response = co_await cluster->call_any<wire::UpdateFeaturesResponse>(
+      request, cluster->default_deadline());
   if (!response) co_return failed(response.error());
   const auto is_refusal = [](const auto& said) {
     if (said.error_code == wire::ErrorCode::kNone) return false;
@@ -89,8 +89,8 @@ rt::Task<int> raise_features(client::Cluster* cluster, const FeatureUpgradeOptio
 void add_feature_upgrade(CLI::App& features, Action& action) {
   const auto options = std::make_shared<FeatureUpgradeOptions>();
   CLI::App* command = add_client_command(
-      features, "upgrade", "Raise feature levels; earlier versions may not start afterwards", options,
-      &raise_features_task, action);
+      features, "upgrade", "Raise feature levels; earlier versions may not start afterwards",
+      options, &raise_features_task, action);
   command->add_option("levels", options->levels, "Features and their new levels")
       ->required()
       ->type_name("NAME=LEVEL");

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "txn/transaction.h"
 #include "node/api_tests/node_test.h"
 #include "replication/topic_lookup.h"
+#include "txn/transaction.h"
 
 namespace moldau::broker {
 namespace {
@@ -35,9 +35,10 @@ class TransactionApis : public ::testing::Test {
   }
   std::vector<Error> add(const std::string& id, txn::Producer producer,
                          const std::vector<std::int32_t>& partitions, std::int16_t version = 3) {
-    wire::AddPartitionsToTxnRequest request{.v3_and_below_transactional_id = base::TransactionalId(id),
-                                            .v3_and_below_producer_id = producer.id,
-                                            .v3_and_below_producer_epoch = producer.epoch};
+    wire::AddPartitionsToTxnRequest request{
+        .v3_and_below_transactional_id = base::TransactionalId(id),
+        .v3_and_below_producer_id = producer.id,
+        .v3_and_below_producer_epoch = producer.epoch};
     auto& topic = request.v3_and_below_topics.emplace_back();
     topic.name = base::TopicName("t");
     for (const std::int32_t index : partitions) topic.partitions.emplace_back(index);
@@ -56,7 +57,8 @@ class TransactionApis : public ::testing::Test {
     return node_.ask(request, version).error_code;
   }
   std::string state_of(const std::string& id) {
-    const wire::DescribeTransactionsRequest request{.transactional_ids = {base::TransactionalId(id)}};
+    const wire::DescribeTransactionsRequest request{
+        .transactional_ids = {base::TransactionalId(id)}};
     return node_.ask(request, 0).transaction_states.at(0).transaction_state;
   }
   std::string listed(const wire::ListTransactionsRequest& request) {
@@ -123,7 +125,8 @@ TEST_F(TransactionApis, ListsAreFiltered) {
   EXPECT_EQ(listed({.state_filters = {"Ongoing"}}), "b");
   EXPECT_EQ(listed({.state_filters = {"Nonsense"}}), "");
   EXPECT_EQ(listed({.producer_id_filters = {idle.id}}), "a");
-  EXPECT_EQ(listed({.state_filters = {"Ongoing"}, .duration_filter = std::chrono::seconds(1)}), "b");
+  EXPECT_EQ(listed({.state_filters = {"Ongoing"}, .duration_filter = std::chrono::seconds(1)}),
+            "b");
   EXPECT_EQ(listed({.state_filters = {"Ongoing"}, .duration_filter = std::chrono::seconds(9)}), "");
   EXPECT_EQ(listed({.transactional_id_pattern = "[b-z]"}), "b");
   EXPECT_EQ(listed({.transactional_id_pattern = "("}), "INVALID_REGULAR_EXPRESSION");

@@ -69,7 +69,7 @@ class ToAliases : public Rewriter<ToAliases> {
         metadata_log_(api == wire::ApiKey::kDescribeQuorum),
         partition_sets_(api == wire::ApiKey::kConsumerGroupHeartbeat ||
                         api == wire::ApiKey::kConsumerGroupDescribe ||
-                      api == wire::ApiKey::kDescribeTransactions) {}
+                        api == wire::ApiKey::kDescribeTransactions) {}
 
   using Rewriter::value;
   // The partitions of a member or a transaction are a set.

@@ -153,8 +153,8 @@ rt::Task<> stage_once(World* world, Stager* stager, std::int16_t version) {
   co_await fetch_staged(world, stager);
   auto end = request_of<wire::EndTxnRequest>(*stager);
   end.committed = world->rng.chance(2, 3);
-  const auto ended =
-      co_await both.ask<wire::EndTxnResponse>(end, adds_itself ? kSecondProtocolVersion : std::int16_t{4});
+  const auto ended = co_await both.ask<wire::EndTxnResponse>(
+      end, adds_itself ? kSecondProtocolVersion : std::int16_t{4});
   co_await wait_for_stagers(world, stager);
   if (adds_itself && ended) {
     // Too late: its epoch is over.
@@ -189,7 +189,8 @@ rt::Task<> run_stager(World* world) {
   pulse.rebalance_timeout_ms = kPatience;
   pulse.subscribed_topic_names = {{topic.name}};
   pulse.topic_partitions.emplace();
-  const auto joined = co_await both.ask<wire::ConsumerGroupHeartbeatResponse>(pulse, std::int16_t{1});
+  const auto joined =
+      co_await both.ask<wire::ConsumerGroupHeartbeatResponse>(pulse, std::int16_t{1});
   if (!begun || !joined) co_return;
   stager.producer_id = begun->producer_id;
   stager.producer_epoch = begun->producer_epoch;
