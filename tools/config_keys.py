@@ -37,10 +37,16 @@ READ_OTHERWISE = {
     "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
     "moldau.memory.bytes": r"apply_memory_budget",
+    "moldau.proxy.protocol": r"relay\.proxy_required",
+    "moldau.proxy.trusted": r"\.proxy_trusted",
     "moldau.routing": r"routing\.routed",
     "moldau.routing.view": r"routing\.view",
     "process.roles": r"is_controller",
     "replica.alter.log.dirs.io.max.bytes.per.second": r"resolve_move_rate",
+    "ssl.keystore.password": r"\"\.?password\"",
+    "ssl.truststore.password": r"\"\.?password\"",
+    "transaction.partition.verification.enable": r"resolve_txn_verification",
+    "transaction.state.log.min.isr": r"topic_min_isr",
 }
 # What the structs of settings are called where they are used.
 OWNERS = (r"(?:config|config_|config\(\)|network|quorum|metadata_log|log|topics|replication|fetch"

@@ -11,7 +11,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${storage}/log/log_files.cc ${storage}/recovery/log_loader.cc
           ${storage}/recovery/log_mending.cc ${storage}/dirs/space_budget.cc
           ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc
-          ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/sync.cc
+          ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/reconcile.cc ${coord}/sync.cc
           ${src}/coordinator/coordinator_runtime.cc ${src}/quorum/loop_raft_driver.cc
           ${src}/controller/internal/partition_change.cc ${src}/raft/snapshot.cc
           ${src}/replica/replica.cc ${src}/replication/partition_repair.cc

@@ -164,9 +164,9 @@ TEST(Network, AnswersKeepTheOrderOfTheRequests) {
   create_topic(node, "t");
   // An unknown api at the end: what came before is answered, and then the connection is closed.
   EXPECT_EQ(answers(node, {metadata(1), produce(2, "t", -1), metadata(3), produce(4, "t", 1),
-                           produce(5, "t", -1), metadata(6), odd_frame(24, 4)}),
+                           produce(5, "t", -1), metadata(6), odd_frame(99, 4)}),
             (Ids{1, 2, 3, 4, 5, 6}));
-  EXPECT_NE(node.log().find("this listener does not serve api key 24"), std::string::npos);
+  EXPECT_NE(node.log().find("this listener does not serve api key 99"), std::string::npos);
 }
 
 TEST(Network, WhatIsNotServedClosesTheConnectionWithOneLine) {

@@ -82,10 +82,13 @@ TEST_F(ControllerTest, RegistrationsAreChecked) {
   zk.is_migrating_zk_broker = true;
   EXPECT_EQ(error(zk), ErrorCode::kBrokerIdNotRegistered);
   auto no_version = registration(1);
-  no_version.features.pop_back();
+  std::erase_if(no_version.features,
+                [](const auto& feature) { return feature.name == "metadata.version"; });
   EXPECT_EQ(error(no_version), ErrorCode::kInvalidRegistration);
   auto too_old = registration(1);
-  too_old.features.back().max_supported_version = 29;
+  for (auto& feature : too_old.features) {
+    if (feature.name == "metadata.version") feature.max_supported_version = 29;
+  }
   EXPECT_EQ(error(too_old), ErrorCode::kUnsupportedVersion);
   auto no_kraft = registration(1);
   std::erase_if(no_kraft.features,

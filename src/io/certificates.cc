@@ -41,8 +41,9 @@ bool fill_certificate(X509* made, const CertificateOrder& order, EVP_PKEY* key) 
   return serial && BN_rand(serial.get(), kSerialBits, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
          BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(made)) != nullptr &&
          X509_set_version(made, X509_VERSION_3) == 1 &&
-         ASN1_TIME_set(X509_getm_notBefore(made), order.valid_from.value() / 1000) != nullptr &&
-         ASN1_TIME_set(X509_getm_notAfter(made), order.valid_until.value() / 1000) != nullptr &&
+         // From yesterday on: the clocks of other machines may be behind.
+         X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) != nullptr &&
+         X509_time_adj_ex(X509_getm_notAfter(made), order.days, 0, nullptr) != nullptr &&
          X509_NAME_add_entry_by_NID(X509_get_subject_name(made), NID_commonName, MBSTRING_UTF8,
                                     internal::unsigned_data(order.common_name),
                                     static_cast<int>(order.common_name.size()), -1, 0) == 1 &&

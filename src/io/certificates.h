@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
 #include "rt/tls.h"
 
 namespace moldau::io {
@@ -14,8 +13,7 @@ namespace moldau::io {
 struct CertificateOrder {
   std::string common_name;
   std::vector<std::string> hosts;  // names and addresses; with one at least it may serve, too
-  base::Timestamp valid_from;
-  base::Timestamp valid_until;
+  int days = 0;                    // for which it is valid from now on
 };
 
 struct IssuedCertificate {

@@ -372,7 +372,7 @@ class EveryApi : public ServingNodeTest {
 };
 
 template <class Test>
-void ask_each(Test& test) {
+void ask_each_of_clients(Test& test) {
   test.template each<wire::ProduceRequest, wire::ProduceResponse>();
   test.template each<wire::FetchRequest, wire::FetchResponse>();
   test.template each<wire::ListOffsetsRequest, wire::ListOffsetsResponse>();
@@ -431,6 +431,11 @@ void ask_each(Test& test) {
   test.template each<wire::DescribeDelegationTokenRequest, wire::DescribeDelegationTokenResponse>();
   test.template each<wire::UnregisterBrokerRequest, wire::UnregisterBrokerResponse>();
   test.template each<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>();
+}
+
+template <class Test>
+void ask_each(Test& test) {
+  ask_each_of_clients(test);
   test.template each<wire::VoteRequest, wire::VoteResponse>();
   test.template each<wire::BeginQuorumEpochRequest, wire::BeginQuorumEpochResponse>();
   test.template each<wire::EndQuorumEpochRequest, wire::EndQuorumEpochResponse>();

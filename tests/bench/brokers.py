@@ -187,11 +187,12 @@ class Moldau(Broker):
 
     def __init__(self, folder, binary, overrides):
         super().__init__(folder)
+        self.http_port = self.port + 2
         self.command = [str(binary), "start", "--data-dir", str(self.folder / "data")]
         for override in [
                 f"listeners=PLAINTEXT://127.0.0.1:{self.port},"
                 f"CONTROLLER://127.0.0.1:{self.port + 1}",
-                f"moldau.http.listener=127.0.0.1:{self.port + 2}", *overrides]:
+                f"moldau.http.listener=127.0.0.1:{self.http_port}", *overrides]:
             self.command += ["--override", override]
         self.process = None
 
@@ -214,7 +215,7 @@ class Moldau(Broker):
 
     def get(self, path):
         """Status and text of a page of its HTTP port."""
-        asking = http.client.HTTPConnection("127.0.0.1", self.port + 2, READY_SECONDS_MAX)
+        asking = http.client.HTTPConnection("127.0.0.1", self.http_port, READY_SECONDS_MAX)
         with contextlib.closing(asking):
             asking.request("GET", path)
             answer = asking.getresponse()

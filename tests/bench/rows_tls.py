@@ -29,7 +29,8 @@ def with_tls_listener(nodes):
     served = f"PLAINTEXT://127.0.0.1:{node.port},SSL://127.0.0.1:{node.tls_port}"
     node.configure([f"listeners={served},CONTROLLER://127.0.0.1:{node.port + 1}",
                     f"advertised.listeners={served}",
-                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,"
+                    "CONTROLLER:PLAINTEXT",
                     "ssl.keystore.type=PEM", f"ssl.keystore.location={own}"])
 
 

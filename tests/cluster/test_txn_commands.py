@@ -12,27 +12,46 @@ SETTINGS = {"transaction.state.log.num.partitions": 3}
 
 
 def values(cluster, *options, topic="orders", isolation="read_committed"):
-    return cluster.run("consume", topic, "--from", "beginning", "--exit", "--isolation", isolation,
-                       *options).stdout.split()
+    return cluster.run(
+        "consume", topic, "--from", "beginning", "--exit", "--isolation", isolation, *options
+    ).stdout.split()
 
 
 def settle(cluster):
     """A commit is confirmed before its markers are written."""
-    cluster.wait("all transactions have ended", lambda: not any(
-        txn["open_since"] for txn in cluster.query("txn", "list")))
+    cluster.wait(
+        "all transactions have ended",
+        lambda: not any(txn["open_since"] for txn in cluster.query("txn", "list")),
+    )
 
 
 @contextlib.contextmanager
 def left_open(cluster, name, value, *options):
     """A producer that has sent a record and waits for more input."""
-    with subprocess.Popen([MOLDAU, "produce", "orders", "--transactional-id", name, "--bootstrap",
-                           cluster.bootstrap, "--transaction-timeout", "600", *options], text=True,
-                          stdin=subprocess.PIPE, stderr=subprocess.PIPE) as producer:
+    with subprocess.Popen(
+        [
+            MOLDAU,
+            "produce",
+            "orders",
+            "--transactional-id",
+            name,
+            "--bootstrap",
+            cluster.bootstrap,
+            "--transaction-timeout",
+            "600",
+            *options,
+        ],
+        text=True,
+        stdin=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as producer:
         try:
             producer.stdin.write(f"{value}\n")
             producer.stdin.flush()
-            cluster.wait("the record is there",
-                         lambda: value in values(cluster, isolation="read_uncommitted"))
+            cluster.wait(
+                "the record is there",
+                lambda: value in values(cluster, isolation="read_uncommitted"),
+            )
             yield producer
         finally:
             producer.kill()
@@ -40,8 +59,12 @@ def left_open(cluster, name, value, *options):
 
 def samples(cluster, name):
     """Labels and value of the metric, on all nodes."""
-    return [tuple(line.removeprefix(name).rsplit(" ", 1)) for node in cluster
-            for line in node.get("/metrics?names=both")[1].splitlines() if line.startswith(name + "{")]
+    return [
+        tuple(line.removeprefix(name).rsplit(" ", 1))
+        for node in cluster
+        for line in node.get("/metrics?names=both")[1].splitlines()
+        if line.startswith(name + "{")
+    ]
 
 
 def test_an_open_transaction_is_named_and_aborted(folder):
@@ -54,8 +77,11 @@ def test_an_open_transaction_is_named_and_aborted(folder):
             expect(values(cluster) == ["a", "b"], "read_committed has passed an open transaction")
             (txn,) = cluster.query("txn", "list", "--state", "ongoing")
             (held,) = cluster.query("txn", "describe")["open"]
-            expect((held["transactional_id"], held["first_offset"], held["end"], held["since"]) ==
-                   ("slow", 3, 5, txn["open_since"]), f"{held}, {txn}")
+            expect(
+                (held["transactional_id"], held["first_offset"], held["end"], held["since"])
+                == ("slow", 3, 5, txn["open_since"]),
+                f"{held}, {txn}",
+            )
             expect("slow" in cluster.run("txn", "describe", "--topic", "orders").stdout, "no table")
             ((labels, age),) = samples(cluster, "moldau_stable_offset_held_seconds")
             expect(f'producer_id="{txn["producer_id"]}"' in labels and float(age) > 0, labels)
@@ -107,14 +133,24 @@ def test_input_is_committed_in_whole_transactions(folder):
         for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
             cluster.create_topic(codec, 1)
             produce = ("produce", codec, "-J", "--codec", codec, "--transactional-id", "import")
-            done = cluster.run(*produce, "--commit-every", 2, "--json", text=lines + "{\n", status=1)
+            done = cluster.run(
+                *produce, "--commit-every", 2, "--json", text=lines + "{\n", status=1
+            )
             expect(json.loads(done.stdout)["delivered"] == 4, done.stdout)
-            with subprocess.Popen([MOLDAU, *produce, "--bootstrap", cluster.bootstrap], text=True,
-                                  stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as producer:
+            with subprocess.Popen(
+                [MOLDAU, *produce, "--bootstrap", cluster.bootstrap],
+                text=True,
+                stdin=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+            ) as producer:
                 producer.stdin.write('{"value": "aborted"}\n')
                 producer.stdin.flush()
-                cluster.wait("the record is there", lambda codec=codec: "aborted" in values(
-                    cluster, topic=codec, isolation="read_uncommitted"))
+                cluster.wait(
+                    "the record is there",
+                    lambda codec=codec: (
+                        "aborted" in values(cluster, topic=codec, isolation="read_uncommitted")
+                    ),
+                )
                 producer.communicate("{\n")
             cluster.run(*produce, text=lines)
         settle(cluster)
@@ -123,8 +159,16 @@ def test_input_is_committed_in_whole_transactions(folder):
         for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
             read = [int(value) for value in values(cluster, topic=codec)]
             expect(read == [*range(4), *range(5)], f"{codec}: {read}")
-        said = cluster.run("produce", "none", "--transactional-id", "t", "--transaction-timeout",
-                           100000, text="a\n", status=1).stderr
+        said = cluster.run(
+            "produce",
+            "none",
+            "--transactional-id",
+            "t",
+            "--transaction-timeout",
+            100000,
+            text="a\n",
+            status=1,
+        ).stderr
         expect("transaction.max.timeout.ms" in said, said)
 
 
@@ -147,7 +191,7 @@ def make_hang(cluster):
     cluster.run("produce", "other", "--transactional-id", "gone", text="late\n")
     settle(cluster)
     stored = next(cluster[1].data.glob("other-0/*.log")).read_bytes()
-    batch = stored[:12 + struct.unpack_from(">i", stored, 8)[0]]
+    batch = stored[: 12 + struct.unpack_from(">i", stored, 8)[0]]
     expect(send_unverified(cluster[1], batch) != 0, "verification lets a stray batch in")
     cluster.run("config", "set", "broker", "all", "transaction.partition.verification.enable=false")
     cluster.wait("verification is off", lambda: send_unverified(cluster[1], batch) == 0)

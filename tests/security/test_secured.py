@@ -23,12 +23,14 @@ def test_nodes_replicate_and_refuse_one_with_the_wrong_name(folder):
             expect("without TLS" not in node.log.read_text(), f"node {node.id} got plain requests")
         stranger = cluster.add_node("broker")
         stranger.settings["ssl.keystore.location"] = cluster.authority.issue(
-            "moved", names="DNS:elsewhere")
+            "moved", names="DNS:elsewhere"
+        )
         stranger.format()
         stranger.launch()
         cluster.wait("it is ready", stranger.is_ready)
-        cluster.run("topic", "create", "everywhere", "-p", 4, "--replication-factor", 4,
-                    via=cluster[1])
+        cluster.run(
+            "topic", "create", "everywhere", "-p", 4, "--replication-factor", 4, via=cluster[1]
+        )
         cluster.wait_for_line(cluster[1], "cannot fetch .* it is for DNS:elsewhere")
 
 
@@ -45,38 +47,70 @@ def run_until(arguments, log, line):
 
 
 def command(*arguments, status=0, text="", **variables):
-    done = subprocess.run([MOLDAU, *map(str, arguments)], input=text, capture_output=True, text=True,
-                          env=os.environ | variables, timeout=WAIT_SECONDS_MAX, check=False)
+    done = subprocess.run(
+        [MOLDAU, *map(str, arguments)],
+        input=text,
+        capture_output=True,
+        text=True,
+        env=os.environ | variables,
+        timeout=WAIT_SECONDS_MAX,
+        check=False,
+    )
     expect(done.returncode == status, f"{arguments}: {done.returncode} {done.stderr}")
     return done.stdout + done.stderr
 
 
 def test_one_command_starts_a_secured_cluster(folder):
     port, secrets = ports.free_ports(12)[0], folder / "c" / "security"
-    process = run_until(["start", "--cluster", 3, "--secure", "--strict", "--cores", 1, "--port",
-                         port, "--data-dir", folder / "c"], folder / "out", "is ready")
+    process = run_until(
+        [
+            "start",
+            "--cluster",
+            3,
+            "--secure",
+            "--strict",
+            "--cores",
+            1,
+            "--port",
+            port,
+            "--data-dir",
+            folder / "c",
+        ],
+        folder / "out",
+        "is ready",
+    )
     try:
         admin = ["--profile", secrets / "admin.properties"]
         anybody = ["-b", f"127.0.0.1:{port}", "--tls-ca", secrets / "ca.pem"]
         alice = [*anybody, "--sasl-user", "alice"]
         (folder / "password").write_bytes(b"\xef\xbb\xbfalice secret\r\n")
         command("topic", "create", "orders", *admin)
-        command("user", "set", "alice", "--password-file", folder / "password", *admin)
+        command("user", "set", "alice", *admin, text="alice secret\n")
         command("acl", "allow", "alice", "write", "topic:orders", *admin)
-        command("produce", "orders", *alice, "--sasl-password-file", folder / "password", text="a\n")
-        command("topic", "delete", "orders", "--yes", *alice, status=1,
-                MOLDAU_PASSWORD="alice secret")
+        command(
+            "produce", "orders", *alice, "--sasl-password-file", folder / "password", text="a\n"
+        )
+        command(
+            "topic", "delete", "orders", "--yes", *alice, status=1, MOLDAU_PASSWORD="alice secret"
+        )
         command("topic", "list", *alice, status=1, MOLDAU_PASSWORD="wrong")
         command("topic", "list", *anybody, "--timeout", 1, status=1)
-        expect(command("consume", "orders", "--from", "beginning", "--exit", *admin).startswith("a\n"),
-               "the record is not there")
-        expect('listener="INTERNAL"' in command("metrics", "expiry", "--http",
-                                               f"https://127.0.0.1:{port + 9}", *admin), "metrics")
+        expect(
+            command("consume", "orders", "--from", "beginning", "--exit", *admin).startswith("a\n"),
+            "the record is not there",
+        )
+        expect(
+            'listener="INTERNAL"'
+            in command("metrics", "expiry", "--http", f"https://127.0.0.1:{port + 9}", *admin),
+            "metrics",
+        )
         password = (secrets / "admin-password").read_text().strip()
         for path in (folder / "c").rglob("*"):
             content = path.read_bytes() if path.is_file() and path.stat().st_size < 1e6 else b""
             if password.encode() in content or b"PRIVATE KEY" in content:
-                expect(path.suffix != ".log" and path.stat().st_mode & 0o77 == 0, f"secret in {path}")
+                expect(
+                    path.suffix != ".log" and path.stat().st_mode & 0o77 == 0, f"secret in {path}"
+                )
     finally:
         process.send_signal(signal.SIGTERM)
         process.wait()
@@ -86,10 +120,22 @@ def test_one_command_starts_a_secured_cluster(folder):
 def started_from_init(folder):
     port, http = ports.free_ports(4)[::3]
     command("security", "init", folder / "security", "--port", port)
-    return run_until(["start", "--strict", "--config", folder / "security" / "node1.properties",
-                      "--data-dir", folder / "data", "--override",
-                      f"moldau.http.listener=127.0.0.1:{http}", "--override",
-                      "moldau.tls.reload.ms=100"], folder / "out", "Kafka Server started")
+    return run_until(
+        [
+            "start",
+            "--strict",
+            "--config",
+            folder / "security" / "node1.properties",
+            "--data-dir",
+            folder / "data",
+            "--override",
+            f"moldau.http.listener=127.0.0.1:{http}",
+            "--override",
+            "moldau.tls.reload.ms=100",
+        ],
+        folder / "out",
+        "Kafka Server started",
+    )
 
 
 def test_init_writes_a_node_and_renews_it(folder):
@@ -117,9 +163,17 @@ def test_kafkas_tools_take_the_admins_file(folder):
     try:
         admin = folder / "security" / "admin.properties"
         address = next(line for line in admin.read_text().splitlines() if line.startswith("boot"))
-        tool(folder, kafka_tool("topics"), "--bootstrap-server",
-             address.split("=")[1].replace("\\", ""), "--command-config", admin, "--create",
-             "--topic", "from-java")
+        tool(
+            folder,
+            kafka_tool("topics"),
+            "--bootstrap-server",
+            address.split("=")[1].replace("\\", ""),
+            "--command-config",
+            admin,
+            "--create",
+            "--topic",
+            "from-java",
+        )
         expect("from-java" in command("topic", "list", "--profile", admin), "no topic")
     finally:
         process.terminate()
@@ -129,8 +183,12 @@ def test_kafkas_tools_take_the_admins_file(folder):
 @thorough
 def test_an_open_cluster_is_secured_while_it_serves(folder):
     """The steps of docs/security.md, each with a rolling restart."""
-    cluster = TlsCluster(folder, 3, {"listener.security.protocol.map":
-                                     "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"}, dynamic=True)
+    cluster = TlsCluster(
+        folder,
+        3,
+        {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},
+        dynamic=True,
+    )
     tls_flags, cluster.flags = cluster.flags, []
     secure = {node.id: [f"127.0.0.1:{port}" for port in ports.free_ports(2)] for node in cluster}
     written = []
@@ -146,20 +204,35 @@ def test_an_open_cluster_is_secured_while_it_serves(folder):
 
     with cluster:
         cluster.create_topic("orders", 1)
-        roll(lambda node, brokers, controllers: tls_settings(cluster.authority, cluster.own) | {
-            "listeners": f"{node.settings['listeners']},INTERNAL://{brokers},QUORUM://{controllers}",
-            "listener.security.protocol.map":
-                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:SSL,QUORUM:SSL",
-            "controller.listener.names": "CONTROLLER,QUORUM", "ssl.client.auth": "required"})
+        roll(
+            lambda node, brokers, controllers: (
+                tls_settings(cluster.authority, cluster.own)
+                | {
+                    "listeners": f"{node.settings['listeners']},INTERNAL://{brokers},"
+                    f"QUORUM://{controllers}",
+                    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,"
+                    "INTERNAL:SSL,QUORUM:SSL",
+                    "controller.listener.names": "CONTROLLER,QUORUM",
+                    "ssl.client.auth": "required",
+                }
+            )
+        )
         quorum = ",".join(controllers for _, controllers in secure.values())
-        roll(lambda *_: {"inter.broker.listener.name": "INTERNAL",
-                         "controller.listener.names": "QUORUM,CONTROLLER",
-                         "controller.quorum.bootstrap.servers": quorum})
+        roll(
+            lambda *_: {
+                "inter.broker.listener.name": "INTERNAL",
+                "controller.listener.names": "QUORUM,CONTROLLER",
+                "controller.quorum.bootstrap.servers": quorum,
+            }
+        )
         cluster.flags = tls_flags
         for node in cluster:
             node.bootstrap = secure[node.id][0]
-        roll(lambda _, brokers, controllers: {
-            "listeners": f"INTERNAL://{brokers},QUORUM://{controllers}",
-            "controller.listener.names": "QUORUM"})
+        roll(
+            lambda _, brokers, controllers: {
+                "listeners": f"INTERNAL://{brokers},QUORUM://{controllers}",
+                "controller.listener.names": "QUORUM",
+            }
+        )
         read = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
         expect(read == "".join(written), f"the records are {read}")

@@ -6,8 +6,18 @@ import socket
 import ssl
 import subprocess
 
-from authority import (PASSWORD, Authority, TlsCluster, as_pkcs12, ask_versions, connect, endpoint,
-                       is_served, serial, tool)
+from authority import (
+    PASSWORD,
+    Authority,
+    TlsCluster,
+    as_pkcs12,
+    ask_versions,
+    connect,
+    endpoint,
+    is_served,
+    serial,
+    tool,
+)
 from harness import MOLDAU, expect
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -26,8 +36,19 @@ def test_records_of_every_size_come_back_also_from_files(folder):
         for _ in range(2):
             read = cluster.run("consume", "sizes", "--from", "beginning", "--exit").stdout
             expect(read == text, "consume yields other records")
-        read = tool(folder, "kcat", "-Ceq", "-b", cluster.bootstrap, "-t", "sizes", "-X",
-                    "security.protocol=ssl", "-X", f"ssl.ca.location={cluster.authority.pem}")
+        read = tool(
+            folder,
+            "kcat",
+            "-Ceq",
+            "-b",
+            cluster.bootstrap,
+            "-t",
+            "sizes",
+            "-X",
+            "security.protocol=ssl",
+            "-X",
+            f"ssl.ca.location={cluster.authority.pem}",
+        )
         expect(read == text, "kcat yields other records")
 
 
@@ -35,9 +56,26 @@ def test_every_kind_of_store_serves(folder):
     cluster = TlsCluster(folder, start=False)
     node, authority = cluster[1], cluster.authority
     own = authority.issue("rsa", rsa=True)
-    tool(folder, "keytool", "-J-XX:TieredStopAtLevel=1", "-importkeystore", "-srckeystore",
-         as_pkcs12(own), "-srcstorepass", PASSWORD, "-srcalias", "own", "-destkeystore", "own.jks",
-         "-deststoretype", "JKS", "-deststorepass", PASSWORD, "-destkeypass", "key-sécret")
+    tool(
+        folder,
+        "keytool",
+        "-J-XX:TieredStopAtLevel=1",
+        "-importkeystore",
+        "-srckeystore",
+        as_pkcs12(own),
+        "-srcstorepass",
+        PASSWORD,
+        "-srcalias",
+        "own",
+        "-destkeystore",
+        "own.jks",
+        "-deststoretype",
+        "JKS",
+        "-deststorepass",
+        PASSWORD,
+        "-destkeypass",
+        "key-sécret",
+    )
     hidden = tool(folder, "openssl", "pkcs8", "-topk8", "-in", "rsa.key", "-passout", "pass:hidden")
     saved = folder / "saved.pem"
     saved.write_bytes(b"\xef\xbb\xbf" + own.read_bytes().replace(b"\n", b"\r\n"))
@@ -45,8 +83,10 @@ def test_every_kind_of_store_serves(folder):
         "jks": {"type": "JKS", "location": folder / "own.jks", "password": PASSWORD},
         "pkcs12": {"type": "PKCS12", "location": own.with_suffix(".p12"), "password": PASSWORD},
         "old": {"type": "JKS", "location": as_pkcs12(cluster.own, "-legacy"), "password": PASSWORD},
-        "inline": {"key": hidden.replace("\n", " "),
-                   "certificate.chain": own.with_suffix(".crt").read_text().replace("\n", " ")},
+        "inline": {
+            "key": hidden.replace("\n", " "),
+            "certificate.chain": own.with_suffix(".crt").read_text().replace("\n", " "),
+        },
         "saved": {"location": saved},
     }
     addresses = {name: cluster.add_node().bootstrap for name in stores}
@@ -54,18 +94,23 @@ def test_every_kind_of_store_serves(folder):
     for name, keys in stores.items():
         node.settings["listeners"] += f",{name}://{addresses[name]}"
         node.settings["listener.security.protocol.map"] += f",{name}:SSL"
-        node.settings |= {f"listener.name.{name}.ssl.keystore.{key}": value
-                          for key, value in keys.items()}
-    node.settings |= {"listener.name.jks.ssl.key.password": "key-s\\u00e9cret",
-                      "listener.name.inline.ssl.key.password": "hidden",
-                      "listener.name.saved.ssl.enabled.protocols": "TLSv1.3"}
+        node.settings |= {
+            f"listener.name.{name}.ssl.keystore.{key}": value for key, value in keys.items()
+        }
+    node.settings |= {
+        "listener.name.jks.ssl.key.password": "key-s\\u00e9cret",
+        "listener.name.inline.ssl.key.password": "hidden",
+        "listener.name.saved.ssl.enabled.protocols": "TLSv1.3",
+    }
     with cluster:
         cluster.format()
         cluster.start()
         for name, address in addresses.items():
             expect(is_served(address, authority, version=ssl.TLSVersion.TLSv1_3), f"{name}: 1.3")
-            expect(is_served(address, authority, version=ssl.TLSVersion.TLSv1_2) == (name != "saved"),
-                   f"{name}: 1.2")
+            expect(
+                is_served(address, authority, version=ssl.TLSVersion.TLSv1_2) == (name != "saved"),
+                f"{name}: 1.2",
+            )
         shown = cluster.run("config", "describe", "broker", "1").stdout + node.log.read_text()
         expect("keystore.password" in shown and PASSWORD not in shown, "a password is shown")
 
@@ -79,7 +124,10 @@ def test_what_cannot_be_honoured_stops_the_start(folder):
         ({"ssl.keystore.location": ""}, "has no certificate"),
         ({"ssl.keystore.location": folder / "none"}, "cannot read ssl.keystore.location"),
         ({"ssl.keystore.location": cluster.authority.pem}, "has no private key"),
-        ({"ssl.keystore.location": store, "ssl.keystore.password": "not-this"}, "password is wrong"),
+        (
+            {"ssl.keystore.location": store, "ssl.keystore.password": "not-this"},
+            "password is wrong",
+        ),
         ({"ssl.keystore.type": "PKCS11"}, "ssl.keystore.type=PKCS11"),
         ({"ssl.enabled.protocols": "TLSv1.1"}, "needs TLSv1.2 or TLSv1.3"),
         ({"ssl.cipher.suites": "TLS_RSA_WITH_NULL_SHA256"}, "is not served"),
@@ -92,14 +140,19 @@ def test_what_cannot_be_honoured_stops_the_start(folder):
         node.write_settings()
         done = subprocess.run(node.command, capture_output=True, text=True, timeout=60, check=False)
         output = done.stdout + done.stderr
-        expect(done.returncode in (1, 2) and said in output and "not-this" not in output,
-               f"{settings}: {done.returncode} {output}")
+        expect(
+            done.returncode in (1, 2) and said in output and "not-this" not in output,
+            f"{settings}: {done.returncode} {output}",
+        )
 
 
 def test_certificates_of_clients_are_checked_and_named(folder):
-    settings = {"ssl.client.auth": "required", "authorizer.class.name": AUTHORIZER,
-                "super.users": "User:CN=node;User:alice",
-                "ssl.principal.mapping.rules": "RULE:^CN=(.*),O=Shop$/$1/L,RULE:^(CN=node)$/$1/"}
+    settings = {
+        "ssl.client.auth": "required",
+        "authorizer.class.name": AUTHORIZER,
+        "super.users": "User:CN=node;User:alice",
+        "ssl.principal.mapping.rules": "RULE:^CN=(.*),O=Shop$/$1/L,RULE:^(CN=node)$/$1/",
+    }
     with TlsCluster(folder, settings=settings) as cluster:
         node, authority = cluster[1], cluster.authority
         refused = {
@@ -114,10 +167,18 @@ def test_certificates_of_clients_are_checked_and_named(folder):
             cluster.wait_for_line(node, why)
         for name, status in (("ALICE", 0), ("Bob", 1)):
             own = authority.issue(name, f"/O=Shop/CN={name}")
-            cluster.run("topic", "create", name, status=status,
-                        flags=["--tls-ca", authority.pem, "--tls-cert", own])
-        expect('moldau_tls_handshakes_total{listener="PLAINTEXT",result="failed"} 8'
-               in node.get("/metrics")[1], "the failures are not counted")
+            cluster.run(
+                "topic",
+                "create",
+                name,
+                status=status,
+                flags=["--tls-ca", authority.pem, "--tls-cert", own],
+            )
+        expect(
+            'moldau_tls_handshakes_total{listener="PLAINTEXT",result="failed"} 8'
+            in node.get("/metrics")[1],
+            "the failures are not counted",
+        )
 
 
 def test_wrong_protocols_are_named_and_silence_blocks_nobody(folder):
@@ -158,12 +219,17 @@ def test_new_certificates_are_taken_and_unfit_ones_are_not(folder):
         expect("certificate-not-reloaded" in rules(), "check does not tell")
         authority.issue("short", days=5).rename(cluster.own)
         cluster.wait("the new one is shown", lambda: serial(node.bootstrap, authority) != old)
-        cluster.wait("check warns", lambda: {each for each in rules() if "certificate" in each}
-                     == {"certificate-expiring"})
+        cluster.wait(
+            "check warns",
+            lambda: {each for each in rules() if "certificate" in each} == {"certificate-expiring"},
+        )
         ask_versions(before)
         before.close()
 
-        short, key = serial(node.bootstrap, authority), "listener.name.plaintext.ssl.keystore.location"
+        short, key = (
+            serial(node.bootstrap, authority),
+            "listener.name.plaintext.ssl.keystore.location",
+        )
         failed = cluster.run("config", "set", "broker", 1, f"{key}={folder}/none", status=1)
         expect("cannot read" in failed.stdout + failed.stderr, failed.stderr)
         cluster.run("config", "set", "broker", 1, f"{key}={authority.issue('stored')}")
@@ -173,9 +239,11 @@ def test_new_certificates_are_taken_and_unfit_ones_are_not(folder):
 def test_commands_refuse_a_broker_with_the_wrong_certificate(folder):
     cluster = TlsCluster(folder, start=False)
     node, authority = cluster[1], cluster.authority
-    wrong = {"late": (authority.issue("late", days=-1), "has expired"),
-             "moved": (authority.issue("moved", names="DNS:elsewhere"), "it is for DNS:elsewhere"),
-             "foreign": (Authority(folder, "other").issue("foreign"), "is not trusted")}
+    wrong = {
+        "late": (authority.issue("late", days=-1), "has expired"),
+        "moved": (authority.issue("moved", names="DNS:elsewhere"), "it is for DNS:elsewhere"),
+        "foreign": (Authority(folder, "other").issue("foreign"), "is not trusted"),
+    }
     addresses = {name: cluster.add_node().bootstrap for name in wrong}
     cluster.nodes = {1: node}
     for name, (own, _) in wrong.items():
@@ -183,8 +251,10 @@ def test_commands_refuse_a_broker_with_the_wrong_certificate(folder):
         node.settings["listener.security.protocol.map"] += f",{name}:SSL"
         node.settings[f"listener.name.{name}.ssl.keystore.location"] = own
     profile = folder / "client.properties"
-    profile.write_text(f"security.protocol=SSL\nssl.truststore.location={authority.pem}\n"
-                       "ssl.endpoint.identification.algorithm=\n")
+    profile.write_text(
+        f"security.protocol=SSL\nssl.truststore.location={authority.pem}\n"
+        "ssl.endpoint.identification.algorithm=\n"
+    )
     with cluster:
         cluster.format()
         cluster.start()

@@ -173,9 +173,8 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
       {{.key = "offsets.topic.replication.factor", .without = "consumer groups stand still"},
        {.key = "transaction.state.log.replication.factor", .without = "transactions stand still"}}};
   for (const Internal& internal : kInternal) {
-    const config::Key* key = config::find_key(config::Scope::kBroker, internal.key);
-    const bool is_set = node.config.layers.file.contains(internal.key);
-    if (!is_set && !key->honoured()) continue;  // this version makes no such topic
+    // Unless it is set, the factor of transactions follows that of offsets: one fix mends both.
+    if (&internal != kInternal.data() && !node.config.layers.file.contains(internal.key)) continue;
     const auto text = node.config.layers.get(internal.key);
     const std::int64_t copies = text ? std::strtoll(std::string(*text).c_str(), nullptr, 10) : 1;
     const auto nodes = static_cast<std::int64_t>(node.nodes);

@@ -1,7 +1,6 @@
 #include "cmd/moldau/node/security_files.h"
 
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -29,24 +28,11 @@ std::string security_file_text(const std::string& path) {
   return text.str();
 }
 
-io::CertificateOrder order_for_days(std::string_view name, std::vector<std::string> hosts,
-                                    int days) {
-  const auto at = [now = std::chrono::system_clock::now()](std::chrono::days from_now) {
-    const auto since = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
-    return base::Timestamp((since + from_now).count());
-  };
-  // The clocks of other machines may be behind.
-  return {.common_name = std::string(name),
-          .hosts = std::move(hosts),
-          .valid_from = at(std::chrono::days(-1)),
-          .valid_until = at(std::chrono::days(days))};
-}
-
 std::expected<io::IssuedCertificate, std::string> find_authority(const SecurityFolder& folder) {
   if (folder.is_new) {
     // The random part tells two clusters' authorities apart in a trust store.
     const std::string name = "Moldau authority " + io::random_password().substr(0, 8);
-    return io::make_authority(order_for_days(name, {}, kAuthorityDays));
+    return io::make_authority({.common_name = name, .days = kAuthorityDays});
   }
   io::IssuedCertificate found{.key = security_file_text(folder.path + "/ca-key.pem"),
                               .certificate = security_file_text(folder.path + "/ca.pem")};
@@ -109,8 +95,9 @@ std::expected<SecurityFolder, std::string> write_security_folder(const SecurityO
   std::vector<io::IssuedCertificate> nodes;
   nodes.reserve(order.hosts.size());
   for (const std::vector<std::string>& hosts : order.hosts) {
-    nodes.push_back(
-        TRY(io::issue_certificate(authority, order_for_days(kNodeSubject, hosts, order.days))));
+    const io::CertificateOrder for_node{
+        .common_name = std::string(kNodeSubject), .hosts = hosts, .days = order.days};
+    nodes.push_back(TRY(io::issue_certificate(authority, for_node)));
   }
   if (files::create_directories(folder.path, error)) {
     files::permissions(folder.path, files::perms::owner_all, error);

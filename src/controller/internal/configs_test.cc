@@ -212,8 +212,10 @@ TEST_F(FeaturesTest, ADowngradeMustBeAskedForAndLoseNothing) {
 
 TEST_F(FeaturesTest, EachBrokerMustKnowTheLevel) {
   auto old = registration(1);
-  old.features.back().max_supported_version = 30;
-  old.features.back().min_supported_version = 30;
+  for (auto& feature : old.features) {
+    if (feature.name != "metadata.version") continue;
+    feature.min_supported_version = feature.max_supported_version = 30;
+  }
   ASSERT_EQ(serve(old).error_code, ErrorCode::kNone);
   EXPECT_NE(update("metadata.version", 29, 2).find("Broker 1 only supports versions 30-30"),
             std::string::npos);

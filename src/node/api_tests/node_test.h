@@ -196,8 +196,8 @@ class TestNode {
   }
 
   // The answer to a request that a client's connection brings, through its bytes.
-  template <class Request>
-  ResponseOf<Request> ask(const Request& request, std::int16_t version) {
+  template <class Request, class Response = ResponseOf<Request>>
+  Response ask(const Request& request, std::int16_t version) {
     const RequestContext from = context(Request::kApiKey, version);
     const auto frame = wire::request_frame(request, version, from.correlation_id, from.client_id)
                            ->flatten()
@@ -208,7 +208,7 @@ class TestNode {
     const Api* api = find_api(static_cast<std::int16_t>(Request::kApiKey), ListenerKind::kBroker);
     const Answer answer = run(api->on_broker(
         broker->shard(0), {.context = from, .frame = frame, .body_from = in.position()}));
-    ResponseOf<Request> response;
+    Response response;
     wire::Reader out(answer.frame->flatten());
     EXPECT_TRUE(wire::decode_response_header(Request::kApiKey, version, out).has_value());
     EXPECT_TRUE(decode(response, version, out).has_value());

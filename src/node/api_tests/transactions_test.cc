@@ -16,19 +16,26 @@ class TransactionApis : public ::testing::Test {
  protected:
   using Error = wire::ErrorCode;
 
+  template <class Response, class Request>
+  Response ask(const Request& request, std::int16_t version) {
+    return node_.ask<Request, Response>(request, version);
+  }
+
   void SetUp() override {
     node_.create("t", 2);
     const wire::FindCoordinatorRequest find{.key_type = 1, .coordinator_keys = {"any"}};
-    ASSERT_EQ(node_.ask(find, 4).coordinators.at(0).node_id, base::BrokerId(1)) << node_.log;
+    ASSERT_EQ(ask<wire::FindCoordinatorResponse>(find, 4).coordinators.at(0).node_id,
+              base::BrokerId(1))
+        << node_.log;
   }
 
   txn::Producer start_producer(const std::string& id) {
     const wire::InitProducerIdRequest request{.transactional_id = base::TransactionalId(id),
                                               .transaction_timeout_ms = std::chrono::seconds(30)};
-    wire::InitProducerIdResponse response = node_.ask(request, 4);
+    wire::InitProducerIdResponse response = ask<wire::InitProducerIdResponse>(request, 4);
     for (int i = 0; i < 100 && wire::is_retriable(response.error_code); ++i) {
       node_.world.run_for(std::chrono::milliseconds(20));
-      response = node_.ask(request, 4);
+      response = ask<wire::InitProducerIdResponse>(request, 4);
     }
     EXPECT_EQ(response.error_code, Error::kNone);
     return {.id = response.producer_id, .epoch = response.producer_epoch};
@@ -42,7 +49,7 @@ class TransactionApis : public ::testing::Test {
     auto& topic = request.v3_and_below_topics.emplace_back();
     topic.name = base::TopicName("t");
     for (const std::int32_t index : partitions) topic.partitions.emplace_back(index);
-    const auto response = node_.ask(request, version);
+    const auto response = ask<wire::AddPartitionsToTxnResponse>(request, version);
     std::vector<Error> errors;
     for (const auto& each : response.results_by_topic_v3_and_below.at(0).results_by_partition) {
       errors.push_back(each.partition_error_code);
@@ -54,15 +61,17 @@ class TransactionApis : public ::testing::Test {
                                       .producer_id = producer.id,
                                       .producer_epoch = producer.epoch,
                                       .committed = true};
-    return node_.ask(request, version).error_code;
+    return ask<wire::EndTxnResponse>(request, version).error_code;
   }
   std::string state_of(const std::string& id) {
     const wire::DescribeTransactionsRequest request{
         .transactional_ids = {base::TransactionalId(id)}};
-    return node_.ask(request, 0).transaction_states.at(0).transaction_state;
+    return ask<wire::DescribeTransactionsResponse>(request, 0)
+        .transaction_states.at(0)
+        .transaction_state;
   }
   std::string listed(const wire::ListTransactionsRequest& request) {
-    const auto response = node_.ask(request, 2);
+    const auto response = ask<wire::ListTransactionsResponse>(request, 2);
     if (response.error_code != Error::kNone) return std::string(name(response.error_code));
     std::string ids;
     for (const auto& each : response.transaction_states) ids += each.transactional_id.value();

@@ -6,7 +6,7 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 
 /**
  * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER. It counts the records of
- * "input" by the last digit of their key, and writes every new count to "counts", until it is killed.
+ * "input" by the last digit of their key, and writes each new count to "counts" until it dies.
  */
 public final class ExactCounts {
   private ExactCounts() {}
