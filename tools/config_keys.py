@@ -43,8 +43,8 @@ READ_OTHERWISE = {
     "moldau.routing.view": r"routing\.view",
     "process.roles": r"is_controller",
     "replica.alter.log.dirs.io.max.bytes.per.second": r"resolve_move_rate",
-    "ssl.keystore.password": r"\"\.?password\"",
-    "ssl.truststore.password": r"\"\.?password\"",
+    "ssl.keystore.password": r"prefix \+ \"\.password\"",
+    "ssl.truststore.password": r"prefix \+ \"\.password\"",
     "transaction.partition.verification.enable": r"resolve_txn_verification",
     "transaction.state.log.min.isr": r"topic_min_isr",
 }

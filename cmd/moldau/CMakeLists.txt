@@ -47,3 +47,8 @@ add_test_binary(moldau_rules_test TIER unit
     cluster/cluster_facts.cc common/output.cc common/text_escape.cc
     ${PROJECT_SOURCE_DIR}/src/apis/health.cc
   DEPS client config metadata)
+
+add_fuzzer(moldau_users_text_fuzz
+  SOURCES common/users_text_fuzz.cc common/time_text.cc common/units.cc group/offsets_file.cc
+    common/text_escape.cc common/output.cc
+  DEPS client)

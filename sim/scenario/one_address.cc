@@ -10,6 +10,7 @@
 #include "sim/scenario/consumer_protocol.h"
 #include "sim/scenario/operations.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/transfers.h"
 
 namespace moldau::sim {
 namespace {
@@ -99,6 +100,12 @@ WorldReport run_one_address(const WorldOptions& options) {
 
 WorldReport run_one_address_groups(const WorldOptions& options) {
   return run_consumer_protocol(behind_one_address(options));
+}
+
+WorldReport run_one_address_transfers(const WorldOptions& options) {
+  WorldOptions balanced = options;
+  balanced.one_address = true;
+  return run_transfers(balanced);
 }
 
 }  // namespace moldau::sim

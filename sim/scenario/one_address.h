@@ -24,5 +24,6 @@ inline constexpr std::array<std::string_view, 1> kBalancedMarks = {
 
 [[nodiscard]] WorldReport run_one_address(const WorldOptions& options);
 [[nodiscard]] WorldReport run_one_address_groups(const WorldOptions& options);
+[[nodiscard]] WorldReport run_one_address_transfers(const WorldOptions& options);
 
 }  // namespace moldau::sim

@@ -128,7 +128,7 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 28> kScenarios = {{
+constexpr std::array<Scenario, 29> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -198,6 +198,7 @@ constexpr std::array<Scenario, 28> kScenarios = {{
     of_cluster("aborted-codecs", run_aborted_codecs, kLeaderMarks, 5),
     of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
+    of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",
      .unit = "commits",
      .run = run_one_address_groups,

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "apis/txn_verifier.h"
 #include "config/table.h"
 #include "node/api_tests/node_test.h"
 
@@ -362,6 +363,12 @@ constexpr std::string_view kShownElsewhere[] = {
     "cordoned.log.dirs",
     "listeners",
     "listener.security.protocol.map",
+    "transaction.partition.verification.enable",
+    // coord/internal/consumer_heartbeat_test.cc
+    "group.consumer.assignment.interval.ms",
+    // tests/sasl/test_logins.py
+    "sasl.enabled.mechanisms",
+    "sasl.jaas.config",
 };
 
 const std::map<std::string, std::string> kSettings{{"log.retention.check.interval.ms", "1000"}};
@@ -448,6 +455,18 @@ TEST(DynamicConfigs, WhatIsSlowChangesOnAllLoops) {
   EXPECT_FALSE(slow(24h));
 }
 
+TEST(DynamicConfigs, VerificationOfTransactionsChangesOnAllLoops) {
+  TestNode node(3, kSettings);
+  const auto verifying = [&] {
+    return int{node.broker->shard(0).txn_verifier().enabled()} +
+           int{node.broker->shard(1).txn_verifier().enabled()};
+  };
+  EXPECT_EQ(verifying(), 2);
+  Stage stage(node, "t", 4, "", "transaction.partition.verification.enable");
+  stage.change("false");
+  EXPECT_EQ(verifying(), 0);
+}
+
 // Without the limit a minute is enough: compacts().
 TEST(DynamicConfigs, CompactionHearsOfTheNodesSettings) {
   TestNode node(4, kSettings);
@@ -466,6 +485,8 @@ TEST(DynamicConfigs, EachIsShownToAct) {
   for (const config::Scope scope : {config::Scope::kBroker, config::Scope::kTopic}) {
     for (const config::Key& key : config::keys(scope)) {
       if (config::no_dynamic_effect(key)) continue;
+      // A change of one reads all of them anew: tests/security/test_tls.py.
+      if (key.name.starts_with("ssl.")) continue;
       EXPECT_TRUE(shown.contains(key.name)) << key.name << " is said to act at run time";
     }
   }

@@ -204,7 +204,7 @@ TEST_F(Groups, TheFirstToAskForACoordinatorMakesTheTopic) {
 
 // Transactional and share clients shall not ask again and again.
 TEST_F(Groups, CoordinatorsOfOtherTypesAreRefusedAtOnce) {
-  EXPECT_EQ(find(1).error_code, ErrorCode::kInvalidRequest);
+  EXPECT_EQ(find(3).error_code, ErrorCode::kInvalidRequest);
   EXPECT_EQ(find(2).error_code, ErrorCode::kInvalidRequest);
   EXPECT_EQ(broker_->image()->topic("__consumer_offsets"), nullptr);
 }

@@ -30,20 +30,20 @@ void read_as_scram(std::string_view text) {
   ASSERT(!client.accepts(text));
   // With a password each input would take milliseconds.
   if (text.contains("saltedpassword") || !text.contains("password")) {
-    static_cast<void>(parse_add_scram(text, "salt"));
+    static_cast<void>(parse_add_scram(text, "salt").has_value());
   }
 }
 
 void read_as_jaas(std::string_view text) {
-  static_cast<void>(parse_jaas_file(text));
+  static_cast<void>(parse_jaas_file(text).has_value());
   const auto entry = parse_jaas_config(text);
   if (!entry) return;
   const auto again = parse_jaas_config(entry->to_text());
   ASSERT(again && again->module == entry->module && again->options == entry->options);
   static_cast<void>(sasl_login_of([&](std::string_view key) -> std::optional<std::string> {
-    if (key == "sasl.mechanism") return entry->option("mechanism");
-    return key == "sasl.jaas.config" ? std::string(text) : entry->option(key);
-  }));
+                      if (key == "sasl.mechanism") return entry->option("mechanism");
+                      return key == "sasl.jaas.config" ? std::string(text) : entry->option(key);
+                    }).has_value());
 }
 
 void read_as_bearer(std::string_view text) {
@@ -56,11 +56,12 @@ void read_as_bearer(std::string_view text) {
   ASSERT(keys.size() == 1);
   ASSERT(!check_bearer_token(text, keys, {}, base::Timestamp(0)));
   static_cast<void>(parse_bearer_hello(text));
-  static_cast<void>(parse_key_set(text));
+  static_cast<void>(parse_key_set(text).has_value());
   static_cast<void>(parse_granted_token(text));
   static_cast<void>(claimed_expiry(text));
   if (const auto url = parse_provider_url(text)) static_cast<void>(url->to_string());
-  for (const bool ended : {false, true}) static_cast<void>(parse_provider_response(text, ended));
+  for (const bool ended : {false, true})
+    static_cast<void>(parse_provider_response(text, ended).has_value());
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const base::TransactionalId id("id");
   coord::RecordBytes record = txn::encode_record(id, nullptr, 2);
   record.value = base::SharedBytes::copy_of(std::as_bytes(std::span(data, size)));
-  static_cast<void>(txn::decode_record({.key = *record.value, .value = {}}));
+  static_cast<void>(txn::decode_record({.key = *record.value, .value = {}}).has_value());
   txn::Outcomes outcomes;
   txn::TransactionCoordinator coordinator({}, outcomes);
   coordinator.set_feature_level(2);

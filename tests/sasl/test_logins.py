@@ -222,6 +222,8 @@ def test_files(place):
            "-b", node.open)
     expect(node.connect().plain("carol", "carol-secret").is_served(), "a user without a restart")
     refusal(node.connect().plain, "bob", "bob-secret")
+    moldau("config", "set", "broker", "1", "sasl.enabled.mechanisms=OAUTHBEARER", "-b", node.open)
+    refusal(node.connect().plain, "carol", "carol-secret")
     stop_without_secrets(node)
 
 

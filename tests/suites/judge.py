@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 KINDS = {
     "groups": "the newer kinds of groups are not served yet",
-    "security": "TLS, SASL and ACLs are not served yet",
+    "security": "need a secured broker that their own tools set up",
     "kafka": "fails on Apache Kafka too",
     "sometimes": "fails on Apache Kafka too, now and then",
 }

@@ -23,7 +23,8 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 
 from harness import Cluster, Failure
 import judge
-from node import Node, NodeError
+from node import MOLDAU, Node, NodeError
+import ports
 import runners
 
 RUNNERS = {
@@ -34,6 +35,15 @@ RUNNERS = {
     "librdkafka": runners.librdkafka,
     "rust-rdkafka": runners.cargo,
 }
+# For the tests that log in, on a listener of their own. kafka-go has that user written into them.
+LOGINS = [
+    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,"
+    "CONTROLLER:PLAINTEXT",
+    "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config="
+    "org.apache.kafka.common.security.plain.PlainLoginModule required "
+    'user_adminplain="admin-secret";',
+]
 
 
 def run_tests(suite, tests, broker, logs, verdict):
@@ -94,9 +104,16 @@ def run_on_node(options, tests, logs, verdict):
     settings = [HERE / "node.properties", HERE / options.suite / "node.properties"]
     node = Node(logs, "node", [line for path in settings for line in judge.read_list(path)])
     # kafka-python wants to see it among the settings that were made.
-    node.overrides.append(f"advertised.listeners=PLAINTEXT://{node.bootstrap}")
+    login = f"127.0.0.1:{ports.free_ports(1)[0]}"
+    served = f"PLAINTEXT://{node.bootstrap},SASL_PLAINTEXT://{login}"
+    node.overrides += [f"listeners={served},CONTROLLER://{node.controller}",
+                       f"advertised.listeners={served}", *LOGINS]
     node.start()
+    subprocess.run([MOLDAU, "user", "set", "scram", "-b", node.bootstrap], input="scram-secret\n",
+                   text=True, stdout=subprocess.DEVNULL, check=True)
+    os.environ["SUITE_LOGIN"] = login
     run_twice(options.suite, tests, node.bootstrap, logs, verdict)
+    del os.environ["SUITE_LOGIN"]
     node.stop()
     if not verdict.failures:
         shutil.rmtree(node.data)

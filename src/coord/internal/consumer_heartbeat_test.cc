@@ -178,6 +178,16 @@ TEST_F(Consumers, MembersThatJoinTogetherShareOneAssignment) {
   for (const char* id : {"a", "b", "c"}) EXPECT_EQ(owned(id).size(), 2U);
 }
 
+TEST_F(Consumers, TheClustersAssignmentIntervalActsAtOnce) {
+  wire::ConfigRecord record;
+  record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
+  record.name = "group.consumer.assignment.interval.ms";
+  record.value = "1000";
+  change_image(record);
+  settle({"a", "b", "c"});
+  EXPECT_EQ(consumers().group_state, "Assigning");
+}
+
 TEST_F(Consumers, AnOlderEpochCommitsOnlyPartitionsThatItHasHadSince) {
   pulse("a");
   settle({"a", "b"});

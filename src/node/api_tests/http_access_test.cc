@@ -23,6 +23,8 @@ HttpCaller http_caller(std::string authorization = "") {
 // The principal, or the status.
 std::string admitted_as(TestNode& node, const HttpCaller& caller,
                         HttpRoute route = HttpRoute::kData, std::vector<HttpRight> rights = {}) {
+  // The node learns a moment after its start that it has all ACLs.
+  node.world.run_for(1s);
   const auto admission = node.run(admit_http(node.broker.get(), caller, route, std::move(rights)));
   return admission ? admission->name : std::to_string(admission.error().status);
 }

@@ -11,4 +11,6 @@ make_tree() {
 cd src/pkg/kgo
 # The ETL tests move 500,000 records unless told otherwise.
 export KGO_SEEDS=$broker KGO_LOG_LEVEL=none KGO_TEST_RF=1 KGO_TEST_RECORDS=20000
+[ -z "${SUITE_LOGIN:-}" ] ||
+  export KGO_TEST_SCRAM_SEEDS=$SUITE_LOGIN KGO_TEST_SCRAM=scram:scram-secret
 go test -vet=off -json -count=1 -timeout 9m -run "$(joined "${tests[@]}")" .

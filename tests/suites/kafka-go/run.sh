@@ -13,6 +13,7 @@ sed -i "s/localhost:9092/$broker/g
         s/Coordinator\.Host != \"localhost\"/Coordinator.Host != \"$host\"/" ./*_test.go
 sed -i "s/kafka\.TCP(\"localhost\")/kafka.TCP(\"$broker\")/" topics/*_test.go
 sed -i "s/newClient(TCP(\"localhost\"))/newClient(TCP(\"$broker\"))/" client_test.go
+sed -i "s/localhost:9093/${SUITE_LOGIN:-}/" writer_test.go
 export KAFKA_SKIP_NETTEST=1 KAFKA_VERSION=3.7.0
 # They mostly wait: not worth optimising.
 go test -mod=mod -vet=off -gcflags='github.com/...=-N -l -dwarf=false' -c -o kafka-go.test .

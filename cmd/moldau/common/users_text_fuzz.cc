@@ -1,0 +1,31 @@
+// Feeds arbitrary bytes to the parsers of what users type and save: text files, files of offsets,
+// times, and values with units.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/text_file.h"
+#include "cmd/moldau/common/time_text.h"
+#include "cmd/moldau/common/units.h"
+#include "cmd/moldau/group/offsets_file.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace moldau;
+  const std::string_view text = base::as_text(std::as_bytes(std::span(data, size)));
+  if (const auto decoded = base::decode_text_file(text)) ASSERT(base::is_valid_utf8(*decoded));
+  if (const auto offsets = cmd::parse_offsets_file(text)) {
+    for (const auto& [partition, offset] : *offsets) ASSERT(offset >= base::Offset(0));
+  }
+  static_cast<void>(cmd::parse_time(text, base::Timestamp(1'700'000'000'000)).has_value());
+  for (const std::string_view key : {"retention.ms", "segment.bytes", "producer_byte_rate"}) {
+    const std::string plain = cmd::plain_value(key, std::string(text));
+    const std::string spoken = cmd::spoken_value(key, plain);
+    if (spoken.empty() || spoken == "no limit") continue;
+    // What the commands show can be typed in again, and then is shown the same.
+    ASSERT(cmd::spoken_value(key, cmd::plain_value(key, spoken)) == spoken);
+  }
+  return 0;
+}
