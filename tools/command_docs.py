@@ -23,10 +23,11 @@ PAGE = "docs/commands.md"
 # The commands in the order of the page.
 SECTIONS = [
     ("Records", ["produce", "consume"]),
-    ("Topics and groups", ["topic", "group"]),
+    ("Topics and groups", ["topic", "group", "txn"]),
+    ("Security", ["security", "user", "acl"]),
     ("Settings and quotas", ["config", "quota"]),
     ("What a cluster does", ["cluster", "quorum", "metrics", "check"]),
-    ("A node and its files", ["start", "storage", "format", "log"]),
+    ("A node and its files", ["start", "edge", "storage", "format", "log"]),
     ("Load and simulation", ["bench", "sim"]),
     ("The tool itself", ["completion", "version"]),
 ]

@@ -103,7 +103,7 @@ CASES = {
     "the allocator in its file": (None, "src/io/internal/heap.cc",
                                   "#include <gperftools/malloc_extension.h>\n"),
     "TLS": ("ban", "src/base/a.cc", "#include <openssl/ssl.h>\n"),
-    "hashes in base": (None, "src/base/a.cc", "#include <openssl/evp.h>\n"),
+    "hashes in base": ("ban", "src/base/a.cc", "#include <openssl/evp.h>\n"),
     "hashes elsewhere": ("ban", "src/core/a.cc", "#include <openssl/evp.h>\n"),
     "command line": ("ban", "src/shell/a.cc", "#include <CLI/CLI.hpp>\n"),
     "command line in cmd": (None, "cmd/tool/a.cc", "#include <CLI/CLI.hpp>\n"),
