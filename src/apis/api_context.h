@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "apis/lately_fenced.h"
 #include "apis/standard_authorizer.h"
 #include "apis/txn_verifier.h"
 #include "coordinator/group_host.h"
@@ -48,6 +49,7 @@ class ApiContext : public Processor {
   [[nodiscard]] GroupHost& groups() { return *groups_; }
   [[nodiscard]] TransactionHost& transactions() { return *transactions_; }
   [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
+  [[nodiscard]] LatelyFenced& lately_fenced() { return lately_fenced_; }
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
@@ -62,6 +64,7 @@ class ApiContext : public Processor {
   GroupHost* groups_;
   TransactionHost* transactions_;
   TxnVerifier txn_verifier_{*this, loop()};
+  LatelyFenced lately_fenced_;
   AdminLog admin_log_;
   AdminLog purge_log_;
   std::optional<StandardAuthorizer> acls_;

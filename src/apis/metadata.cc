@@ -177,8 +177,13 @@ class MetadataAnswer {
   }
 
   wire::MetadataResponse finish() {
+    const base::Instant now = shard_.loop().now();
+    shard_.lately_fenced().look(*image_, now);
     for (const auto& [id, broker] : image_->brokers()) {
-      const metadata::Endpoint* endpoint = reachable(*image_, id, context_.listener->name);
+      const bool listed = !broker.fenced || (context_.drops_unlisted_brokers &&
+                                             shard_.lately_fenced().is_listed(id, now));
+      const metadata::Endpoint* endpoint =
+          listed ? broker.endpoint(context_.listener->name) : nullptr;
       if (endpoint == nullptr) continue;
       auto& entry = response_.brokers.emplace_back();
       entry.node_id = id;
@@ -186,7 +191,8 @@ class MetadataAnswer {
       entry.port = endpoint->port;
       entry.rack = broker.rack;
       // Clients send admin requests to any broker, which forwards them: name one that lives.
-      if (response_.controller_id == base::kNoBroker) response_.controller_id = id;
+      if (response_.controller_id == base::kNoBroker && !broker.fenced)
+        response_.controller_id = id;
     }
     response_.cluster_id = shard_.broker().cluster_id();
     if (request_.include_cluster_authorized_operations) {

@@ -9,6 +9,7 @@
 #include "base/endian.h"
 #include "relay/stream.h"
 #include "rt/sleep.h"
+#include "server/client_software.h"
 #include "server/login_session.h"
 #include "server/processor.h"
 #include "server/proxy_header.h"
@@ -238,6 +239,10 @@ std::optional<ServedApi> ClientConnection::read_header(Request& request) {
     return std::nullopt;
   }
   request.body_from = in.position();
+  if (served && api->key == wire::ApiKey::kApiVersions) {
+    drops_unlisted_brokers_ = drops_unlisted_brokers(in, version);
+  }
+  request.context.drops_unlisted_brokers = drops_unlisted_brokers_;
   request.context.client_id = std::move(header.client_id).value_or("");
   request.context.api_key = api->key;
   request.context.api_version = version;

@@ -139,6 +139,7 @@ class ClientConnection {
   std::size_t running_ = 0;           // slots without their answer
   bool alone_ = false;                // a request is served that others may not overlap
   bool of_follower_ = false;
+  bool drops_unlisted_brokers_ = false;
   std::optional<rt::StopSource> next_request_;  // of the request that is served alone
   base::Instant muted_until_;                   // by the last answers
   std::size_t unsent_bytes_ = 0;

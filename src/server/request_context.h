@@ -63,6 +63,7 @@ struct RequestContext {
   rt::StopToken next_request;
   // It came over a link, on the stream with this opening, which outlives it.
   const relay::Opening* relayed = nullptr;
+  bool drops_unlisted_brokers = false;  // client_software.h
 };
 
 }  // namespace moldau::broker

@@ -226,7 +226,7 @@ def usage(commands):
 def mistakes(commands):
     """Each is told with what may have been meant, or what is possible, and with where help is."""
     for line, told, command in (
-            ("", "`moldau` is followed by start, storage, ", ""),
+            ("", "`moldau` is followed by start, edge, storage, ", ""),
             ("consum orders", "there is no `moldau consum`; did you mean `moldau consume`?", ""),
             ("topic", "`moldau topic` is followed by create, list, describe, alter, trim or delete",
              " topic"),

@@ -91,7 +91,7 @@ def test_one_command_starts_a_secured_cluster(folder):
             "produce", "orders", *alice, "--sasl-password-file", folder / "password", text="a\n"
         )
         command(
-            "topic", "delete", "orders", "--yes", *alice, status=1, MOLDAU_PASSWORD="alice secret"
+            "topic", "delete", "orders", *alice, status=1, MOLDAU_PASSWORD="alice secret"
         )
         command("topic", "list", *alice, status=1, MOLDAU_PASSWORD="wrong")
         command("topic", "list", *anybody, "--timeout", 1, status=1)

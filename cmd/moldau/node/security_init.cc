@@ -147,6 +147,7 @@ void add_security(CLI::App& app, Action& action) {
   auto options = std::make_shared<SecurityInitOptions>();
   CLI::App* parent = app.add_subcommand("security", "Set up TLS, logins and ACLs");
   parent->require_subcommand(1);
+  parent->footer("Example:\n  moldau security init");
   CLI::App* command = parent->add_subcommand(
       "init",
       "Write an authority, certificates, an admin user, and settings for nodes and clients");

@@ -214,6 +214,27 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(find(channel, 0).coordinators.at(0).node_id.value(), kOneVirtualNode);
 }
 
+// It does so on direct listeners too.
+TEST_F(OneAddress, MetadataListsADeadBrokerAWhileLongerForLibrdkafka) {
+  const auto nodes_for = [&](const std::string& software, const std::string& version) {
+    Channel* channel = land_on(1);
+    introduce(channel, software, version);
+    return ask<wire::MetadataResponse>(channel, wire::MetadataRequest{}).brokers.size();
+  };
+  cluster.crash(3);
+  ASSERT_TRUE(cluster.eventually(
+      [&] { return cluster.broker(1).image()->broker(base::BrokerId(3))->fenced; }));
+  cluster.world.run_for(100ms);
+  // Each loop counts by itself.
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_EQ(nodes_for("apache-kafka-java", "4.4.0"), 2U);
+    EXPECT_EQ(nodes_for("librdkafka", "2.16.0"), 3U);
+    EXPECT_EQ(nodes_for("confluent-kafka-python", "2.16.2-rdkafka-2.16.0"), 3U);
+  }
+  cluster.world.run_for(LatelyFenced::kListedFor);
+  EXPECT_EQ(nodes_for("librdkafka", "2.16.0"), 2U);
+}
+
 TEST_F(OneAddress, AnotherNodeIsFineAndAnotherClusterIsNot) {
   Channel* channel = land_on(1);
   EXPECT_EQ(introduce(channel, "apache-kafka-java", "4.4.0", 3), ErrorCode::kNone);

@@ -1,9 +1,9 @@
 // Frames that are no requests, or not whole, or of versions that nobody knows.
 #include "base/endian.h"
 #include "tests/kafka/differential/scripts.h"
+#include "wire/delete_groups_request.h"
 #include "wire/frame.h"
 #include "wire/heartbeat_request.h"
-#include "wire/list_groups_request.h"
 
 namespace moldau::differential {
 namespace {
@@ -92,7 +92,9 @@ rt::Task<> run_frames(World& world) {
   heartbeat.group_id = base::GroupId("nobody's");
   heartbeat.member_id = "stranger";
   co_await cut_and_extend(world, heartbeat, "Heartbeat");
-  co_await cut_and_extend(world, wire::ListGroupsRequest{}, "ListGroups");
+  wire::DeleteGroupsRequest remove;
+  remove.groups_names = {heartbeat.group_id};
+  co_await cut_and_extend(world, remove, "DeleteGroups");
 }
 
 }  // namespace moldau::differential

@@ -16,8 +16,12 @@
 #include "wire/fields/alter_partition_reassignments_response.h"
 #include "wire/fields/alter_replica_log_dirs_request.h"
 #include "wire/fields/alter_replica_log_dirs_response.h"
+#include "wire/fields/alter_user_scram_credentials_request.h"
+#include "wire/fields/alter_user_scram_credentials_response.h"
 #include "wire/fields/create_acls_request.h"
 #include "wire/fields/create_acls_response.h"
+#include "wire/fields/create_delegation_token_request.h"
+#include "wire/fields/create_delegation_token_response.h"
 #include "wire/fields/create_partitions_request.h"
 #include "wire/fields/create_partitions_response.h"
 #include "wire/fields/create_topics_request.h"
@@ -38,6 +42,8 @@
 #include "wire/fields/describe_cluster_response.h"
 #include "wire/fields/describe_configs_request.h"
 #include "wire/fields/describe_configs_response.h"
+#include "wire/fields/describe_delegation_token_request.h"
+#include "wire/fields/describe_delegation_token_response.h"
 #include "wire/fields/describe_groups_request.h"
 #include "wire/fields/describe_groups_response.h"
 #include "wire/fields/describe_producers_request.h"
@@ -48,6 +54,8 @@
 #include "wire/fields/describe_topic_partitions_response.h"
 #include "wire/fields/elect_leaders_request.h"
 #include "wire/fields/elect_leaders_response.h"
+#include "wire/fields/expire_delegation_token_request.h"
+#include "wire/fields/expire_delegation_token_response.h"
 #include "wire/fields/fetch_request.h"
 #include "wire/fields/fetch_response.h"
 #include "wire/fields/find_coordinator_request.h"
@@ -84,6 +92,12 @@
 #include "wire/fields/produce_response.h"
 #include "wire/fields/remove_raft_voter_request.h"
 #include "wire/fields/remove_raft_voter_response.h"
+#include "wire/fields/renew_delegation_token_request.h"
+#include "wire/fields/renew_delegation_token_response.h"
+#include "wire/fields/sasl_authenticate_request.h"
+#include "wire/fields/sasl_authenticate_response.h"
+#include "wire/fields/sasl_handshake_request.h"
+#include "wire/fields/sasl_handshake_response.h"
 #include "wire/fields/sync_group_request.h"
 #include "wire/fields/sync_group_response.h"
 #include "wire/fields/unregister_broker_request.h"
@@ -179,6 +193,29 @@ rt::Task<> ask_of_acls(World* world) {
   auto& filter = remove.filters.emplace_back();
   filter.resource_type_filter = filter.operation = filter.permission_type = kAny;
   co_await ask_each<wire::DeleteAclsResponse>(*world, remove);
+}
+
+// Neither broker has a listener with SASL or a secret for tokens; ../refusals asks those that have.
+rt::Task<> ask_of_logins(World* world) {
+  wire::SaslHandshakeRequest handshake;
+  handshake.mechanism = "PLAIN";
+  co_await ask_each<wire::SaslHandshakeResponse>(*world, handshake);
+  co_await ask_each<wire::SaslAuthenticateResponse>(*world, wire::SaslAuthenticateRequest());
+  wire::CreateDelegationTokenRequest create;
+  create.owner_principal_type.reset();
+  create.owner_principal_name.reset();
+  co_await ask_each<wire::CreateDelegationTokenResponse>(*world, create);
+  co_await ask_each<wire::RenewDelegationTokenResponse>(*world,
+                                                        wire::RenewDelegationTokenRequest());
+  co_await ask_each<wire::ExpireDelegationTokenResponse>(*world,
+                                                         wire::ExpireDelegationTokenRequest());
+  co_await ask_each<wire::DescribeDelegationTokenResponse>(*world,
+                                                           wire::DescribeDelegationTokenRequest());
+  wire::AlterUserScramCredentialsRequest alter;
+  auto& deletion = alter.deletions.emplace_back();
+  deletion.name = "nobody";
+  deletion.mechanism = 1;
+  co_await ask_each<wire::AlterUserScramCredentialsResponse>(*world, alter);
 }
 
 // With one broker nothing can move: a cancel, the same replica, and each kind of mistake.
@@ -446,6 +483,7 @@ rt::Task<> ask_unasked(World& world) {
   if (world.both.unasked().empty()) co_return;
   co_await ask_of_cluster(world);
   co_await ask_of_acls(&world);
+  co_await ask_of_logins(&world);
   const Topic topic = co_await make_topic(world);
   co_await ask_of_topics(world, topic);
   co_await ask_of_records(world, topic);

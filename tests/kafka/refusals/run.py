@@ -111,7 +111,11 @@ def judge(ours, theirs):
 
 
 def judge_acl_apis(ours, theirs):
-    different = [asked for asked in ours if ours[asked] != theirs[asked]]
+    # Apache Kafka fails with UNKNOWN_SERVER_ERROR on an ACL that has ANY or MATCH in it.
+    failed, invalid = ({"throttle_time_ms": 0, "results": [{"error_code": code}]}
+                       for code in (-1, 42))
+    different = [asked for asked in ours if ours[asked] != theirs[asked]
+                 and (theirs[asked], ours[asked]) != (failed, invalid)]
     for asked in different:
         print(f"FAIL {' '.join(asked)}: Apache Kafka {theirs[asked]}, Moldau {ours[asked]}")
     return len({api for api, _ in ours}), len({api for api, _ in different})

@@ -80,6 +80,9 @@ def make_resources(admin, served):
 
 
 def make_acls(admin):
+    """Those of the users, and no others."""
+    until_done(lambda: admin.ask("DeleteAcls", 3, filters=[{}], resource_type_filter=1,
+                                 pattern_type_filter=1, operation=1, permission_type=1))
     creations = []
     for user in cases.USERS:
         names = names_of(user)

@@ -43,7 +43,9 @@ class Output:
 
 def normalise(text, names):
     for meaning, name in names.items():
-        text = text.replace(meaning, name)
+        # A port's digits may also stand inside a timestamp.
+        whole = rf"(?<!\d){meaning}(?!\d)" if meaning.isdigit() else re.escape(meaning)
+        text = re.sub(whole, name, text)
     for pattern, meaning in RULES:
         text = pattern.sub(meaning, text)
     return text

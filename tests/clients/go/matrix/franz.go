@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -162,6 +163,10 @@ func (f *franz) topics(ctx context.Context) ([]string, error) {
 
 func (f *franz) groups(ctx context.Context) ([]string, error) {
 	groups, err := f.admin.ListGroups(ctx)
+	// The client does not repeat a request to all brokers that met a connection from before a kill.
+	if errors.Is(err, io.EOF) {
+		groups, err = f.admin.ListGroups(ctx)
+	}
 	return groups.Groups(), err
 }
 
