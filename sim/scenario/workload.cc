@@ -347,7 +347,15 @@ rt::Task<> Workload::trim_once(client::Cluster& cluster, const WorkloadTopic& to
   log.check_start(ranges[index]->earliest);
   log.ask_deletion(below);
   const auto starts = co_await admin.delete_records(*info, {{partition, below}});
-  if (const auto& start = starts.at(partition)) log.deleted(*start);
+  // As in Kafka, a deletion does not wait for a fenced replica, which may become the leader.
+  const auto image = servers_->is_cluster() ? servers_->newest_image() : nullptr;
+  const metadata::Topic* known = image == nullptr ? nullptr : image->topic(topic.name.value());
+  const metadata::Partition* now =
+      known == nullptr ? nullptr
+                       : image->partition({.topic_id = known->id, .partition = partition});
+  const bool everywhere =
+      !servers_->is_cluster() || (now != nullptr && now->isr.size() == now->replicas.size());
+  if (const auto& start = starts.at(partition); start && everywhere) log.deleted(*start);
 }
 
 // --- A topic that comes and goes ----------------------------------------------------------------

@@ -125,7 +125,15 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
               }});
 }
 
-Broker::~Broker() = default;
+// After a crash in the simulator a verifier's tasks still hold channels of their shard, whose
+// members go before its base does. So they are dropped here first.
+Broker::~Broker() {
+  for (const auto& shard : shards_) {
+    TxnVerifier* verifier = &shard->txn_verifier();
+    std::destroy_at(verifier);
+    std::construct_at(verifier, *shard, shard->loop());
+  }
+}
 
 rt::Task<StartResult<void>> Broker::start() {
   struct Watch {

@@ -60,6 +60,9 @@ class RelayedFetch {
       co_await polls.stop_and_join();
     }
     if (!why_.empty()) co_return router_->give_up(context, failed_, why_);
+    // Some clients fetch again at once.
+    if (doubt_ranges())
+      co_await rt::sleep_for(shard_->loop(), kUnreachablePause, context.peer_gone);
     wire::FetchResponse response = whole_response();
     Answer whole = throttled_answer(*shard_, context, response, throttle_);
     whole.waiting = shard_->loop().now() - began;
@@ -170,6 +173,23 @@ class RelayedFetch {
         data_[*position++] = std::move(data);
       }
     }
+  }
+
+  // Whether it has held back an error.
+  bool doubt_ranges() {
+    bool any = false;
+    for (std::size_t i = 0; i < data_.size(); ++i) {
+      std::optional<FetchData>& data = data_[i];
+      const FetchTarget& target = plan_.targets[i];
+      if (!data || data->error_code != wire::ErrorCode::kOffsetOutOfRange) continue;
+      if (!router_->range_doubts().doubts({target.topic, target.topic_id, target.partition},
+                                          target.fetch_offset, shard_->loop().now())) {
+        continue;
+      }
+      data->error_code = wire::ErrorCode::kNotLeaderOrFollower;
+      any = true;
+    }
+    return any;
   }
 
   // Each leader may have sent one batch beyond its part. Clients have room for one in all.

@@ -317,6 +317,18 @@ TEST_F(OneAddress, TheEntryKeepsTheFetchSession) {
   EXPECT_EQ(read(land_on(3), request).error_code, ErrorCode::kFetchSessionIdNotFound);
 }
 
+TEST_F(OneAddress, AnOffsetIsOutOfRangeOnlyWhenThatHasLasted) {
+  Channel* channel = land_on(1);
+  wire::FetchRequest request = from_start();
+  request.topics.at(0).partitions.at(0).fetch_offset = base::Offset(500);
+  const auto error = [&] {
+    return read(channel, request).responses.at(0).partitions.at(0).error_code;
+  };
+  EXPECT_EQ(error(), ErrorCode::kNotLeaderOrFollower);
+  cluster.world.run_for(9s);
+  EXPECT_EQ(error(), ErrorCode::kOffsetOutOfRange);
+}
+
 TEST_F(OneAddress, AMergedFetchHasOneBatchBeyondItsLimitAtMost) {
   Channel* channel = land_on(1);
   response_to(write(channel, {0, 1, 2}, {.value_bytes = 5'000}));
