@@ -63,7 +63,7 @@ class RelayedProduce {
     Answer here;
     if (own) here = co_await shard_->serve_request(std::move(*own));
     const bool all_here = !refused_ && legs_.size() == 1 && !legs_.front().sent;
-    if (all_here && here.errors.empty()) co_return here;
+    if (all_here && here.errors.empty() && router_->sequence_doubts().empty()) co_return here;
     const base::Instant began = shard_->loop().now();
     for (Leg& leg : legs_) {
       if (leg.sent) {
@@ -78,6 +78,7 @@ class RelayedProduce {
       here.close = here.close || refused_;
       co_return here;
     }
+    for (Item& item : items_) doubt_sequence(item);
     wire::ProduceResponse response = whole_response();
     Answer whole = throttled_answer(*shard_, context, response, throttle_);
     whole.committing = here.committing + (shard_->loop().now() - began);
@@ -114,6 +115,19 @@ class RelayedProduce {
       item.node = partition->leader;
     }
     if (std::ranges::count(legs_, item.node, &Leg::node) == 0) legs_.push_back({.node = item.node});
+  }
+
+  void doubt_sequence(Item& item) {
+    Doubts& doubts = router_->sequence_doubts();
+    wire::ErrorCode& error = item.result.error_code;
+    const bool out_of_order = error == wire::ErrorCode::kOutOfOrderSequenceNumber;
+    if (item.topic == nullptr || (!out_of_order && doubts.empty())) return;
+    const Doubts::Partition partition{item.topic->name, item.topic->id, item.data->index};
+    if (error == wire::ErrorCode::kNone) doubts.forget(partition);
+    if (out_of_order && doubts.doubts(partition, base::kNoOffset, shard_->loop().now())) {
+      error = wire::ErrorCode::kNotLeaderOrFollower;
+      item.result.error_message.reset();
+    }
   }
 
   // Only for a partition that exists, and a batch that no leader has seen.

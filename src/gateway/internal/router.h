@@ -7,8 +7,8 @@
 #include <optional>
 #include <string_view>
 
+#include "gateway/internal/doubts.h"
 #include "gateway/internal/produce_order.h"
-#include "gateway/internal/range_doubts.h"
 #include "gateway/internal/split.h"
 #include "gateway/internal/targets.h"
 #include "gateway/internal/view.h"
@@ -28,7 +28,8 @@ class Router {
   [[nodiscard]] ApiContext& shard() const { return *shard_; }
   [[nodiscard]] Targets& targets() { return targets_; }
   [[nodiscard]] ProduceOrder& produce_order() { return produce_order_; }
-  [[nodiscard]] RangeDoubts& range_doubts() { return range_doubts_; }
+  [[nodiscard]] Doubts& range_doubts() { return range_doubts_; }
+  [[nodiscard]] Doubts& sequence_doubts() { return sequence_doubts_; }
   [[nodiscard]] View view(const RequestContext& context) const;
   // Closes the connection, and serves none of the requests that it has sent meanwhile.
   [[nodiscard]] Answer give_up(const RequestContext& context, base::BrokerId node,
@@ -45,7 +46,8 @@ class Router {
   relay::Links* links_;
   Targets targets_;
   ProduceOrder produce_order_;
-  RangeDoubts range_doubts_;
+  Doubts range_doubts_;
+  Doubts sequence_doubts_;
   // As the client has told in ApiVersions.
   std::optional<bool> copes_;
   base::BrokerId intended_ = base::kNoBroker;
