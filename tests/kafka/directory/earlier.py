@@ -33,7 +33,8 @@ NEW = {
     "'votedId']": "it passes over fields that it does not know",
     f"file {RESERVE}": "it passes over files that it does not know",
     **dict.fromkeys(
-        ("__transaction_state record 0 v0", "control record 0 v0", "control record 1 v0"),
+        ("__transaction_state record 0 v0", "control record 0 v0", "control record 1 v0",
+         ".txnindex v0", "file N.txnindex"),
         "it keeps the records of ended transactions, as it does in Apache Kafka's directories"),
 }
 

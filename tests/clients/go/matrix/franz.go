@@ -158,6 +158,10 @@ func (f *franz) assignments(ctx context.Context, group string) (map[string][]int
 
 func (f *franz) topics(ctx context.Context) ([]string, error) {
 	topics, err := f.admin.ListTopics(ctx)
+	// The client tries Metadata four times, and may have as many connections from before a kill.
+	if errors.Is(err, io.EOF) {
+		topics, err = f.admin.ListTopics(ctx)
+	}
 	return topics.Names(), err
 }
 
