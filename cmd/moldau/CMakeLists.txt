@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  node console edge io sim)
+  survey web node console edge io sim)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
@@ -23,7 +23,7 @@ add_executable(moldau_start EXCLUDE_FROM_ALL
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  node console io)
+  survey web node console io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 
@@ -33,17 +33,13 @@ add_test_binary(moldau_test TIER unit
     ${PROJECT_SOURCE_DIR}/src/client/testing/fake_broker.cc
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
-    group/group_changes_test.cc group/group_changes.cc group/group_lag_test.cc group/group_lag.cc
+    group/group_changes_test.cc group/group_changes.cc
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
-    group/offsets_file_test.cc group/offsets_file.cc group/first_unread.cc
-  DEPS client sim_runtime)
+    group/offsets_file_test.cc group/offsets_file.cc
+  DEPS client survey sim_runtime)
 
-# Rules of `check`, and what else turns text into values.
+# What turns text into values.
 add_test_binary(moldau_rules_test TIER unit
   SOURCES common/profiles_test.cc common/profiles.cc cluster/samples_test.cc cluster/samples.cc
-    common/units_test.cc common/units.cc admin/acl_words_test.cc admin/acl_words.cc
-    check/settings_rules_test.cc check/settings_rules.cc check/file_rules.cc check/finding.cc
-    check/cluster_rules_test.cc check/cluster_rules.cc check/topic_rules.cc
-    cluster/cluster_facts.cc common/output.cc common/text_escape.cc
-    ${PROJECT_SOURCE_DIR}/src/apis/health.cc
-  DEPS client config metadata)
+    admin/acl_words_test.cc admin/acl_words.cc common/output.cc common/text_escape.cc
+  DEPS client config metadata survey)

@@ -7,7 +7,8 @@
 
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "cmd/moldau/common/units.h"
+#include "survey/check_facts.h"
+#include "survey/units.h"
 #include "config/describe.h"
 
 namespace moldau::cmd {
@@ -23,10 +24,10 @@ const Setting* find_setting(const Settings& settings, const std::string& key) {
 // What holds once a resource's own value is gone.
 std::string value_behind(ConfigResource kind, const std::string& name, const Setting* setting) {
   if (setting == nullptr) return "not set";
-  if (!is_own(kind, name, *setting)) return value_text(*setting);
+  if (!survey::is_own(kind, name, *setting)) return value_text(*setting);
   if (setting->synonyms.size() < 2) return "its default";
   const auto& behind = setting->synonyms[1];
-  const std::string value = explained_value(behind.name, behind.value.value_or("(null)"));
+  const std::string value = survey::explained_value(behind.name, behind.value.value_or("(null)"));
   return behind.name == setting->name ? value : behind.name + "=" + value;
 }
 
@@ -79,7 +80,7 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
     if (options.client.json) continue;
     std::cout << (options.dry_run ? "would set " : "") << change.name << ": "
               << (setting == nullptr ? "not set" : printable(value_text(*setting))) << " -> "
-              << printable(change.value ? explained_value(change.name, *change.value)
+              << printable(change.value ? survey::explained_value(change.name, *change.value)
                                         : value_behind(kind, name, setting))
               << "\n";
     if (!no_effect.empty()) std::cout << "  without effect: " << no_effect << "\n";
@@ -97,7 +98,7 @@ rt::Task<int> set_settings(client::Cluster& cluster, const ConfigOptions& option
       co_return kExitUsage;
     }
     const std::string key = pair.substr(0, equals);
-    changes.push_back({.name = key, .value = plain_value(key, pair.substr(equals + 1))});
+    changes.push_back({.name = key, .value = survey::plain_value(key, pair.substr(equals + 1))});
   }
   co_return co_await change_settings(cluster, options, std::move(changes));
 }

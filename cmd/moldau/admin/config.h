@@ -35,8 +35,6 @@ struct ConfigOptions {
   }
 };
 
-// Stored in the cluster for just this thing, so that `unset` takes it back.
-[[nodiscard]] bool is_own(ConfigResource kind, const std::string& name, const Setting& setting);
 [[nodiscard]] std::string value_text(const Setting& setting);
 [[nodiscard]] boost::json::value value_document(const std::optional<std::string>& value);
 // What to add to a refusal: the name that was meant.

@@ -5,7 +5,8 @@
 #include "cmd/moldau/admin/config.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "cmd/moldau/common/units.h"
+#include "survey/check_facts.h"
+#include "survey/units.h"
 #include "config/layers.h"
 #include "config/table.h"
 
@@ -77,7 +78,7 @@ void print_long(const Setting& setting) {
   for (std::size_t i = 1; i < setting.synonyms.size(); ++i) {
     const auto& behind = setting.synonyms[i];
     std::cout << (i == 1 ? "  without it: " : "  then: ") << behind.name << " = "
-              << printable(explained_value(behind.name, behind.value.value_or("(null)"))) << ", "
+              << printable(survey::explained_value(behind.name, behind.value.value_or("(null)"))) << ", "
               << source_text(behind.source) << "\n";
   }
 }
@@ -125,24 +126,9 @@ const std::map<std::string, ConfigResource>& config_kinds() {
   return kKinds;
 }
 
-bool is_own(ConfigResource kind, const std::string& name, const Setting& setting) {
-  switch (static_cast<config::Source>(setting.config_source)) {
-    case config::Source::kTopic:
-    case config::Source::kGroup:
-    case config::Source::kClientMetrics:
-      return true;
-    case config::Source::kDynamicBroker:
-      return kind == ConfigResource::kBroker;  // Topics tell it as what holds without their own.
-    case config::Source::kDynamicDefaultBroker:
-      return kind == ConfigResource::kBroker && name.empty();
-    default:
-      return false;
-  }
-}
-
 std::string value_text(const Setting& setting) {
   if (setting.is_sensitive) return "(hidden)";
-  return setting.value ? explained_value(setting.name, *setting.value) : "(null)";
+  return setting.value ? survey::explained_value(setting.name, *setting.value) : "(null)";
 }
 
 json::value value_document(const std::optional<std::string>& value) {
@@ -211,7 +197,7 @@ rt::Task<int> list_settings(client::Cluster& cluster, const ConfigOptions& optio
       if (!settings) continue;
       const std::string shown = name.empty() ? "all" : name;
       for (const Setting& setting : settings->configs) {
-        if (!is_own(kind, name, setting)) continue;
+        if (!survey::is_own(kind, name, setting)) continue;
         table.add({kind_name, shown, setting.name, value_text(setting)});
         documents.push_back(json::object{{"kind", kind_name},
                                          {"name", shown},

@@ -11,7 +11,7 @@
 #include "client/settings_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 
 namespace moldau::cmd {
 namespace {
@@ -69,7 +69,7 @@ std::string entity_name(const Quota& quota, std::string_view type) {
 
 std::string quota_text(std::string_view key, double value) {
   const std::string number = fmt::format("{:.15g}", value);
-  const std::string spoken = spoken_value(key, number);
+  const std::string spoken = survey::spoken_value(key, number);
   return spoken.empty() ? number : spoken;
 }
 
@@ -135,7 +135,7 @@ std::expected<QuotaOperation, std::string> parse_quota(const std::string& item, 
   if (equals == std::string::npos) {
     return std::unexpected(item + ": write it as quota=value, for example produce=10MB");
   }
-  const std::string number = plain_value(*key, item.substr(equals + 1));
+  const std::string number = survey::plain_value(*key, item.substr(equals + 1));
   double value = 0;
   const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), value);
   if (error != std::errc() || end != number.data() + number.size() || !(value > 0)) {

@@ -11,7 +11,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 #include "cmd/moldau/moves/move_run.h"
 #include "cmd/moldau/usage/value_checks.h"
 
@@ -95,7 +95,7 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
         co_return kExitUsage;
       }
       const std::string key = pair.substr(0, equals);
-      topic.configs.emplace_back(key, plain_value(key, pair.substr(equals + 1)));
+      topic.configs.emplace_back(key, survey::plain_value(key, pair.substr(equals + 1)));
     }
     topics.push_back(std::move(topic));
   }

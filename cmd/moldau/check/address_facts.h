@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "client/cluster.h"
-#include "cmd/moldau/check/finding.h"
+#include "survey/finding.h"
 
 namespace moldau::cmd {
 
@@ -35,7 +35,7 @@ struct AddressFacts {
                                                                 client::ClusterOptions options);
 
 struct AddressVerdict {
-  Findings findings;
+  survey::Findings findings;
   bool usable = true;  // it is worth asking the cluster for more
 };
 [[nodiscard]] AddressVerdict check_addresses(const std::vector<AddressFacts>& addresses);

@@ -15,12 +15,12 @@ std::string advertisers_text(const AddressFacts& facts) {
   std::vector<std::string> ids;
   ids.reserve(facts.advertisers.size());
   for (const base::BrokerId id : facts.advertisers) ids.push_back(std::to_string(id.value()));
-  return (ids.size() == 1 ? "broker " : "brokers ") + some_of(ids);
+  return (ids.size() == 1 ? "broker " : "brokers ") + survey::some_of(ids);
 }
 
-std::optional<Finding> hangup_finding(const AddressFacts& facts) {
+std::optional<survey::Finding> hangup_finding(const AddressFacts& facts) {
   if (facts.hangup == AddressFacts::Hangup::kUnlessProxyHeader) {
-    return Finding{.gravity = Gravity::kDanger,
+    return survey::Finding{.gravity = survey::Gravity::kDanger,
                    .rule = "proxy-header-missing",
                    .where = facts.address,
                    .what = "The listener requires a PROXY header, and nothing on the way sends one",
@@ -30,8 +30,8 @@ std::optional<Finding> hangup_finding(const AddressFacts& facts) {
                        "send-proxy-v2); or remove listener.name.NAME.moldau.proxy.protocol"};
   }
   if (facts.hangup != AddressFacts::Hangup::kAtOnce) return std::nullopt;
-  return Finding{
-      .gravity = Gravity::kDanger,
+  return survey::Finding{
+      .gravity = survey::Gravity::kDanger,
       .rule = "closed-at-once",
       .where = facts.address,
       .what = "Connections are closed before the client has sent anything",
@@ -44,8 +44,8 @@ std::optional<Finding> hangup_finding(const AddressFacts& facts) {
           "in listener.name.NAME.moldau.proxy.trusted; or let the balancer send no header"};
 }
 
-Finding unreachable_finding(const AddressFacts& facts) {
-  return {.gravity = Gravity::kDanger,
+survey::Finding unreachable_finding(const AddressFacts& facts) {
+  return {.gravity = survey::Gravity::kDanger,
           .rule = "advertised-unreachable",
           .where = advertisers_text(facts),
           .what = "The advertised address cannot be reached from here: " + facts.failure,
@@ -56,9 +56,9 @@ Finding unreachable_finding(const AddressFacts& facts) {
               std::string(kOneAddressFix)};
 }
 
-Finding wrong_broker_finding(const AddressFacts& facts) {
+survey::Finding wrong_broker_finding(const AddressFacts& facts) {
   const bool shared = facts.advertisers.size() > 1;
-  return {.gravity = Gravity::kDanger,
+  return {.gravity = survey::Gravity::kDanger,
           .rule = shared ? "balancer-before-direct" : "advertised-other-broker",
           .where = facts.address,
           .what = shared ? "This one address is advertised by " + advertisers_text(facts) +
@@ -85,11 +85,11 @@ AddressVerdict check_addresses(const std::vector<AddressFacts>& addresses) {
     const auto mixed =
         std::ranges::find_if(addresses, [](const auto& each) { return each.clusters.size() > 1; });
     verdict.findings.push_back(
-        {.gravity = Gravity::kDanger,
+        {.gravity = survey::Gravity::kDanger,
          .rule = "two-clusters",
-         .where = mixed == addresses.end() ? some_of(responding) : mixed->address,
+         .where = mixed == addresses.end() ? survey::some_of(responding) : mixed->address,
          .what = "Brokers of different clusters respond: " +
-                 some_of({clusters.begin(), clusters.end()}),
+                 survey::some_of({clusters.begin(), clusters.end()}),
          .why = "A client writes to one cluster or the other by chance, and reads only a part.",
          .fix =
              "leave only the brokers of one cluster behind the balancer and in the address list"});

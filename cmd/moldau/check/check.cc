@@ -3,8 +3,8 @@
 #include <memory>
 
 #include "cmd/moldau/check/address_facts.h"
-#include "cmd/moldau/check/cluster_rules.h"
-#include "cmd/moldau/check/settings_rules.h"
+#include "survey/cluster_rules.h"
+#include "survey/settings_rules.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -22,12 +22,12 @@ struct CheckOptions {
   bool brief = false;
 };
 
-std::string gravity_text(Gravity gravity) {
+std::string gravity_text(survey::Gravity gravity) {
   constexpr std::array<Colour, 3> kColours{Colour::kRed, Colour::kYellow, Colour::kBlue};
   return coloured(to_string(gravity), kColours[static_cast<std::size_t>(gravity)]);
 }
 
-void print_finding(const Finding& finding) {
+void print_finding(const survey::Finding& finding) {
   std::cout << gravity_text(finding.gravity) << "  "
             << coloured(escaped(finding.what), Colour::kBold);
   if (!finding.where.empty()) std::cout << "  (" << escaped(finding.where) << ")";
@@ -35,10 +35,10 @@ void print_finding(const Finding& finding) {
 }
 
 // Exit code 1 when something is worse than a note.
-int report_findings(const Findings& findings, const CheckOptions& options) {
+int report_findings(const survey::Findings& findings, const CheckOptions& options) {
   std::array<std::size_t, 3> counts{};
   json::array documents;
-  for (const Finding& finding : findings) {
+  for (const survey::Finding& finding : findings) {
     ++counts[static_cast<std::size_t>(finding.gravity)];
     documents.push_back(json::object{{"gravity", to_string(finding.gravity)},
                                      {"rule", finding.rule},
@@ -46,7 +46,7 @@ int report_findings(const Findings& findings, const CheckOptions& options) {
                                      {"what", finding.what},
                                      {"why", finding.why},
                                      {"fix", finding.fix}});
-    const bool shown = !options.brief || finding.gravity != Gravity::kNote;
+    const bool shown = !options.brief || finding.gravity != survey::Gravity::kNote;
     if (!options.client.json && shown) print_finding(finding);
   }
   if (options.client.json) {
@@ -61,15 +61,15 @@ int report_findings(const Findings& findings, const CheckOptions& options) {
   return counts[0] + counts[1] > 0 ? kExitFailed : kExitDone;
 }
 
-std::expected<Findings, std::string> check_files(const std::vector<std::string>& files) {
-  Findings findings;
+std::expected<survey::Findings, std::string> check_files(const std::vector<std::string>& files) {
+  survey::Findings findings;
   for (const std::string& path : files) {
     auto properties = read_settings_file(path);
     if (!properties) return std::unexpected(properties.error());
     const auto unresolved = config::resolve_references(*properties, process_sources());
     for (const config::Problem& problem : unresolved) {
       findings.push_back(
-          {.gravity = Gravity::kWarning,
+          {.gravity = survey::Gravity::kWarning,
            .rule = "unresolved",
            .where = path + ":" + std::to_string(problem.line),
            .what = problem.message,
@@ -78,7 +78,7 @@ std::expected<Findings, std::string> check_files(const std::vector<std::string>&
     }
     // The other rules would judge values that the node will not have.
     if (!unresolved.empty()) continue;
-    for (Finding& finding : check_file(*properties, path)) findings.push_back(std::move(finding));
+    for (survey::Finding& finding : survey::check_file(*properties, path)) findings.push_back(std::move(finding));
   }
   return findings;
 }
@@ -94,18 +94,18 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
   if (asks_cluster) {
     AddressVerdict verdict =
         check_addresses(co_await address_facts(&cluster.loop(), cluster.options()));
-    for (Finding& finding : verdict.findings) findings->push_back(std::move(finding));
+    for (survey::Finding& finding : verdict.findings) findings->push_back(std::move(finding));
     asks_cluster = verdict.usable;
     if (!asks_cluster) print_error("not checked: the cluster itself, until clients can use it");
   }
   if (asks_cluster) {
-    const auto facts = co_await check_facts(cluster);
+    const auto facts = co_await survey::check_facts(cluster);
     if (!facts) co_return failed(facts.error());
-    for (Finding& finding : check_cluster(*facts)) findings->push_back(std::move(finding));
+    for (survey::Finding& finding : survey::check_cluster(*facts)) findings->push_back(std::move(finding));
     for (const std::string& what : facts->not_seen) print_error("not checked: " + what);
     all_seen = facts->not_seen.empty();
   }
-  const int code = report_findings(in_order(std::move(*findings)), options);
+  const int code = report_findings(survey::in_order(std::move(*findings)), options);
   co_return all_seen ? code : kExitFailed;
 }
 

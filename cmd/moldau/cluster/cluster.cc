@@ -4,7 +4,7 @@
 
 #include <fmt/core.h>
 
-#include "cmd/moldau/cluster/cluster_facts.h"
+#include "survey/cluster_facts.h"
 #include "cmd/moldau/cluster/feature_upgrade.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -36,10 +36,10 @@ BrokerLoad load_of(base::BrokerId broker, const std::vector<client::TopicInfo>& 
 }
 
 // Of the fullest disk; nothing when the broker does not say.
-std::string free_text(const BrokerFacts& broker) {
+std::string free_text(const survey::BrokerFacts& broker) {
   std::string text;
   double least = 1;
-  for (const LogDirFacts& dir : broker.dirs) {
+  for (const survey::LogDirFacts& dir : broker.dirs) {
     if (dir.total_bytes <= 0) continue;
     const double part = static_cast<double>(dir.free_bytes) / static_cast<double>(dir.total_bytes);
     if (!text.empty() && part >= least) continue;
@@ -50,19 +50,19 @@ std::string free_text(const BrokerFacts& broker) {
   return text;
 }
 
-std::string state_text(const BrokerFacts& broker) {
+std::string state_text(const survey::BrokerFacts& broker) {
   if (broker.fenced) return "away";
   return broker.unreachable() ? "no answer" : "up";
 }
 
-std::int64_t data_bytes(const BrokerFacts& broker) {
+std::int64_t data_bytes(const survey::BrokerFacts& broker) {
   std::int64_t bytes = 0;
-  for (const LogDirFacts& dir : broker.dirs) bytes += dir.data_bytes;
+  for (const survey::LogDirFacts& dir : broker.dirs) bytes += dir.data_bytes;
   return bytes;
 }
 
-void print_health(const ClusterFacts& facts) {
-  const PartitionCounts counts = facts.partitions();
+void print_health(const survey::ClusterFacts& facts) {
+  const survey::PartitionCounts counts = facts.partitions();
   std::string text;
   const auto tell = [&](std::size_t count, const char* one, const char* many) {
     if (count == 0) return;
@@ -71,7 +71,7 @@ void print_health(const ClusterFacts& facts) {
   tell(counts.leaderless, " partition has no leader", " partitions have no leader");
   tell(counts.short_of_replicas, " partition lacks replicas", " partitions lack replicas");
   std::size_t away = 0;
-  for (const BrokerFacts& broker : facts.brokers) away += state_text(broker) == "up" ? 0 : 1;
+  for (const survey::BrokerFacts& broker : facts.brokers) away += state_text(broker) == "up" ? 0 : 1;
   tell(away, " broker does not answer", " brokers do not answer");
   if (text.empty()) {
     std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` looks closer\n";
@@ -80,16 +80,16 @@ void print_health(const ClusterFacts& facts) {
   }
 }
 
-void print_overview(const ClusterFacts& facts) {
+void print_overview(const survey::ClusterFacts& facts) {
   std::cout << "cluster " << facts.id;
   for (const client::FeatureLevel& feature : facts.features) {
     if (feature.name != "metadata.version") continue;
-    std::cout << ", metadata.version " << level_text(feature.name, feature.finalized);
+    std::cout << ", metadata.version " << survey::level_text(feature.name, feature.finalized);
   }
   std::cout << ", " << facts.topics.size() << " topics, " << facts.partitions().partitions
             << " partitions\n";
   Table table({">ID", "ADDRESS", "RACK", "STATE", ">REPLICAS", ">LEADS", ">DATA", ">DISK FREE"});
-  for (const BrokerFacts& broker : facts.brokers) {
+  for (const survey::BrokerFacts& broker : facts.brokers) {
     const BrokerLoad load = load_of(broker.id, facts.topics);
     table.add({std::to_string(broker.id.value()), broker.address, broker.rack, state_text(broker),
                std::to_string(load.replicas), std::to_string(load.leads),
@@ -99,9 +99,9 @@ void print_overview(const ClusterFacts& facts) {
   print_health(facts);
 }
 
-json::array dirs_document(const BrokerFacts& broker) {
+json::array dirs_document(const survey::BrokerFacts& broker) {
   json::array dirs;
-  for (const LogDirFacts& dir : broker.dirs) {
+  for (const survey::LogDirFacts& dir : broker.dirs) {
     dirs.push_back(json::object{{"path", dir.path},
                                 {"failed", dir.failed},
                                 {"data_bytes", dir.data_bytes},
@@ -111,10 +111,10 @@ json::array dirs_document(const BrokerFacts& broker) {
   return dirs;
 }
 
-json::object overview_document(const ClusterFacts& facts) {
-  const PartitionCounts counts = facts.partitions();
+json::object overview_document(const survey::ClusterFacts& facts) {
+  const survey::PartitionCounts counts = facts.partitions();
   json::array brokers;
-  for (const BrokerFacts& broker : facts.brokers) {
+  for (const survey::BrokerFacts& broker : facts.brokers) {
     const BrokerLoad load = load_of(broker.id, facts.topics);
     brokers.push_back(json::object{{"id", broker.id.value()},
                                    {"address", broker.address},
@@ -133,7 +133,7 @@ json::object overview_document(const ClusterFacts& facts) {
 }
 
 rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& options) {
-  const auto facts = co_await cluster_facts(cluster);
+  const auto facts = co_await survey::cluster_facts(cluster);
   if (!facts) co_return failed(facts.error());
   options.client.json ? print_json(overview_document(*facts)) : print_overview(*facts);
   co_return kExitDone;
@@ -145,8 +145,8 @@ rt::Task<int> show_features(client::Cluster& cluster, const ClusterCommand& opti
   Table table({"FEATURE", ">IN FORCE", ">POSSIBLE"});
   json::array documents;
   for (const client::FeatureLevel& feature : *features) {
-    table.add({feature.name, level_text(feature.name, feature.finalized),
-               level_text(feature.name, feature.supported_max)});
+    table.add({feature.name, survey::level_text(feature.name, feature.finalized),
+               survey::level_text(feature.name, feature.supported_max)});
     documents.push_back(json::object{{"feature", feature.name},
                                      {"finalized", feature.finalized},
                                      {"supported_max", feature.supported_max}});
@@ -156,7 +156,7 @@ rt::Task<int> show_features(client::Cluster& cluster, const ClusterCommand& opti
 }
 
 rt::Task<int> show_disks(client::Cluster& cluster, const ClusterCommand& options) {
-  const auto facts = co_await cluster_facts(cluster);
+  const auto facts = co_await survey::cluster_facts(cluster);
   if (!facts) co_return failed(facts.error());
   Table table({">BROKER", "DIRECTORY", "STATE", ">DATA", ">DISK", ">FREE"});
   json::array documents;
@@ -164,14 +164,14 @@ rt::Task<int> show_disks(client::Cluster& cluster, const ClusterCommand& options
     return bytes < 0 ? std::string("unknown") : human_bytes(static_cast<double>(bytes));
   };
   int code = kExitDone;
-  for (const BrokerFacts& broker : facts->brokers) {
+  for (const survey::BrokerFacts& broker : facts->brokers) {
     documents.push_back(
         json::object{{"broker", broker.id.value()}, {"dirs", dirs_document(broker)}});
     if (!broker.problem.empty()) {
       print_error(broker.problem);
       code = kExitFailed;
     }
-    for (const LogDirFacts& dir : broker.dirs) {
+    for (const survey::LogDirFacts& dir : broker.dirs) {
       table.add({std::to_string(broker.id.value()), dir.path, dir.failed ? "failed" : "fine",
                  size(dir.data_bytes), size(dir.total_bytes), size(dir.free_bytes)});
     }

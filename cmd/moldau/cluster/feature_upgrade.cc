@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "cmd/moldau/cluster/cluster_facts.h"
+#include "survey/cluster_facts.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "metadata/metadata_version.h"
@@ -46,7 +46,7 @@ void tell_levels(const std::vector<WantedLevel>& levels, const FeatureUpgradeOpt
         {"feature", one.feature}, {"level", one.max_version_level}, {"done", !options.dry_run}});
     if (options.client.json) continue;
     std::cout << escaped(one.feature) << (options.dry_run ? " can be raised to " : " is now ")
-              << level_text(one.feature, one.max_version_level) << "\n";
+              << survey::level_text(one.feature, one.max_version_level) << "\n";
   }
   if (options.client.json) print_json(documents);
 }

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "client/admin.h"
-#include "cmd/moldau/cluster/cluster_facts.h"
+#include "survey/cluster_facts.h"
 #include "cmd/moldau/cluster/quorum_change.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -53,7 +53,7 @@ std::vector<QuorumNode> quorum_nodes(const wire::DescribeQuorumResponse& answer)
                                       : replica.replica_directory_id.to_string(),
                      .end = replica.log_end_offset.value(),
                      .lag = std::max<std::int64_t>(0, end - replica.log_end_offset.value()),
-                     .behind = time_behind(quorum, replica)});
+                     .behind = survey::time_behind(quorum, replica)});
   };
   for (const auto& voter : quorum.current_voters) add(voter, "voter");
   for (const auto& observer : quorum.observers) add(observer, "observer");

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
+#include "survey/human_text.h"
 
 namespace moldau::cmd {
 
@@ -41,12 +42,9 @@ void print_json(const boost::json::value& document);
 // "moldau: <message>" on standard error, with control characters escaped.
 void print_error(std::string_view message);
 
-// "12.3 MB", "950 B"; decimal units.
-[[nodiscard]] std::string human_bytes(double bytes);
-// "1,234,567".
-[[nodiscard]] std::string human_count(std::uint64_t count);
-// "1.25 ms", "3.40 s", "1m 30s", "2h 5m", "3d 0h"; from a minute on rounded down.
-[[nodiscard]] std::string human_duration(base::Duration duration);
+using survey::human_bytes;
+using survey::human_count;
+using survey::human_duration;
 // "2026-01-31T12:00:00.123Z"; empty for none.
 [[nodiscard]] std::string iso_time(base::Timestamp time);
 

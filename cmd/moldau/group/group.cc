@@ -9,7 +9,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "cmd/moldau/group/group_lag.h"
+#include "survey/group_lag.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -54,13 +54,13 @@ std::string text_of(const std::optional<base::Duration>& time) {
   return time->count() == 0 ? "0" : human_duration(*time);
 }
 
-std::optional<base::Duration> behind(const PartitionLag& lag, base::Timestamp now) {
+std::optional<base::Duration> behind(const survey::PartitionLag& lag, base::Timestamp now) {
   if (lag.records() == 0) return base::Duration(0);
   if (!lag.unread_since) return std::nullopt;
   return std::chrono::milliseconds(std::max<std::int64_t>(0, now - *lag.unread_since));
 }
 
-void print_group(const GroupLag& lag, base::Timestamp now) {
+void print_group(const survey::GroupLag& lag, base::Timestamp now) {
   const auto& group = lag.group;
   std::cout << escaped(group.id.value()) << "  " << group.state;
   if (!group.assignor.empty()) std::cout << ", " << escaped(group.assignor);
@@ -73,7 +73,7 @@ void print_group(const GroupLag& lag, base::Timestamp now) {
   }
   std::cout << "\n";
   Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">END", ">LAG", ">BEHIND", "MEMBER", "HOST"});
-  for (const PartitionLag& partition : lag.partitions) {
+  for (const survey::PartitionLag& partition : lag.partitions) {
     const auto time = behind(partition, now);
     const client::DescribedMember* member =
         partition.member ? &group.members[*partition.member] : nullptr;
@@ -102,7 +102,7 @@ json::value rebalance_document(const std::optional<wire::LastRebalance>& last) {
   return json::object{{"time", iso_time(last->at)}, {"reason", last->reason}};
 }
 
-json::object group_document(const GroupLag& lag, base::Timestamp now) {
+json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
   const auto number = [](const std::optional<std::int64_t>& value) {
     return value ? json::value(*value) : json::value(nullptr);
   };
@@ -116,7 +116,7 @@ json::object group_document(const GroupLag& lag, base::Timestamp now) {
                                    {"partitions", member.assigned.size()}});
   }
   json::array partitions;
-  for (const PartitionLag& partition : lag.partitions) {
+  for (const survey::PartitionLag& partition : lag.partitions) {
     json::object entry{{"topic", partition.partition.topic.value()},
                        {"partition", partition.partition.partition.value()},
                        {"committed", nullptr},
@@ -145,7 +145,7 @@ rt::Task<int> describe_groups(client::Cluster& cluster, const GroupOptions& opti
   json::array documents;
   bool well = true;
   for (const std::string& name : options.names) {
-    const auto lag = co_await group_lag(cluster, base::GroupId(name));
+    const auto lag = co_await survey::group_lag(cluster, base::GroupId(name));
     const base::Timestamp now = cluster.loop().wall_now();
     if (!lag) {
       well = false;

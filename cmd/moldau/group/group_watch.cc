@@ -9,7 +9,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/group/group.h"
 #include "cmd/moldau/group/group_changes.h"
-#include "cmd/moldau/group/group_lag.h"
+#include "survey/group_lag.h"
 #include "rt/sleep.h"
 
 namespace moldau::cmd {
@@ -34,9 +34,9 @@ class GroupWatch {
     const auto interval = std::chrono::duration_cast<base::Duration>(
         std::chrono::duration<double>(options_->interval_seconds));
     while (!interrupted.stop_requested()) {
-      const auto group = co_await group_lag(*cluster_, base::GroupId(options_->names[0]), false);
+      const auto group = co_await survey::group_lag(*cluster_, base::GroupId(options_->names[0]), false);
       if (group || is_gone(group.error())) {
-        look_at(group ? *group : GroupLag{});
+        look_at(group ? *group : survey::GroupLag{});
       } else if (!lag_ || !client::Cluster::worth_retrying(group.error())) {
         co_return interrupted.stop_requested() ? kExitDone : failed(group.error());
       } else {
@@ -50,7 +50,7 @@ class GroupWatch {
   }
 
  private:
-  void look_at(const GroupLag& group) {
+  void look_at(const survey::GroupLag& group) {
     GroupSnapshot now{.state = group.group.state};
     for (const client::DescribedMember& member : group.group.members)
       now.members[member.id] = member.host;
@@ -58,7 +58,7 @@ class GroupWatch {
     const bool joining = now.state.ends_with("Rebalance");
     if (joining) now.owners = last_.owners;
     std::int64_t lag = 0;
-    for (const PartitionLag& partition : group.partitions) {
+    for (const survey::PartitionLag& partition : group.partitions) {
       lag += partition.records().value_or(0);
       if (joining || !partition.member) continue;
       now.owners[partition.partition] = group.group.members[*partition.member].id;

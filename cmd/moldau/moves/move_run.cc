@@ -10,7 +10,7 @@
 #include "client/admin.h"
 #include "client/reassignment_admin.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 #include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
@@ -139,7 +139,7 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
 CLI::Option* add_throttle_option(CLI::App& command, std::int64_t& bytes_per_second) {
   const auto in_bytes = [](std::string text) {
     if (text.ends_with("/s")) text.resize(text.size() - 2);
-    return plain_value("bytes", text);
+    return survey::plain_value("bytes", text);
   };
   return command
       .add_option("--throttle", bytes_per_second,

@@ -10,7 +10,7 @@
 
 #include "client/admin.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 struct LogDirFacts {
   std::string path;
@@ -47,7 +47,8 @@ struct ClusterFacts {
   [[nodiscard]] PartitionCounts partitions() const;
 };
 
-[[nodiscard]] rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster);
+// The data directories need Describe on the cluster.
+[[nodiscard]] rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster, bool with_dirs = true);
 
 // Since this voter or observer last had all records; nothing when it never did. By the time that
 // the leader tells, not by this machine's clock.
@@ -58,4 +59,4 @@ struct ClusterFacts {
 // "4.3-IV0" for a level of metadata.version, else the level.
 [[nodiscard]] std::string level_text(const std::string& feature, std::int16_t level);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,10 +1,10 @@
 // What is wrong with the lines of a server.properties, beside what its values mean.
 #include <algorithm>
 
-#include "cmd/moldau/check/settings_rules.h"
+#include "survey/settings_rules.h"
 #include "config/table.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 Finding finding_of(const config::Problem& problem) {
@@ -107,4 +107,4 @@ Findings check_file(const config::Properties& file, const std::string& name) {
   return found;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,11 +1,11 @@
 // Each rule about a server.properties: silent on a sound file, heard on the one that it is for.
-#include "cmd/moldau/check/settings_rules.h"
+#include "survey/settings_rules.h"
 
 #include <algorithm>
 
 #include <gtest/gtest.h>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 // A controller and broker of three, without a fault but for the note on topics that make
@@ -188,4 +188,4 @@ TEST(SettingsRules, DirectoriesThatWereMeantOtherwiseAreFound) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

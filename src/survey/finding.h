@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 enum class Gravity : std::uint8_t {
   kDanger,   // records are lost or refused, now or after one failure
@@ -34,4 +34,4 @@ using Findings = std::vector<Finding>;
 // "a, b, c and 4 more".
 [[nodiscard]] std::string some_of(const std::vector<std::string>& names);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

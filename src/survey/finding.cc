@@ -1,9 +1,9 @@
-#include "cmd/moldau/check/finding.h"
+#include "survey/finding.h"
 
 #include <algorithm>
 #include <tuple>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 constexpr std::size_t kNamesShown = 5;
@@ -53,4 +53,4 @@ std::string some_of(const std::vector<std::string>& names) {
   return text + " and " + std::to_string(names.size() - kNamesShown) + " more";
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

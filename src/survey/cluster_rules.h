@@ -2,13 +2,13 @@
 // is a function and its place in a table. Pure.
 #pragma once
 
-#include "cmd/moldau/check/check_facts.h"
-#include "cmd/moldau/check/finding.h"
+#include "survey/check_facts.h"
+#include "survey/finding.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 [[nodiscard]] Findings check_topics(const CheckFacts& facts);
 // All of them, those about topics too.
 [[nodiscard]] Findings check_cluster(const CheckFacts& facts);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

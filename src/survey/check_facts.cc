@@ -1,16 +1,15 @@
-#include "cmd/moldau/check/check_facts.h"
+#include "survey/check_facts.h"
 
 #include <algorithm>
 #include <string>
 
 #include "client/settings_admin.h"
-#include "cmd/moldau/admin/config.h"
-#include "cmd/moldau/group/first_unread.h"
+#include "survey/first_unread.h"
 #include "config/describe.h"
 #include "config/layers.h"
 #include "wire/describe_log_dirs_request.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 using client::ConfigResource;
@@ -60,7 +59,8 @@ rt::Task<client::ClientResult<void>> add_unused_settings(client::Cluster& cluste
   co_return {};
 }
 
-rt::Task<client::ClientResult<void>> add_settings(client::Cluster& cluster, CheckFacts& facts) {
+rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster,
+                                                        CheckFacts& facts) {
   client::SettingsAdmin admin(cluster);
   std::vector<std::string> names;
   for (const auto& topic : facts.cluster.topics) names.push_back(topic.name.value());
@@ -68,7 +68,16 @@ rt::Task<client::ClientResult<void>> add_settings(client::Cluster& cluster, Chec
   for (const auto& [name, settings] : topics) {
     if (settings) facts.topics[name] = values_in_force(*settings);
   }
-  names = {""};  // what is set for all brokers
+  add_unused(ConfigResource::kTopic, topics, facts);
+  co_return {};
+}
+
+}  // namespace
+
+rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluster,
+                                                         CheckFacts& facts) {
+  client::SettingsAdmin admin(cluster);
+  std::vector<std::string> names = {""};  // what is set for all brokers
   for (const BrokerFacts& broker : facts.cluster.brokers) {
     if (broker.refused) facts.not_seen.push_back(broker.problem);
     if (!broker.fenced && !broker.unreachable()) names.push_back(std::to_string(broker.id.value()));
@@ -80,7 +89,6 @@ rt::Task<client::ClientResult<void>> add_settings(client::Cluster& cluster, Chec
     if (said == brokers.end() || !said->settings) continue;
     facts.brokers[broker.id] = broker_settings(*said->settings);
   }
-  add_unused(ConfigResource::kTopic, topics, facts);
   add_unused(ConfigResource::kBroker, brokers, facts);
   co_return {};
 }
@@ -110,6 +118,8 @@ rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckF
   }
   co_return {};
 }
+
+namespace {
 
 // Ends of each topic that some group has committed offsets for, asked once.
 class TopicEnds {
@@ -205,10 +215,25 @@ rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, 
 
 }  // namespace
 
+bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting& setting) {
+  switch (static_cast<config::Source>(setting.config_source)) {
+    case config::Source::kTopic:
+    case config::Source::kGroup:
+    case config::Source::kClientMetrics:
+      return true;
+    case config::Source::kDynamicBroker:
+      return kind == ConfigResource::kBroker;  // Topics tell it as what holds without their own.
+    case config::Source::kDynamicDefaultBroker:
+      return kind == ConfigResource::kBroker && name.empty();
+    default:
+      return false;
+  }
+}
+
 rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
   CheckFacts facts;
   facts.cluster = CO_TRY(co_await cluster_facts(cluster));
-  for (const auto add : {&add_health, &add_settings, &add_unused_settings, &add_voters, &add_groups,
+  for (const auto add : {&add_health, &add_topic_settings, &add_broker_settings, &add_unused_settings, &add_voters, &add_groups,
                          &add_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
@@ -216,4 +241,4 @@ rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster)
   co_return facts;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,11 +1,11 @@
-#include "cmd/moldau/group/group_lag.h"
+#include "survey/group_lag.h"
 
 #include <algorithm>
 #include <map>
 
-#include "cmd/moldau/group/first_unread.h"
+#include "survey/first_unread.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 // So few may be nothing but the markers of transactions.
@@ -78,4 +78,4 @@ rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, bas
   co_return result;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,8 +1,8 @@
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 
 #include <gtest/gtest.h>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 TEST(Units, TimesAndSizesBecomeTheNumbersThatKafkaTakes) {
@@ -30,4 +30,4 @@ TEST(Units, NumbersOfWholeUnitsAreSpoken) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,4 +1,4 @@
-#include "cmd/moldau/check/cluster_rules.h"
+#include "survey/cluster_rules.h"
 
 #include <algorithm>
 #include <array>
@@ -7,10 +7,10 @@
 
 #include <fmt/core.h>
 
-#include "cmd/moldau/check/settings_rules.h"
-#include "cmd/moldau/common/output.h"
+#include "survey/settings_rules.h"
+#include "survey/human_text.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 constexpr double kDiskAlmostFull = 0.05;
@@ -341,4 +341,4 @@ Findings check_cluster(const CheckFacts& facts) {
   return found;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,11 +1,11 @@
 // Rules about a running cluster, each on a sound cluster of three with one thing changed.
-#include "cmd/moldau/check/cluster_rules.h"
+#include "survey/cluster_rules.h"
 
 #include <algorithm>
 
 #include <gtest/gtest.h>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 using namespace std::chrono_literals;
@@ -236,4 +236,4 @@ TEST(ClusterRules, GroupsThatFallBehind) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,11 +1,11 @@
-#include "cmd/moldau/cluster/cluster_facts.h"
+#include "survey/cluster_facts.h"
 
 #include <algorithm>
 
 #include "metadata/metadata_version.h"
 #include "rt/call_all.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 LogDirFacts facts_of(const client::Admin::LogDir& said) {
@@ -57,7 +57,7 @@ PartitionCounts ClusterFacts::partitions() const {
   return counts;
 }
 
-rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster) {
+rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster, bool with_dirs) {
   client::Admin admin(cluster);
   ClusterFacts facts;
   facts.topics = CO_TRY(co_await admin.list_topics());
@@ -73,7 +73,7 @@ rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& clus
                              .fenced = broker.is_fenced});
   }
   std::ranges::sort(facts.brokers, {}, &BrokerFacts::id);
-  co_await add_dirs(cluster, facts.brokers);
+  if (with_dirs) co_await add_dirs(cluster, facts.brokers);
   co_return facts;
 }
 
@@ -96,4 +96,4 @@ std::string level_text(const std::string& feature, std::int16_t level) {
   return version ? std::string(version->name()) : std::to_string(level);
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

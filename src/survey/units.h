@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 // "7d" for retention.ms is "604800000". Anything else stays as it is: the cluster judges it.
 [[nodiscard]] std::string plain_value(std::string_view key, const std::string& value);
@@ -16,4 +16,4 @@ namespace moldau::cmd {
 // "604800000 (7d)", or the value alone.
 [[nodiscard]] std::string explained_value(std::string_view key, const std::string& value);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,11 +1,11 @@
 // Finds first unread records by fetching them.
-#include "cmd/moldau/group/first_unread.h"
+#include "survey/first_unread.h"
 
 #include <algorithm>
 
 #include "client/consumer.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 // For each of the two looks; what has not come by then is left out.
@@ -58,4 +58,4 @@ rt::Task<client::ClientResult<void>> find_first_unread(client::Cluster* cluster,
   co_return co_await look_for_unread(cluster, false, unread);
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -11,11 +11,12 @@
 #include "apis/health.h"
 #include "client/group_admin.h"
 #include "client/txn_admin.h"
-#include "cmd/moldau/cluster/cluster_facts.h"
+#include "survey/cluster_facts.h"
 #include "config/properties.h"
 #include "config/value.h"
+#include "wire/describe_configs_response.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 struct BrokerSettings {
   config::Values in_force;
@@ -64,4 +65,15 @@ struct CheckFacts {
 // What cannot be asked is in `not_seen`; an error means that there is no cluster to talk to.
 [[nodiscard]] rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster);
 
-}  // namespace moldau::cmd
+// Single steps of it, after `facts.cluster` is there.
+rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts);
+rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts);
+rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluster,
+                                                         CheckFacts& facts);
+
+using DescribedSetting = wire::DescribeConfigsResponse::DescribeConfigsResourceResult;
+// Stored in the cluster for just this thing, so that `unset` takes it back.
+[[nodiscard]] bool is_own(client::ConfigResource kind, const std::string& name,
+                          const DescribedSetting& setting);
+
+}  // namespace moldau::survey

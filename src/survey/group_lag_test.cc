@@ -1,8 +1,8 @@
-#include "cmd/moldau/group/group_lag.h"
+#include "survey/group_lag.h"
 
 #include <gtest/gtest.h>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 std::optional<std::int64_t> lag_of(std::int64_t committed, std::int64_t earliest,
@@ -32,4 +32,4 @@ TEST(GroupLagRecords, AreUnknownWithoutAnOffsetOrAnEnd) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -5,11 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "cmd/moldau/check/finding.h"
+#include "survey/finding.h"
 #include "config/broker_config.h"
 #include "config/properties.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 struct NodeSettings {
   const config::BrokerConfig& config;
@@ -32,4 +32,4 @@ struct NodeSettings {
 // The same for a file, with what is wrong with its lines. `name` is how findings call it.
 [[nodiscard]] Findings check_file(const config::Properties& file, const std::string& name);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -4,10 +4,10 @@
 #include <set>
 #include <utility>
 
-#include "cmd/moldau/check/cluster_rules.h"
-#include "cmd/moldau/check/settings_rules.h"
+#include "survey/cluster_rules.h"
+#include "survey/settings_rules.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 constexpr double kStrayLeadersPart = 0.2;
@@ -219,4 +219,4 @@ Findings check_topics(const CheckFacts& facts) {
   return found;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -7,7 +7,7 @@
 
 #include "client/cluster.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 struct FirstUnread {
   base::Offset offset;
@@ -19,4 +19,4 @@ using UnreadByPartition = std::map<base::TopicPartition, FirstUnread>;
 [[nodiscard]] rt::Task<client::ClientResult<void>> find_first_unread(client::Cluster* cluster,
                                                                      UnreadByPartition* unread);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -11,7 +11,7 @@
 #include "client/admin.h"
 #include "client/group_admin.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 struct PartitionLag {
   base::TopicPartition partition;
@@ -35,4 +35,4 @@ struct GroupLag {
                                                                  base::GroupId group,
                                                                  bool with_ages = true);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

@@ -1,12 +1,12 @@
-#include "cmd/moldau/check/settings_rules.h"
+#include "survey/settings_rules.h"
 
 #include <algorithm>
 #include <array>
 
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 #include "config/table.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 using config::BrokerConfig;
@@ -362,4 +362,4 @@ Findings check_settings(const NodeSettings& node) {
   return found;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

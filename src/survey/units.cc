@@ -1,4 +1,4 @@
-#include "cmd/moldau/common/units.h"
+#include "survey/units.h"
 
 #include <charconv>
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <optional>
 #include <span>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 struct Unit {
@@ -78,4 +78,4 @@ std::string explained_value(std::string_view key, const std::string& value) {
   return spoken.empty() ? value : value + " (" + spoken + ")";
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

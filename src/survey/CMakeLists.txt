@@ -1,0 +1,1 @@
+add_module(survey DEPS base config rt wire record metadata client apis)
