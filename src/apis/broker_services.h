@@ -19,6 +19,7 @@
 
 namespace moldau::broker {
 
+class ActivitySource;
 class AuditTrail;
 
 class BrokerServices : public ReplicationServices {
@@ -48,6 +49,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
   [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
+  [[nodiscard]] virtual ActivitySource& activity() const = 0;
   // Why the listeners could not take the key and trust stores that these layers name.
   [[nodiscard]] virtual rt::Task<std::expected<void, std::string>> try_tls(
       config::Layers layers) = 0;

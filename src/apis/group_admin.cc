@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "apis/activity.h"
 #include "apis/allowed_operations.h"
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
@@ -108,6 +109,29 @@ bool names_hidden_topic(const ApiContext& shard, const RequestContext& context,
   });
 }
 
+// As OffsetFetch would tell it: only of groups and topics that the principal may describe.
+rt::Task<Activity> visible_lags(ApiContext* shard, RequestContext context, ActivityWish wish) {
+  BrokerServices& broker = shard->broker();
+  const LagReading reading =
+      co_await rt::call(shard->loop(), broker.loop0(), broker.activity().lags(wish.group));
+  Activity activity;
+  bool all_visible = true;
+  for (const ActivityLag& lag : *reading.lags) {
+    if (wish.group && lag.group != *wish.group) continue;
+    ActivityLag* last = activity.lags.empty() ? nullptr : &activity.lags.back();
+    if (!wish.group && last != nullptr && last->group == lag.group && last->topic == lag.topic) {
+      last->add(lag);
+    } else if (may_see(*shard, context, lag.group) && may_see(*shard, context, lag.topic)) {
+      activity.lags.push_back(lag);
+    } else {
+      all_visible = false;
+    }
+  }
+  // It is a sum over the group's topics.
+  if (all_visible && !activity.lags.empty()) activity.lag_history = reading.history;
+  co_return activity;
+}
+
 wire::DeleteGroupsRequest delete_of(std::vector<base::GroupId> groups) {
   wire::DeleteGroupsRequest request;
   request.groups_names = std::move(groups);
@@ -134,6 +158,10 @@ rt::Task<wire::ListGroupsResponse> handle_list_groups(ApiContext& shard, Request
   std::erase_if(all.groups, [&](const auto& group) {
     return !sees_all && !may_see(shard, context, group.group_id);
   });
+  if (const auto wish = ActivityWish::in(request.unknown_tags)) {
+    const Activity activity = co_await visible_lags(&shard, context, *wish);
+    all.unknown_tags.push_back(activity.to_tag());
+  }
   co_return all;
 }
 

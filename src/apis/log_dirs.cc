@@ -1,11 +1,12 @@
 // DescribeLogDirs: sizes of the logs by data directory, and the space of its disk. Also the
-// broker's health, for `moldau check`.
+// broker's health, for `moldau check`, and its load, for the web console.
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
 #include <vector>
 
+#include "apis/activity.h"
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
@@ -94,8 +95,14 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
     response.unknown_tags.push_back(
         {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
   }
+  if (const auto wish = ActivityWish::in(request.unknown_tags)) {
+    const Activity activity =
+        co_await rt::call(shard.loop(), broker.loop0(), broker.activity().load(*wish));
+    response.unknown_tags.push_back(activity.to_tag());
+  }
+  const bool names_none = request.topics && request.topics->empty();
   rt::CallAll<std::vector<LogSize>> calls(shard.loop());
-  for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+  for (std::size_t i = 0; i < broker.shard_count() && !names_none; ++i) {
     calls.add(broker.shard(i).loop(), sizes_here(broker.shard(i)));
   }
   const Filter filter(request);

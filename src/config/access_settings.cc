@@ -79,6 +79,7 @@ void read_access(ValuesReader& values, BrokerConfig& config) {
   values.require(access.audit || access.audit_file.empty(), "moldau.audit.file",
                  "moldau.audit.file is set and moldau.audit.enable is false: remove one of them");
   access.http_data = values.boolean("moldau.http.data");
+  access.console_write = values.boolean("moldau.console.write");
   access.http_metrics_login = values.boolean("moldau.http.metrics.login");
 }
 

@@ -25,6 +25,7 @@ struct AccessSettings {
   std::int32_t audit_rate = 0;  // entries a second, of each kind on each core
 
   bool http_data = false;           // /v1 without logins, to other machines too
+  bool console_write = false;       // the web console may change the cluster
   bool http_metrics_login = false;  // /metrics needs Describe on the cluster
 };
 

@@ -164,6 +164,8 @@ struct GroupLag {
   // Of the oldest record that it has not read and that is still there; 0 when there is none, and
   // nothing when records have no time.
   std::optional<base::Duration> age;
+  base::Offset start{0};  // of the log
+  base::Offset end{0};
 };
 
 struct GroupLags {

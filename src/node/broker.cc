@@ -8,6 +8,7 @@
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "metadata/metadata_version.h"
+#include "node/activity_recorder.h"
 #include "node/load_acls.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
@@ -111,6 +112,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
   }
   for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
   audit_trail_ = std::make_unique<AuditTrail>(*this);
+  activity_ = std::make_unique<ActivityRecorder>(*this);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),
       MetadataPublisher::Options{
@@ -126,6 +128,8 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
 }
 
 Broker::~Broker() = default;
+
+ActivitySource& Broker::activity() const { return *activity_; }
 
 rt::Task<StartResult<void>> Broker::start() {
   struct Watch {
@@ -429,6 +433,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   if (listeners_.has_routed()) co_await on_gateways(&warm_gateway);
   serving_.store(true, std::memory_order_release);
   follow_listeners();
+  activity_->start();
   if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
   co_return {};
 }
@@ -492,6 +497,7 @@ std::string_view Broker::unready() const {
 rt::Task<> Broker::stop() {
   scope_.stop();
   serving_.store(false, std::memory_order_release);
+  co_await activity_->stop();
   if (!failed()) co_await audit_trail_->flush();
   if (audit_collector_ != nullptr) audit_collector_->stop();
   stage_ = "stopping";

@@ -42,6 +42,7 @@
 
 namespace moldau::broker {
 
+class ActivityRecorder;
 class AuditCollector;
 
 template <class T>
@@ -140,6 +141,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
+  [[nodiscard]] ActivitySource& activity() const override;
   // Groups whose offsets this start could not move to their coordinators (move_groups.h).
   [[nodiscard]] const std::vector<base::GroupId>& misplaced_groups() const {
     return misplaced_groups_;
@@ -217,6 +219,7 @@ class Broker final : public BrokerServices {
   std::unique_ptr<AuditTrail> audit_trail_;
   std::unique_ptr<AuditCollector> audit_collector_;
   std::vector<base::GroupId> misplaced_groups_;
+  std::unique_ptr<ActivityRecorder> activity_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
   bool changing_listeners_ = false;

@@ -38,6 +38,7 @@ rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
 rt::Task<> look(Partition& partition, Standing& standing) {
   const Partition::Use use(partition);
   storage::Log& log = *partition.log();
+  standing.start = log.log_start_offset();
   standing.end = partition.readable_end(false);
   // Retention, or DeleteRecords, may have passed the group by; and a log that was cut may end
   // before what the group has read.
@@ -82,15 +83,15 @@ std::optional<base::Duration> age_of(const Standing& standing, base::Timestamp n
 }
 
 // All offsets of a group are on one loop, so each loop may bring as many as there may be.
-rt::Task<ListedOffsets> list_all(Broker& broker) {
+rt::Task<ListedOffsets> list_all(Broker& broker, std::size_t offsets_max) {
   rt::CallAll<ListedOffsets> calls(broker.loop0());
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
-    calls.add(broker.shard(i).loop(), list_here(broker.shard(i), kGroupLagsMax));
+    calls.add(broker.shard(i).loop(), list_here(broker.shard(i), offsets_max));
   }
   ListedOffsets all;
   for (ListedOffsets& listed : co_await calls) {
     all.left_out += listed.left_out;
-    const std::size_t taken = std::min(listed.offsets.size(), kGroupLagsMax - all.offsets.size());
+    const std::size_t taken = std::min(listed.offsets.size(), offsets_max - all.offsets.size());
     all.left_out += listed.offsets.size() - taken;
     std::move(listed.offsets.begin(), listed.offsets.begin() + static_cast<std::ptrdiff_t>(taken),
               std::back_inserter(all.offsets));
@@ -102,7 +103,7 @@ rt::Task<ListedOffsets> list_all(Broker& broker) {
 
 rt::Task<GroupLags> GroupLagReader::read() {
   if (!broker_->serving()) co_return GroupLags{};
-  const ListedOffsets listed = co_await list_all(*broker_);
+  const ListedOffsets listed = co_await list_all(*broker_, offsets_max_);
   // By the loop of the partition.
   std::vector<std::vector<Standing>> asked(broker_->shard_count());
   std::map<base::BrokerId, std::vector<Standing>> remote;
@@ -144,7 +145,9 @@ rt::Task<GroupLags> GroupLagReader::read() {
                              .partition = one.partition,
                              .committed = standing.committed,
                              .records = records_of(standing),
-                             .age = age_of(standing, now)});
+                             .age = age_of(standing, now),
+                             .start = standing.start,
+                             .end = standing.end});
       if (standing.from > standing.end) continue;  // The log was cut.
       known[{one.group, one.partition}] = {
           .topic_id = standing.id.topic_id,

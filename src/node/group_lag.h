@@ -3,7 +3,7 @@
 // time of the first record that was not read. A group that is at the end, or has not moved since
 // the last time, costs no look into a log; one that keeps up is answered from the tail cache; one
 // that is far behind costs one read of batch headers. The leaders of other partitions are asked
-// (remote_lags.h). At most kGroupLagsMax offsets. Lives on loop 0.
+// (remote_lags.h). At most `offsets_max` offsets. Lives on loop 0.
 #pragma once
 
 #include <map>
@@ -22,7 +22,8 @@ class Broker;
 
 class GroupLagReader {
  public:
-  explicit GroupLagReader(Broker& broker) : broker_(&broker) {}
+  explicit GroupLagReader(Broker& broker, std::size_t offsets_max = kGroupLagsMax)
+      : broker_(&broker), offsets_max_(offsets_max) {}
 
   rt::Task<GroupLags> read();
 
@@ -38,6 +39,7 @@ class GroupLagReader {
   };
 
   Broker* broker_;
+  std::size_t offsets_max_;
   std::map<Key, Oldest> known_;  // of the last time
 };
 

@@ -149,6 +149,7 @@ rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId le
   for (Standing& one : standings) {
     const base::TopicPartition named = name_of(one);
     if (!starts.contains(named) || !ends.contains(named)) continue;
+    one.start = starts.at(named);
     one.end = ends.at(named);
     one.from = std::max(one.from, starts.at(named));
     if (one.oldest != one.from) one.time.reset();

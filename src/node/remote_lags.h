@@ -29,6 +29,7 @@ struct Standing {
   std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
   std::optional<base::Timestamp> time;
   bool settled = false;                // no abort can take the oldest record away any more
+  base::Offset start{0};               // of the log
   base::Offset end = base::kNoOffset;  // -1: the partition does not serve
 };
 

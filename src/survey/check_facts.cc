@@ -4,9 +4,9 @@
 #include <string>
 
 #include "client/settings_admin.h"
-#include "survey/first_unread.h"
 #include "config/describe.h"
 #include "config/layers.h"
+#include "survey/first_unread.h"
 #include "wire/describe_log_dirs_request.h"
 
 namespace moldau::survey {
@@ -233,8 +233,8 @@ bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting
 rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
   CheckFacts facts;
   facts.cluster = CO_TRY(co_await cluster_facts(cluster));
-  for (const auto add : {&add_health, &add_topic_settings, &add_broker_settings, &add_unused_settings, &add_voters, &add_groups,
-                         &add_transactions}) {
+  for (const auto add : {&add_health, &add_topic_settings, &add_broker_settings,
+                         &add_unused_settings, &add_voters, &add_groups, &add_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
   }

@@ -11,9 +11,9 @@
 #include "apis/health.h"
 #include "client/group_admin.h"
 #include "client/txn_admin.h"
-#include "survey/cluster_facts.h"
 #include "config/properties.h"
 #include "config/value.h"
+#include "survey/cluster_facts.h"
 #include "wire/describe_configs_response.h"
 
 namespace moldau::survey {

@@ -57,7 +57,8 @@ PartitionCounts ClusterFacts::partitions() const {
   return counts;
 }
 
-rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster, bool with_dirs) {
+rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster,
+                                                           bool with_dirs) {
   client::Admin admin(cluster);
   ClusterFacts facts;
   facts.topics = CO_TRY(co_await admin.list_topics());

@@ -48,7 +48,8 @@ struct ClusterFacts {
 };
 
 // The data directories need Describe on the cluster.
-[[nodiscard]] rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster, bool with_dirs = true);
+[[nodiscard]] rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster,
+                                                                         bool with_dirs = true);
 
 // Since this voter or observer last had all records; nothing when it never did. By the time that
 // the leader tells, not by this machine's clock.

@@ -7,8 +7,8 @@
 
 #include <fmt/core.h>
 
-#include "survey/settings_rules.h"
 #include "survey/human_text.h"
+#include "survey/settings_rules.h"
 
 namespace moldau::survey {
 namespace {

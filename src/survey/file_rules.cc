@@ -1,8 +1,8 @@
 // What is wrong with the lines of a server.properties, beside what its values mean.
 #include <algorithm>
 
-#include "survey/settings_rules.h"
 #include "config/table.h"
+#include "survey/settings_rules.h"
 
 namespace moldau::survey {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "survey/units.h"
 #include "config/table.h"
+#include "survey/units.h"
 
 namespace moldau::survey {
 namespace {

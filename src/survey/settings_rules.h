@@ -5,9 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "survey/finding.h"
 #include "config/broker_config.h"
 #include "config/properties.h"
+#include "survey/finding.h"
 
 namespace moldau::survey {
 

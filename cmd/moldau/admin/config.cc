@@ -7,9 +7,9 @@
 
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "config/describe.h"
 #include "survey/check_facts.h"
 #include "survey/units.h"
-#include "config/describe.h"
 
 namespace moldau::cmd {
 namespace {

@@ -5,10 +5,10 @@
 #include "cmd/moldau/admin/config.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "survey/check_facts.h"
-#include "survey/units.h"
 #include "config/layers.h"
 #include "config/table.h"
+#include "survey/check_facts.h"
+#include "survey/units.h"
 
 namespace moldau::cmd {
 namespace {
@@ -78,8 +78,8 @@ void print_long(const Setting& setting) {
   for (std::size_t i = 1; i < setting.synonyms.size(); ++i) {
     const auto& behind = setting.synonyms[i];
     std::cout << (i == 1 ? "  without it: " : "  then: ") << behind.name << " = "
-              << printable(survey::explained_value(behind.name, behind.value.value_or("(null)"))) << ", "
-              << source_text(behind.source) << "\n";
+              << printable(survey::explained_value(behind.name, behind.value.value_or("(null)")))
+              << ", " << source_text(behind.source) << "\n";
   }
 }
 

@@ -11,9 +11,9 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
-#include "survey/units.h"
 #include "cmd/moldau/moves/move_run.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "survey/units.h"
 
 namespace moldau::cmd {
 namespace {

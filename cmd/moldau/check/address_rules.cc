@@ -20,14 +20,15 @@ std::string advertisers_text(const AddressFacts& facts) {
 
 std::optional<survey::Finding> hangup_finding(const AddressFacts& facts) {
   if (facts.hangup == AddressFacts::Hangup::kUnlessProxyHeader) {
-    return survey::Finding{.gravity = survey::Gravity::kDanger,
-                   .rule = "proxy-header-missing",
-                   .where = facts.address,
-                   .what = "The listener requires a PROXY header, and nothing on the way sends one",
-                   .why = "The broker closes every connection that does not begin with it.",
-                   .fix =
-                       "connect through the load balancer, and let that send the header (HAProxy: "
-                       "send-proxy-v2); or remove listener.name.NAME.moldau.proxy.protocol"};
+    return survey::Finding{
+        .gravity = survey::Gravity::kDanger,
+        .rule = "proxy-header-missing",
+        .where = facts.address,
+        .what = "The listener requires a PROXY header, and nothing on the way sends one",
+        .why = "The broker closes every connection that does not begin with it.",
+        .fix =
+            "connect through the load balancer, and let that send the header (HAProxy: "
+            "send-proxy-v2); or remove listener.name.NAME.moldau.proxy.protocol"};
   }
   if (facts.hangup != AddressFacts::Hangup::kAtOnce) return std::nullopt;
   return survey::Finding{

@@ -3,12 +3,12 @@
 #include <memory>
 
 #include "cmd/moldau/check/address_facts.h"
-#include "survey/cluster_rules.h"
-#include "survey/settings_rules.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/node/settings_file.h"
+#include "survey/cluster_rules.h"
+#include "survey/settings_rules.h"
 
 namespace moldau::cmd {
 namespace {
@@ -78,7 +78,8 @@ std::expected<survey::Findings, std::string> check_files(const std::vector<std::
     }
     // The other rules would judge values that the node will not have.
     if (!unresolved.empty()) continue;
-    for (survey::Finding& finding : survey::check_file(*properties, path)) findings.push_back(std::move(finding));
+    for (survey::Finding& finding : survey::check_file(*properties, path))
+      findings.push_back(std::move(finding));
   }
   return findings;
 }
@@ -101,7 +102,8 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
   if (asks_cluster) {
     const auto facts = co_await survey::check_facts(cluster);
     if (!facts) co_return failed(facts.error());
-    for (survey::Finding& finding : survey::check_cluster(*facts)) findings->push_back(std::move(finding));
+    for (survey::Finding& finding : survey::check_cluster(*facts))
+      findings->push_back(std::move(finding));
     for (const std::string& what : facts->not_seen) print_error("not checked: " + what);
     all_seen = facts->not_seen.empty();
   }

@@ -4,11 +4,11 @@
 
 #include <fmt/core.h>
 
-#include "survey/cluster_facts.h"
 #include "cmd/moldau/cluster/feature_upgrade.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_run.h"
+#include "survey/cluster_facts.h"
 
 namespace moldau::cmd {
 namespace {
@@ -71,7 +71,8 @@ void print_health(const survey::ClusterFacts& facts) {
   tell(counts.leaderless, " partition has no leader", " partitions have no leader");
   tell(counts.short_of_replicas, " partition lacks replicas", " partitions lack replicas");
   std::size_t away = 0;
-  for (const survey::BrokerFacts& broker : facts.brokers) away += state_text(broker) == "up" ? 0 : 1;
+  for (const survey::BrokerFacts& broker : facts.brokers)
+    away += state_text(broker) == "up" ? 0 : 1;
   tell(away, " broker does not answer", " brokers do not answer");
   if (text.empty()) {
     std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` looks closer\n";

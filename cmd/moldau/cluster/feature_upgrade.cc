@@ -6,10 +6,10 @@
 #include <memory>
 #include <optional>
 
-#include "survey/cluster_facts.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "metadata/metadata_version.h"
+#include "survey/cluster_facts.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
 

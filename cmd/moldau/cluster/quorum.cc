@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "client/admin.h"
-#include "survey/cluster_facts.h"
 #include "cmd/moldau/cluster/quorum_change.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "survey/cluster_facts.h"
 
 namespace moldau::cmd {
 namespace {

@@ -9,8 +9,8 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "survey/group_lag.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "survey/group_lag.h"
 
 namespace moldau::cmd {
 namespace {

@@ -9,8 +9,8 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/group/group.h"
 #include "cmd/moldau/group/group_changes.h"
-#include "survey/group_lag.h"
 #include "rt/sleep.h"
+#include "survey/group_lag.h"
 
 namespace moldau::cmd {
 namespace {
@@ -34,7 +34,8 @@ class GroupWatch {
     const auto interval = std::chrono::duration_cast<base::Duration>(
         std::chrono::duration<double>(options_->interval_seconds));
     while (!interrupted.stop_requested()) {
-      const auto group = co_await survey::group_lag(*cluster_, base::GroupId(options_->names[0]), false);
+      const auto group =
+          co_await survey::group_lag(*cluster_, base::GroupId(options_->names[0]), false);
       if (group || is_gone(group.error())) {
         look_at(group ? *group : survey::GroupLag{});
       } else if (!lag_ || !client::Cluster::worth_retrying(group.error())) {

@@ -10,12 +10,12 @@
 #include "client/admin.h"
 #include "client/reassignment_admin.h"
 #include "cmd/moldau/common/output.h"
-#include "survey/units.h"
 #include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
 #include "cmd/moldau/moves/move_throttle.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "survey/units.h"
 
 namespace moldau::cmd {
 namespace {

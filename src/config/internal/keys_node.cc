@@ -217,6 +217,9 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Whether a node without logins serves the /v1 routes on an HTTP listener that other machines "
      "can reach."},
+    {"moldau.console.write", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "Whether the web console may change topics and groups, as far as the user's ACLs allow."},
     {"moldau.http.metrics.login", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Whether /metrics, which names topics and groups, needs a login and Describe on the cluster."},
