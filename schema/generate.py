@@ -23,7 +23,7 @@ def outputs(messages) -> dict[str, str]:
         found[f"{message.stem}.h"] = header.write(message)
         found[f"{message.stem}.cc"] = codec.write(message)
         found[f"fields/{message.stem}.h"] = fields.write(message)
-    found["fields/all.h"] = fields.table(messages)
+    found["fields/all.h"] = fields.table([m for m in messages if not registry.is_own(m)])
     return found
 
 

@@ -2,6 +2,9 @@
 
 from generator.model import Message
 
+OWN_KEYS_FROM = 32100  # wire/own_apis.h
+
+
 def kind_constant(kind: str) -> str:
     return "MessageKind::k" + "".join(part.capitalize() for part in kind.split("_"))
 
@@ -31,6 +34,11 @@ def flexible_of(message: Message) -> str:
     return "kNeverFlexible" if message.flexible is None else str(message.flexible)
 
 
+def is_own(message: Message) -> bool:
+    """Moldau's own requests and responses, which are listed apart from Kafka's."""
+    return message.kind in ("request", "response") and (message.key or 0) >= OWN_KEYS_FROM
+
+
 def registry_source(messages: list[Message]) -> str:
     """Names the messages only: their codecs are instantiated where their structs are."""
     lines = [
@@ -40,7 +48,7 @@ def registry_source(messages: list[Message]) -> str:
     lines += [f"struct {m.name};" for m in messages]
     lines += ["", "namespace {", "", "using namespace internal;", "",
               "constexpr auto kMessages = std::to_array<MessageInfo>({"]
-    for m in messages:
+    for m in sorted(messages, key=is_own):
         key = -1 if m.key is None else m.key
         lines.append(f'    {{"{m.name}", {kind_constant(m.kind)}, {key}, {m.versions[0]},'
                      f" {m.versions[1]}, {m.last_stable}, {flexible_of(m)},"
@@ -50,9 +58,14 @@ def registry_source(messages: list[Message]) -> str:
         on = ", ".join(str(name in m.listeners).lower() for name in ("broker", "controller"))
         lines.append(f'    {{ApiKey::k{m.api}, "{m.api}", {m.versions[0]}, {m.versions[1]},'
                      f" {m.last_stable}, {flexible_of(m)}, {on}, {str(m.forwardable).lower()}}},")
+    kafkas = [m for m in messages if not is_own(m)]
     lines += ["});", "", "}  // namespace", "",
-              "std::span<const MessageInfo> messages() { return kMessages; }",
-              "std::span<const ApiInfo> apis() { return kApis; }", "",
+              "std::span<const MessageInfo> all_messages() { return kMessages; }",
+              "std::span<const ApiInfo> all_apis() { return kApis; }",
+              "std::span<const MessageInfo> messages() {",
+              f"  return all_messages().first({len(kafkas)});", "}",
+              "std::span<const ApiInfo> apis() {",
+              f"  return all_apis().first({len(requests(kafkas))});", "}", "",
               "}  // namespace moldau::wire", ""]
     return "\n".join(lines)
 

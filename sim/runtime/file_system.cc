@@ -148,6 +148,23 @@ rt::IoResult<void> FileSystem::rename(const Place& source, const Place& target) 
   return {};
 }
 
+rt::IoResult<void> FileSystem::link(const InodeRef& file, const Place& target) {
+  if (file->is_directory) return failure(IoErrorCode::kPermission);
+  if (target.inode != nullptr) return failure(IoErrorCode::kExists);
+  file->was_linked = true;
+  commit({{.directory = target.directory, .name = target.name, .after = file}});
+  return {};
+}
+
+bool FileSystem::is_shared(const InodeRef& file) const {
+  if (!file->was_linked) return false;
+  std::size_t names = 0;
+  for (const InodeRef& inode : reachable(root_, false)) {
+    for (const auto& [name, child] : inode->entries) names += child == file ? 1U : 0U;
+  }
+  return names > 1;
+}
+
 rt::IoResult<void> FileSystem::remove(const Place& at) {
   if (at.inode == nullptr) return failure(IoErrorCode::kNotFound);
   if (!at.inode->entries.empty()) return failure(IoErrorCode::kExists);

@@ -29,6 +29,7 @@ using InodeRef = std::shared_ptr<Inode>;
 struct Inode {
   std::uint64_t id = 0;
   bool is_directory = false;
+  bool was_linked = false;
   base::Timestamp modified;
   FileContent content;                      // of a file
   std::uint64_t reserved = 0;               // bytes that preallocate() promised
@@ -57,6 +58,9 @@ class FileSystem {
   [[nodiscard]] rt::IoResult<InodeRef> open(const Place& at, rt::OpenMode mode,
                                             base::Timestamp now);
   [[nodiscard]] rt::IoResult<void> rename(const Place& source, const Place& target);
+  [[nodiscard]] rt::IoResult<void> link(const InodeRef& file, const Place& target);
+  // Whether the file has several names.
+  [[nodiscard]] bool is_shared(const InodeRef& file) const;
   [[nodiscard]] rt::IoResult<void> remove(const Place& at);
   // No error when it is there already.
   [[nodiscard]] rt::IoResult<void> make_directory(const Place& at, base::Timestamp now);

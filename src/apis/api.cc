@@ -5,6 +5,7 @@
 #include "apis/api_context.h"
 #include "apis/handlers.h"
 #include "wire/frame.h"
+#include "wire/own_apis.h"
 #include "wire/response_header.h"
 
 namespace moldau::broker {
@@ -15,7 +16,7 @@ void encode_response_header(const RequestContext& context, wire::Writer& out) {
 }
 
 const Api* find_api(std::int16_t key, ListenerKind listener) {
-  const auto rows = apis();
+  const auto rows = wire::is_own_api(key) ? own_apis() : apis();
   const auto found = std::ranges::lower_bound(
       rows, key, {}, [](const Api& api) { return static_cast<std::int16_t>(api.key); });
   if (found == rows.end() || static_cast<std::int16_t>(found->key) != key) return nullptr;

@@ -42,8 +42,10 @@ struct Api {
   }
 };
 
-// All rows, by key.
+// The rows of Kafka's APIs, by key.
 [[nodiscard]] std::span<const Api> apis();
+// Those of our own (wire/own_apis.h).
+[[nodiscard]] std::span<const Api> own_apis();
 // Null when the listener does not serve the key.
 [[nodiscard]] const Api* find_api(std::int16_t key, ListenerKind listener);
 

@@ -252,8 +252,13 @@ constexpr auto kRows = std::to_array<Api>({
 
 static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));
 
+constexpr std::array<Api, 0> kOwnRows{};
+
+static_assert(std::ranges::is_sorted(kOwnRows, {}, [](const Api& api) { return api.key; }));
+
 }  // namespace
 
 std::span<const Api> apis() { return kRows; }
+std::span<const Api> own_apis() { return kOwnRows; }
 
 }  // namespace moldau::broker

@@ -7,6 +7,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "metadata/metadata_version.h"
+#include "wire/own_apis.h"
 
 namespace moldau::broker {
 namespace {
@@ -17,8 +18,9 @@ constexpr std::int16_t kSoftwareNameVersion = 3;
 // KIP-1242: from here on a client says which cluster and node it means to reach.
 constexpr std::int16_t kTargetVersion = 5;
 
-void list_apis(wire::ApiVersionsResponse& response, ListenerKind listener) {
-  for (const Api& api : apis()) {
+void list_apis(wire::ApiVersionsResponse& response, ListenerKind listener,
+               std::span<const Api> rows) {
+  for (const Api& api : rows) {
     if (api.on(listener) == nullptr) continue;
     auto& row = response.api_keys.emplace_back();
     row.api_key = static_cast<std::int16_t>(api.key);
@@ -104,7 +106,10 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   response.error_code = check(shard, context, message);
   if (response.error_code == wire::ErrorCode::kNone) {
-    list_apis(response, context.listener->kind);
+    list_apis(response, context.listener->kind, apis());
+    if (wire::knows_own_apis(message.client_software_name)) {
+      list_apis(response, context.listener->kind, own_apis());
+    }
     list_features(response, shard.broker(), context.api_version);
   }
   base::Milliseconds32 throttle(0);

@@ -12,6 +12,7 @@
 #include "controller_server/controller_driver.h"
 #include "membership/metadata_publisher.h"
 #include "membership/producer_ids.h"
+#include "membership/session_lease.h"
 #include "peers/controller_channel.h"
 #include "quorum/raft_driver.h"
 #include "replication/replication_services.h"
@@ -35,6 +36,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual base::Offset image_offset() const = 0;
   [[nodiscard]] virtual std::int16_t kraft_level() const = 0;
   [[nodiscard]] virtual bool serving() const = 0;
+  [[nodiscard]] virtual const SessionLease& session_lease() const = 0;
 
   // Loop 0.
   [[nodiscard]] virtual RaftDriver& raft() const = 0;

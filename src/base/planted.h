@@ -42,6 +42,9 @@ enum class PlantedBug : std::uint8_t {
   kBeginOnlyInMemory,          // the log of the coordinator does not say that a transaction is open
   kOpenCountsAsStable,         // read_committed consumers get the records of open transactions
   kCompressedAbortsNotListed,  // in a fetch that begins with a compressed batch
+  // Of key lookups.
+  kLookupSeesAborted,        // a record of an aborted transaction counts
+  kLookupIgnoresTruncation,  // the index keeps what it knew of offsets that are given again
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small

@@ -114,6 +114,10 @@ struct Key {
   bool internal = false;  // listed only when it is set
 
   [[nodiscard]] constexpr bool honoured() const { return no_effect.empty(); }
+  // Whether people are told of it: by completion, and in place of a misspelled key.
+  [[nodiscard]] constexpr bool suggested() const {
+    return !internal || name.starts_with("moldau.");
+  }
   [[nodiscard]] constexpr bool sensitive() const { return type == Type::kPassword; }
   [[nodiscard]] constexpr std::optional<std::string_view> default_text() const {
     if (default_value.kind != Default::Kind::kText) return std::nullopt;

@@ -185,7 +185,7 @@ const Key* find_key(Scope scope, std::string_view name) {
 std::optional<std::string_view> nearest_key(Scope scope, std::string_view name) {
   std::vector<std::string_view> names;
   for (const Key& key : keys(scope)) {
-    if (!key.internal) names.push_back(key.name);
+    if (key.suggested()) names.push_back(key.name);
   }
   return base::nearest_word(name, names);
 }

@@ -200,6 +200,8 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_segments(values, topic);
   read_records(values, topic);
   read_replicas(values, topic);
+  values.read("moldau.lookup", topic.lookup);
+  values.read("moldau.fork.epoch", topic.fork_epoch);
   topic.unreadable_key = find_unreadable(broker, overrides);
   if (topic.unreadable_key.ends_with("cleanup.policy")) {
     // The default's rules, such as "records need a key", may not be this topic's.

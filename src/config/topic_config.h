@@ -65,6 +65,8 @@ struct TopicConfig {
   bool remote_delete_on_disable = false;
   base::Milliseconds64 local_retention_time{-2};  // -2: as retention_time
   std::int64_t local_retention_bytes = -2;        // -2: as retention_bytes
+  bool lookup = false;
+  std::int32_t fork_epoch = 0;  // 0: the topic is no fork
   // The broker's, for all topics; here so that a change reaches the logs like any other.
   base::Milliseconds64 producer_id_expiration{86'400'000};
   // A key of the topic, or of the broker in its place, whose stored value does not parse; empty

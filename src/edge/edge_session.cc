@@ -8,6 +8,7 @@
 #include "server/client_connection.h"
 #include "wire/api_versions_request.h"
 #include "wire/frame.h"
+#include "wire/own_apis.h"
 #include "wire/registry.h"
 
 namespace moldau::edge {
@@ -205,6 +206,9 @@ rt::Task<broker::Answer> EdgeProcessor::serve_request(broker::Request request) {
   } else if (asked.cluster_id && *asked.cluster_id != uplinks_->cluster_id()) {
     response = {};
     response.error_code = wire::ErrorCode::kRebootstrapRequired;
+  }
+  if (!wire::knows_own_apis(asked.client_software_name)) {
+    std::erase_if(response.api_keys, [](const auto& row) { return wire::is_own_api(row.api_key); });
   }
   if (version < kZeroLevelsFrom) {
     std::erase_if(response.supported_features, [](auto& each) { return each.min_version == 0; });

@@ -207,6 +207,8 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
   if (state_ != LifecycleState::kStarting) {
     request.cordoned_log_dirs = options_.cordoned_directories();
   }
+  const base::Instant sent = loop_->now();
+  if (request.want_shut_down && options_.lease != nullptr) options_.lease->give_up(sent);
   const auto answer = co_await controller_->call<wire::BrokerHeartbeatResponse>(request);
   if (!answer) {
     problem("no heartbeat reaches the controller: " + answer.error().message);
@@ -215,6 +217,7 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
   switch (answer->error_code) {
     case wire::ErrorCode::kNone:
       no_problem();
+      keep_lease(*answer, sent);
       act_on(*answer);
       co_return true;
     case wire::ErrorCode::kNotController:
@@ -228,6 +231,16 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
     default:
       problem("the controller refused a heartbeat: " + std::string(name(answer->error_code)));
       co_return true;
+  }
+}
+
+void Lifecycle::keep_lease(const wire::BrokerHeartbeatResponse& response,
+                           base::Instant sent) const {
+  if (options_.lease == nullptr) return;
+  if (response.is_fenced || state_ > LifecycleState::kRunning) {
+    options_.lease->give_up(loop_->now());
+  } else if (options_.follows_metadata()) {
+    options_.lease->renew(sent, loop_->now(), options_.session_timeout);
   }
 }
 

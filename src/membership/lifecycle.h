@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "membership/session_lease.h"
 #include "peers/controller_channel.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -49,6 +50,10 @@ struct LifecycleOptions {
   std::function<std::optional<std::vector<base::DirectoryId>>()> cordoned_directories = [] {
     return std::nullopt;
   };
+  // Whether the broker hears from the leader of the metadata log.
+  std::function<bool()> follows_metadata = [] { return true; };
+  SessionLease* lease = nullptr;
+  base::Duration session_timeout = std::chrono::seconds(9);
   base::Duration heartbeat_interval = std::chrono::seconds(2);
   base::Duration retry_delay = std::chrono::milliseconds(100);
   // How long a start goes on without any good answer of the controller.
@@ -93,6 +98,7 @@ class Lifecycle {
   // False when the registration is not valid any more.
   rt::Task<bool> heartbeat_once();
   rt::Task<> pause();
+  void keep_lease(const wire::BrokerHeartbeatResponse& response, base::Instant sent) const;
   void act_on(const wire::BrokerHeartbeatResponse& response);
   // Something changed that the controller should hear of now.
   void hurry();

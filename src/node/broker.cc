@@ -401,6 +401,9 @@ rt::Task<StartResult<void>> Broker::start_broker() {
                        .registration = registration(),
                        .offline_directories = [this] { return offline_directories(); },
                        .cordoned_directories = [this] { return cordoned_directories(); },
+                       .follows_metadata = [this] { return raft_->in_touch(); },
+                       .lease = &session_lease_,
+                       .session_timeout = config_.controller.broker_session_timeout,
                        .heartbeat_interval = config_.controller.broker_heartbeat_interval,
                        .start_patience = config_.controller.initial_registration_timeout});
   const auto broker_epoch = [this] { return lifecycle_->broker_epoch(); };

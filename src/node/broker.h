@@ -91,6 +91,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::int16_t kraft_level() const override {
     return kraft_level_.load(std::memory_order_acquire);
   }
+  [[nodiscard]] const SessionLease& session_lease() const override { return session_lease_; }
   [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
   [[nodiscard]] const PeerSecurity& peer_security() const override { return security_.peers(); }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
@@ -200,6 +201,7 @@ class Broker final : public BrokerServices {
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
+  SessionLease session_lease_;
   ReplicationThrottles throttles_;
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;

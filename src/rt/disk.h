@@ -56,6 +56,7 @@ struct FileInfo {
   std::uint64_t size = 0;
   bool is_directory = false;
   base::Timestamp modified;
+  bool shared = false;  // the file has another name, too
 };
 struct DirectoryEntry {
   std::string name;
@@ -239,6 +240,8 @@ class Disk {
   [[nodiscard]] virtual Task<IoResult<FileInfo>> info(std::string path) = 0;
   // Replaces the target when it is there; also moves directories.
   [[nodiscard]] virtual Task<IoResult<void>> rename(std::string from, std::string to) = 0;
+  // Gives a file a second name, which must be free. Not every file system can.
+  [[nodiscard]] virtual Task<IoResult<void>> link(std::string from, std::string to) = 0;
   [[nodiscard]] virtual Task<IoResult<void>> remove(std::string path) = 0;
   // A directory and all that is in it.
   [[nodiscard]] virtual Task<IoResult<void>> remove_tree(std::string path) = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "storage/fork.h"
 #include "storage/format.h"
 #include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/own_file.h"
@@ -186,6 +187,10 @@ rt::Task<Result<void>> DataDirectory::list_partitions() {
       co_return error(ErrorCode::kKafkaStorageError,
                       "data directory " + path_ + " holds " + entry.name +
                           ", which is not the directory of a partition; move it away");
+    }
+    if (parse_staged_fork_name(entry.name).has_value()) {
+      staged_forks_.push_back(entry.name);
+      continue;
     }
     if (name->kind == PartitionDirectoryKind::kNormal) partitions_[name->partition];
     const std::string path = path_ + "/" + entry.name;

@@ -149,6 +149,8 @@ class DataDirectory {
   // New logs go elsewhere while they can. Any loop.
   [[nodiscard]] bool cordoned() const { return cordoned_; }
   [[nodiscard]] const std::vector<std::string>& to_delete() const { return to_delete_; }
+  // Names of the directories of forks that were staged and not opened (fork.h).
+  [[nodiscard]] const std::vector<std::string>& staged_forks() const { return staged_forks_; }
   // Paths of copies that were to take the place of a partition in another directory.
   [[nodiscard]] const std::multimap<base::TopicPartition, std::string>& futures() const {
     return futures_;
@@ -184,6 +186,7 @@ class DataDirectory {
   mutable std::atomic<bool> holds_reserve_ = false;
   std::atomic<bool> cordoned_ = false;
   std::vector<std::string> to_delete_;
+  std::vector<std::string> staged_forks_;
   std::multimap<base::TopicPartition, std::string> futures_;
   // What the checkpoints say of partitions without a directory, until recovery has decided.
   std::map<base::TopicPartition, FoundPartition> absent_;

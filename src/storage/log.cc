@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "base/result.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/recovery/log_loader.h"
@@ -119,6 +120,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
   batch.assign(log.end, leader_epoch);
+  internal::forget_inherited_producers(log, batch.header);
   const auto known = log.producer_state().check(batch.header, origin, verified);
   if (!known) return error(static_cast<ErrorCode>(known.error().code), known.error().message);
   if (known->has_value()) {

@@ -33,6 +33,7 @@
 #include "rt/stop.h"
 #include "rt/task.h"
 #include "storage/error.h"
+#include "storage/fork.h"
 #include "storage/log_options.h"
 
 namespace moldau::storage {
@@ -57,6 +58,8 @@ class LogListener {
   virtual void records_lost(Log&) {}
   // It was moved.
   virtual void directory_changed(Log&) {}
+  // A run of compaction has ended.
+  virtual void log_cleaned(Log&) {}
 };
 
 struct AppendInfo {
@@ -89,6 +92,16 @@ struct FoundOffset {
   base::Offset offset{-1};
   base::Timestamp timestamp{-1};
   base::LeaderEpoch leader_epoch{-1};
+};
+
+struct PointInTime {
+  base::Offset offset{0};  // of the first committed record that is later, or the high watermark
+  bool compacted = false;  // records below may have gone because of records above
+};
+
+struct BatchPart {
+  record::BatchHeader header;
+  base::SharedBytes bytes;
 };
 
 struct LogDescription {
@@ -176,6 +189,25 @@ class Log {
   // The first offset with a local segment (ListOffsets -4); without tiers the log start.
   [[nodiscard]] base::Offset local_log_start_offset() const;
 
+  // --- For key indexes and forks -------------------------------------------------------------
+  // Grows whenever offsets may be given again, or the files lie elsewhere.
+  [[nodiscard]] std::uint64_t past_changes() const;
+  // How far the last whole run of compaction has got; -1 before the first.
+  [[nodiscard]] base::Offset cleaned_upto() const;
+  // No record from here on has made compaction remove an older one.
+  [[nodiscard]] base::Offset compacted_upto() const;
+  [[nodiscard]] rt::Task<Result<PointInTime>> point_in_time(base::Timestamp time);
+  // At most `size` bytes from `position` on of the body of the first batch that ends at or after
+  // `offset`. Nobody has checked them. Nothing on any trouble, which read() then explains.
+  [[nodiscard]] rt::Task<std::optional<BatchPart>> read_part(base::Offset offset,
+                                                             std::size_t position,
+                                                             std::size_t size);
+  // The aborted transactions that overlap [from, upto).
+  [[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_between(
+      base::Offset from, base::Offset upto);
+  // Whether the disk can take so many bytes beside the log, and keep its reserve.
+  [[nodiscard]] Result<void> check_spare_space(std::uint64_t bytes) const;
+
   // --- Leader epochs -------------------------------------------------------------------------
   // A new leader's epoch starts at `start`; becomes durable with the first data of that epoch.
   void assign_epoch_start(base::LeaderEpoch epoch, base::Offset start);
@@ -217,6 +249,8 @@ class Log {
 
  private:
   friend class LogStore;
+  friend rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
+                                                 ForkProgress* progress, rt::StopToken token);
   explicit Log(std::unique_ptr<internal::LogState> state);
   [[nodiscard]] rt::Task<Result<void>> load_unless_prepared();
   [[nodiscard]] rt::Task<Result<void>> load_files();

@@ -11,6 +11,7 @@
 #include "storage/data_directory.h"
 #include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/own_file.h"
@@ -213,7 +214,7 @@ class LogCheck {
     const SegmentBounds bounds = bounds_of(index);
     const std::string path = path_of(internal::file_name(bounds.base, internal::kLogSuffix));
     const bool changes = repair_ && !is_metadata_;
-    const auto file =
+    auto file =
         co_await disk().open(path, changes ? rt::OpenMode::kReadWrite : rt::OpenMode::kRead);
     if (!file) co_return io_error("open", path, file.error());
     internal::IndexCheck indexes = co_await read_indexes(bounds);
@@ -225,6 +226,11 @@ class LogCheck {
     const bool whole = end.position >= bounds.bytes;
     const base::Offset expected = std::min(bounds.limit, bounds.durable);
     if (!whole || (bounds.reaches_end && walk.next() < expected)) {
+      if (changes) {
+        CO_TRY(co_await internal::make_private(&disk(), rt::parent_of(path), bounds.base));
+        file = co_await disk().open(path, rt::OpenMode::kReadWrite);
+        if (!file) co_return io_error("open", path, file.error());
+      }
       CO_TRY(co_await check_damage(*file, bounds));
     }
     // Of a damaged segment the indexes are made anew in any case.

@@ -190,6 +190,8 @@ void LogStore::exchange(Log& log, Log& other) {
   fresh.listener = std::exchange(old.listener, nullptr);
   fresh.options = old.options;
   fresh.wanted = true;
+  fresh.past_changes = old.past_changes + 1;
+  fresh.cleaning_upto = old.cleaning_upto;
   fresh.high_watermark = old.high_watermark;
   fresh.epochs = old.epochs;
   ++fresh.epochs_version;

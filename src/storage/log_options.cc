@@ -23,7 +23,9 @@ LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
           .sync = sync,
           .flush_messages = topic.flush_messages,
           .flush_interval = topic.flush_interval,
-          .preallocate = topic.preallocate};
+          .preallocate = topic.preallocate,
+          .pins_indexes = topic.lookup,
+          .fork_epoch = base::LeaderEpoch(topic.fork_epoch)};
 }
 
 }  // namespace moldau::storage

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
 
@@ -40,6 +41,9 @@ struct LogOptions {
   std::int64_t flush_messages = INT64_MAX;
   base::Milliseconds64 flush_interval{INT64_MAX};
   bool preallocate = false;  // a segment takes its whole size when it is begun
+  // Offset indexes stay in memory once they were needed: readers come at any offset.
+  bool pins_indexes = false;
+  base::LeaderEpoch fork_epoch{0};  // batches of lower epochs came from another topic
 
   friend bool operator==(const LogOptions&, const LogOptions&) = default;
 };

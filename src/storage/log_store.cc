@@ -11,6 +11,7 @@
 #include "rt/sleep.h"
 #include "storage/internal/dirs/log_move.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/random_id.h"
@@ -399,7 +400,9 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   ASSERT(state_->loop->is_current());
   const auto key = state_->key_of(directory, spec.partition);
   ASSERT(!state_->logs.contains(key));
+  const bool staged = spec.is_staged;
   auto log = std::make_unique<LogState>(*state_, state_->committer_for(directory), std::move(spec));
+  if (staged) CO_TRY(directory.outage().checked(co_await internal::adopt_staged_fork(log.get())));
   const auto& partitions = directory.partitions();
   const auto at = partitions.find(log->partition);
   std::optional<FoundPartition> found;
@@ -408,6 +411,7 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   // that it may have been cleaned.
   const bool reopened = state_->opened_before.contains(key);
   if (reopened) found = FoundPartition{.cleaned_upto = base::kNoOffset};
+  if (staged) found = FoundPartition();
   // What the failed one changed may be in memory only, and the journal does not have it.
   if (found && state_->opened_in_vain.contains(key)) found->journal_region.reset();
   const bool clean =
@@ -447,6 +451,10 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
     if (!written && !written.error().offline) {
       LOG_ERROR(state_->loop->log(), "storage", "{}", written.error().message);
     }
+  }
+  if (state.has_fork_note) {
+    const auto settled = co_await internal::settle_fork_note(&state);
+    if (!settled) state.fail(settled.error());
   }
   if (!reopened) co_await continue_move(*result);
   co_return result;

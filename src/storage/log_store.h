@@ -75,6 +75,8 @@ struct LogSpec {
   bool is_metadata = false;
   // Of a topic that Kafka keeps for itself: it may grow into the disk's reserve.
   bool is_internal = false;
+  // Its files wait in the data directory under the name of a staged fork (fork.h).
+  bool is_staged = false;
 };
 
 // Files of a partition that a start found, and that a crash may have left of a deletion.

@@ -19,7 +19,7 @@ std::expected<base::ByteChain, WireError> MessageInfo::recode(Reader& in,
 }
 
 const MessageInfo* find_message(std::string_view name) {
-  const auto all = messages();
+  const auto all = all_messages();
   const auto at = std::ranges::find(all, name, &MessageInfo::name);
   return at == all.end() ? nullptr : &*at;
 }
@@ -30,7 +30,7 @@ const MessageInfo* find_message(MessageKind kind, std::int16_t key) {
   const auto key_of = [](const MessageInfo* info) { return Key(info->kind, info->key); };
   static const std::vector<const MessageInfo*> by_key = [&] {
     std::vector<const MessageInfo*> all;
-    for (const MessageInfo& info : messages()) all.push_back(&info);
+    for (const MessageInfo& info : all_messages()) all.push_back(&info);
     std::ranges::sort(all, {}, key_of);
     return all;
   }();
@@ -39,7 +39,7 @@ const MessageInfo* find_message(MessageKind kind, std::int16_t key) {
 }
 
 const ApiInfo* find_api(std::int16_t key) {
-  const auto all = apis();
+  const auto all = all_apis();
   const auto at = std::ranges::lower_bound(
       all, key, {}, [](const ApiInfo& info) { return static_cast<std::int16_t>(info.key); });
   if (at == all.end() || static_cast<std::int16_t>(at->key) != key) return nullptr;

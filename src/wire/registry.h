@@ -46,10 +46,13 @@ struct ApiInfo {
   bool forwardable;    // a broker passes it to the controller in an Envelope
 };
 
-// Ordered by name of the schema file.
+// Kafka's, ordered by name of the schema file.
 [[nodiscard]] std::span<const MessageInfo> messages();
-// Ordered by api key.
+// Kafka's, ordered by api key.
 [[nodiscard]] std::span<const ApiInfo> apis();
+// The same, followed by our own (own_apis.h).
+[[nodiscard]] std::span<const MessageInfo> all_messages();
+[[nodiscard]] std::span<const ApiInfo> all_apis();
 
 // Null when there is none.
 [[nodiscard]] const MessageInfo* find_message(std::string_view name);

@@ -12,7 +12,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;
   if (size < 3) return 0;
-  const auto all = wire::messages();
+  const auto all = wire::all_messages();
   const auto& info = all[(std::size_t{data[0]} << 8 | data[1]) % all.size()];
   const int versions = info.max_version - info.min_version + 1;
   const auto version = static_cast<std::int16_t>(info.min_version + data[2] % versions);

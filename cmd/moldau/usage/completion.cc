@@ -142,7 +142,7 @@ void add_keys(const std::string& kind, const std::string& end, const Completion&
                               : kind == "client-metrics" ? config::Scope::kClientMetrics
                                                          : config::Scope::kBroker;
   for (const config::Key& key : config::keys(scope)) {
-    if (!key.internal) print_fitting(completion, std::string(key.name) + end, key.doc);
+    if (key.suggested()) print_fitting(completion, std::string(key.name) + end, key.doc);
   }
 }
 

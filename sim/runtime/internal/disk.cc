@@ -361,7 +361,8 @@ rt::Task<rt::IoResult<rt::FileInfo>> SimDisk::info(std::string path) {
   const InodeRef inode = CO_TRY(files().find(path));
   co_return rt::FileInfo{.size = inode->content.size(),
                          .is_directory = inode->is_directory,
-                         .modified = inode->modified};
+                         .modified = inode->modified,
+                         .shared = files().is_shared(inode)};
 }
 
 rt::Task<rt::IoResult<void>> SimDisk::rename(std::string from, std::string to) {
@@ -372,6 +373,16 @@ rt::Task<rt::IoResult<void>> SimDisk::rename(std::string from, std::string to) {
   const Place source = CO_TRY(files().place(from));
   const Place target = CO_TRY(files().place(to));
   CO_TRY(files().rename(source, target));
+  co_await pause(loop_->node().disk_options().metadata);
+  co_return rt::IoResult<void>();
+}
+
+rt::Task<rt::IoResult<void>> SimDisk::link(std::string from, std::string to) {
+  co_await pause(loop_->node().disk_options().metadata);
+  if (fails(loop_->node().disk_faults().rename_errors, to)) co_return failure(IoErrorCode::kFailed);
+  const InodeRef file = CO_TRY(files().find(from));
+  const Place target = CO_TRY(files().place(to));
+  CO_TRY(files().link(file, target));
   co_await pause(loop_->node().disk_options().metadata);
   co_return rt::IoResult<void>();
 }
@@ -437,8 +448,10 @@ rt::Task<rt::IoResult<std::vector<rt::FileEntry>>> SimDisk::list_files(std::stri
   for (const auto& [name, child] : inode->entries) {
     if (child->is_directory) continue;
     if (fails(faults.info_errors, path + "/" + name)) co_return failure(IoErrorCode::kFailed);
-    entries.push_back(
-        {.name = name, .info = {.size = child->content.size(), .modified = child->modified}});
+    entries.push_back({.name = name,
+                       .info = {.size = child->content.size(),
+                                .modified = child->modified,
+                                .shared = files().is_shared(child)}});
   }
   co_return entries;
 }

@@ -97,6 +97,12 @@ constexpr Key kTopicRows[] = {
      "Whether the topic may take records that share groups gave up."},
     {"internal.segment.bytes", Type::kInt, kNull, any(), Importance::kMedium, Update::kClusterWide,
      kHonoured, "Size of a segment file, for tests.", true},
+    {"moldau.lookup", Type::kBoolean, "false", any(), Importance::kMedium, Update::kClusterWide,
+     kHonoured, "Whether brokers keep an index of the topic's keys, for moldau get.", true},
+    {"moldau.fork.epoch", Type::kInt, "0", between(0, 1073741824), Importance::kLow,
+     Update::kClusterWide, kHonoured,
+     "The first leader epoch of a fork, set by moldau topic fork; older records are the source's.",
+     true},
 };
 
 }  // namespace

@@ -42,6 +42,7 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
 struct Assignment {
   std::vector<base::BrokerId> replicas;
   std::vector<base::BrokerId> isr;
+  base::LeaderEpoch leader_epoch{0};
 };
 std::vector<metadata::Record> partition_records(const View& view, const base::TopicId& topic,
                                                 std::int32_t first,

@@ -103,6 +103,7 @@ std::vector<metadata::Record> partition_records(const View& view, const base::To
     partition.replicas = metadata::Replicas(assignment.replicas);
     partition.isr = metadata::Replicas(assignment.isr);
     partition.leader = assignment.isr.front();
+    partition.leader_epoch = assignment.leader_epoch;
     std::vector<base::DirectoryId> directories;
     for (const BrokerId broker : assignment.replicas) {
       directories.push_back(view.default_directory(broker));

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "config/describe.h"
+#include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/topic_name.h"
+#include "security/fork_ticket.h"
 
 namespace moldau::controller {
 namespace {
@@ -19,6 +21,7 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 struct Plan {
   std::vector<Assignment> assignments;
   config::Values configs;
+  std::optional<base::TopicId> id = std::nullopt;  // nothing: by chance
 };
 
 Result refusal(const base::TopicName& name, ApiError error) {
@@ -49,6 +52,7 @@ std::expected<config::Values, ApiError> new_configs(const config::Layers& layers
   config::Values values;
   std::string nulls;
   for (const auto& config : topic.configs) {
+    if (config.name == security::kForkTicketKey) continue;
     if (config.value) {
       values[config.name] = *config.value;
     } else {
@@ -175,6 +179,34 @@ void add_records(const View& view, const base::TopicName& name, const base::Topi
   }
 }
 
+// A fork has the id under which its replicas have staged their files.
+ApiError plan_fork(const View& view, const config::Layers& layers, const Creatable& topic,
+                   Plan& plan) {
+  if (plan.configs.contains("moldau.fork.epoch")) {
+    const base::LeaderEpoch first(config::resolve_topic(layers, plan.configs).fork_epoch);
+    for (Assignment& assignment : plan.assignments) assignment.leader_epoch = first;
+  }
+  const auto given = std::ranges::find_if(
+      topic.configs, [](const auto& config) { return config.name == security::kForkTicketKey; });
+  if (given == topic.configs.end()) return {};
+  const auto ticket = security::parse_fork_ticket(given->value.value_or(""));
+  if (ticket) plan.id = security::fork_topic_id(ticket->secret, topic.name);
+  if (!ticket || !plan.id || view.image().topic(*plan.id) != nullptr) {
+    return {.code = ErrorCode::kInvalidConfig,
+            .message = "Only `moldau topic fork` can set moldau.fork.ticket."};
+  }
+  for (const auto& [partition, broker] : ticket->lacking) {
+    const auto index = static_cast<std::size_t>(partition.value());
+    if (index >= plan.assignments.size()) continue;
+    std::erase(plan.assignments[index].isr, broker);
+    if (!plan.assignments[index].isr.empty()) continue;
+    return {.code = ErrorCode::kInvalidReplicaAssignment,
+            .message = "No broker that has the records of partition " + std::to_string(index) +
+                       " is running."};
+  }
+  return {};
+}
+
 std::expected<Plan, ApiError> plan_topic(const View& view, const Context& context,
                                          const config::Layers& layers, const Creatable& topic) {
   if (auto error = check_new_name(view, topic.name.value()); error.failed()) {
@@ -185,7 +217,11 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   auto assignments = assignments_of(view, context, topic);
   if (!assignments) return std::unexpected(assignments.error());
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
-  return Plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
+  Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
+  if (auto error = plan_fork(view, layers, topic, plan); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
+  return plan;
 }
 
 // The topics of a request that may be looked at one by one, and the names that may not.
@@ -247,7 +283,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
       continue;
     }
     partitions += plan->assignments.size();
-    const base::TopicId id(base::Uuid::random(context.chance));
+    const base::TopicId id = plan->id.value_or(base::TopicId(base::Uuid::random(context.chance)));
     add_records(view, topic->name, id, *plan, decision.records);
     decision.response.topics.push_back(success(layers, *topic, id, *plan));
   }

@@ -162,11 +162,16 @@ rt::IoResult<rt::FileInfo> file_info(const std::string& path) {
   const std::int64_t modified_ms = info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1'000'000;
   return rt::FileInfo{.size = static_cast<std::uint64_t>(info.st_size),
                       .is_directory = S_ISDIR(info.st_mode),
-                      .modified = base::Timestamp(modified_ms)};
+                      .modified = base::Timestamp(modified_ms),
+                      .shared = S_ISREG(info.st_mode) && info.st_nlink > 1};
 }
 
 rt::IoResult<void> rename_file(const std::string& from, const std::string& to) {
   return outcome(::rename(from.c_str(), to.c_str()));
+}
+
+rt::IoResult<void> link_file(const std::string& from, const std::string& to) {
+  return outcome(::linkat(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW));
 }
 
 rt::IoResult<void> remove_file(const std::string& path) { return outcome(::remove(path.c_str())); }

@@ -21,6 +21,7 @@ namespace moldau::io::internal {
                                                       std::uint64_t length);
 [[nodiscard]] rt::IoResult<rt::FileInfo> file_info(const std::string& path);
 [[nodiscard]] rt::IoResult<void> rename_file(const std::string& from, const std::string& to);
+[[nodiscard]] rt::IoResult<void> link_file(const std::string& from, const std::string& to);
 [[nodiscard]] rt::IoResult<void> remove_file(const std::string& path);
 [[nodiscard]] rt::IoResult<void> remove_file_tree(const std::string& path);
 [[nodiscard]] rt::IoResult<void> make_directory_path(const std::string& path);

@@ -52,6 +52,7 @@ class LoopDisk final : public rt::Disk {
                                                             std::uint64_t length) override;
   [[nodiscard]] rt::Task<rt::IoResult<rt::FileInfo>> info(std::string path) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rename(std::string from, std::string to) override;
+  [[nodiscard]] rt::Task<rt::IoResult<void>> link(std::string from, std::string to) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> remove(std::string path) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> remove_tree(std::string path) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> make_directories(std::string path) override;

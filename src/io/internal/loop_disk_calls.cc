@@ -121,6 +121,11 @@ rt::Task<rt::IoResult<void>> LoopDisk::rename(std::string from, std::string to) 
       [from = std::move(from), to = std::move(to)] { return rename_file(from, to); });
 }
 
+rt::Task<rt::IoResult<void>> LoopDisk::link(std::string from, std::string to) {
+  co_return co_await blocking(
+      [from = std::move(from), to = std::move(to)] { return link_file(from, to); });
+}
+
 rt::Task<rt::IoResult<void>> LoopDisk::remove(std::string path) {
   co_return co_await blocking([path = std::move(path)] { return remove_file(path); });
 }

@@ -114,10 +114,12 @@ rt::Task<Result<bool>> LogCleaner::clean() {
   CO_TRY(co_await find_keys());
   if (gives_up()) co_return false;
   compaction_->begin_second_pass();
+  log_->cleaning_upto = std::max(log_->cleaning_upto, compaction_->end());
   for (const std::vector<SegmentRef>& group : groups()) {
     if (!CO_TRY(co_await clean_group(group))) co_return false;
   }
   log_->cleaned_upto = compaction_->end();
+  if (log_->listener != nullptr) log_->listener->log_cleaned(*log_->log);
   co_return true;
 }
 

@@ -122,7 +122,9 @@ rt::Task<Result<void>> save_index(LogState& log, SegmentRef segment, rt::FileWri
     co_return io_error("write index and producer snapshot in", log.path, written.error());
   if (!any || truncations != log.truncations) co_return Result<void>();
   note_saved(*segment, entries);
-  if (entries.offset_count > 2 * kEntriesKept) segment->index.drop_oldest(kEntriesKept);
+  if (entries.offset_count > 2 * kEntriesKept && !log.options->pins_indexes) {
+    segment->index.drop_oldest(kEntriesKept);
+  }
   co_return Result<void>();
 }
 
@@ -173,7 +175,8 @@ rt::Task<Result<void>> load_index(LogState& log, SegmentRef segment) {
 
 rt::Task<Result<void>> truncate_index(LogState& log, SegmentRef segment, base::Offset offset,
                                       std::uint64_t position) {
-  if (segment->index.offsets_dropped() > 0) segment->unload_index();
+  if (segment->index.offsets_dropped() + segment->index.times_dropped() > 0)
+    segment->unload_index();
   CO_TRY(co_await load_index(log, segment));
   SegmentIndex& index = segment->index;
   index.truncate_to(offset);
@@ -190,16 +193,20 @@ rt::Task<Result<std::uint64_t>> position_for(LogState& log, SegmentRef segment,
                                              base::Offset offset) {
   if (!segment->index_loaded) {
     CO_TRY(co_await load_index(log, segment));
-    log.store->keep_index(segment);
+    if (!log.options->pins_indexes) log.store->keep_index(segment);
   }
   if (const auto position = segment->index.position_for(offset); position.has_value()) {
     co_return *position;
   }
   const std::string path = log.file_path(segment->base_offset, kOffsetIndexSuffix);
+  const std::uint64_t truncations = log.truncations;
   const auto file = co_await read_own_file(disk_of(log), path);
   if (!file) co_return io_error("read", path, file.error());
   const auto entries = decode_offset_entries(file->span(), segment->size);
   if (!entries) co_return std::uint64_t{0};  // Damaged: look from the front.
+  if (log.options->pins_indexes && truncations == log.truncations) {
+    segment->index.restore_offsets(*entries);
+  }
   const auto at = find_offset(*entries, offset - segment->base_offset);
   co_return at.has_value() ? static_cast<std::uint64_t>((*entries)[*at].position) : 0;
 }

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/store_state.h"
 
@@ -81,6 +82,7 @@ void append_one(LogState& log, record::StoredBatch batch) {
     // This replica led an epoch without a record. A start would believe the file that says so.
     if (latest && fields.partition_leader_epoch < latest->epoch) log.end_doubted = true;
   }
+  forget_inherited_producers(log, fields);
   logstate::ProducerState& producers = log.producer_state();
   const std::size_t producer_bytes = producers.memory_bytes();
   if (fields.attributes.control()) {

@@ -10,6 +10,7 @@
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/space_ahead.h"
@@ -167,6 +168,7 @@ void forget_from(LogState& log, base::Offset offset) {
 
 rt::Task<Result<void>> truncate_files(LogState& log, base::Offset offset) {
   ++log.truncations;
+  if (const SegmentRef cut = log.segment_for(offset)) CO_TRY(co_await make_private(&log, cut));
   while (log.segments.back()->base_offset > offset) {
     CO_TRY(co_await remove_segment(log, log.segments.back()));
   }

@@ -256,7 +256,9 @@ rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
   const bool create = !segment->exists;
   const auto mode = create ? rt::OpenMode::kCreateTruncate : rt::OpenMode::kReadWrite;
   segment->creating = create;
+  const std::uint8_t copies = segment->copies;
   auto file = co_await disk_of(log).open(path, mode);
+  if (copies != segment->copies) co_return co_await open_segment(log, segment);
   segment->creating = false;
   if (create) log.wake();
   if (!file) co_return io_error(create ? "create" : "open", path, file.error());

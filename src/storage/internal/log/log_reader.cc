@@ -306,7 +306,8 @@ ReadResult result_of(LogState& log, Segment& segment, const Slice& slice,
 using FoundHeader = std::optional<record::BatchHeader>;
 
 // Nothing when the segment has no batch that ends at or after `offset`. Means nothing as above.
-rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, base::Offset offset) {
+rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, base::Offset offset,
+                                          std::uint64_t* where = nullptr) {
   const std::uint64_t truncations = log.truncations;
   std::uint64_t position = CO_TRY(co_await position_for(log, segment, offset));
   const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
@@ -323,6 +324,7 @@ rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, bas
         co_return error(header.error());
       }
       if (!header) co_return note_damage(log, segment, position + at, header.error().message);
+      if (where != nullptr) *where = position + at;
       if (header->last_offset() >= offset) co_return FoundHeader(*header);
       at += header->size();
     }
@@ -402,6 +404,34 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .passed = slice->passed});
     co_return result_of(log, *segment, *slice, request);
   }
+}
+
+rt::Task<std::optional<BatchPart>> read_batch_part(LogState* log, base::Offset offset,
+                                                   std::size_t position, std::size_t size) {
+  if (offset < log->log_start || offset >= log->end) co_return std::nullopt;
+  const LogTail& tail = log->tail();
+  if (!tail.empty() && offset >= tail.front().base_offset) {
+    const TailBatch& batch = tail.at(find_in_tail(tail, offset));
+    const auto header = record::parse_header(batch.header.span());
+    if (!header || position >= batch.body.size()) co_return std::nullopt;
+    size = std::min(size, batch.body.size() - position);
+    co_return BatchPart{.header = *header, .bytes = batch.body.slice(position, size)};
+  }
+  const SegmentRef segment = log->segment_for(offset);
+  if (segment == nullptr) co_return std::nullopt;
+  std::uint64_t where = 0;
+  const FoundHeader header =
+      (co_await find_header(*log, segment, offset, &where)).value_or(FoundHeader());
+  if (!header || position >= header->body_size()) co_return std::nullopt;
+  const auto file = co_await open_segment(*log, segment);
+  if (!file) co_return std::nullopt;
+  size = std::min(size, header->body_size() - position);
+  base::ByteBuffer buffer(size);
+  const auto count = co_await disk_of(*log).read_at(
+      *file, where + record::kBatchHeaderBytes + position, buffer.extend(size));
+  if (count != size || segment->deleted) co_return std::nullopt;
+  log->last_disk_read = log->store->loop->now();
+  co_return BatchPart{.header = *header, .bytes = buffer.freeze()};
 }
 
 rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, base::Offset from,

@@ -35,4 +35,9 @@ namespace moldau::storage::internal {
 // deleted meanwhile it may not be.
 [[nodiscard]] rt::Task<Result<void>> learn_largest(LogState& log, SegmentRef segment);
 
+// See Log::read_part().
+[[nodiscard]] rt::Task<std::optional<BatchPart>> read_batch_part(LogState* log, base::Offset offset,
+                                                                 std::size_t position,
+                                                                 std::size_t size);
+
 }  // namespace moldau::storage::internal

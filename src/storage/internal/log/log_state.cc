@@ -125,6 +125,8 @@ void LogState::lower_end(base::Offset offset) {
   high_watermark = std::min(high_watermark, offset);
   recovered_end = std::min(recovered_end, offset);
   cleaned_upto = std::min(cleaned_upto, offset);
+  cleaning_upto = std::min(cleaning_upto, offset);
+  ++past_changes;
   evictable_below_ = durable_end;
 }
 
@@ -137,6 +139,8 @@ void LogState::restart_offsets(base::Offset offset) {
   high_watermark = offset;
   recovered_end = offset;
   cleaned_upto = base::kNoOffset;
+  cleaning_upto = base::kNoOffset;
+  ++past_changes;
   evictable_below_ = offset;
 }
 

@@ -141,9 +141,11 @@ struct LogState : TailOwner {
   base::Offset durable_end{0};
   base::Offset recovery_point{0};
   base::Offset high_watermark{0};
-  base::Offset recovered_end{0};  // what is below was there at start
-  base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
+  base::Offset recovered_end{0};   // what is below was there at start
+  base::Offset cleaned_upto{-1};   // what compaction has seen; -1: nothing
+  base::Offset cleaning_upto{-1};  // where the run under way, or one that was given up, would end
 
+  bool has_fork_note = false;  // see forked_log.h
   bool is_metadata = false;
   SpaceUse space_use = SpaceUse::kRecords;
   bool prepared = false;
@@ -205,6 +207,7 @@ struct LogState : TailOwner {
   std::optional<base::Instant> last_disk_read;  // when a reader was behind the tail cache
   std::uint32_t reads = 0;                      // tasks of callers that use the log
   std::uint64_t truncations = 0;                // a read that waited compares
+  std::uint64_t past_changes = 0;               // see Log
   std::uint64_t replacements = 0;               // of segments, by compaction: the same
   std::uint32_t moving_start = 0;   // tasks that move log_start and take the segments below
   base::Offset coming_start{0};     // while they do: what checkpoints have before readers see it

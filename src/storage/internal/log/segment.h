@@ -49,9 +49,11 @@ struct Segment {
   bool creating = false;                  // a task is about to make it, or to give it its name
   bool has_txn_index = false;             // there is a .txnindex
   bool deleted = false;                   // renamed away or truncated: nobody may open it again
-  bool behind_gap = false;                // see note_gaps()
-  bool index_loaded = false;              // `index` is what the files say, and goes on from there
-  bool index_dirty = false;  // the index files are behind `index`, or lack its last time entry
+  bool shared = false;        // another log may have links to its files: see make_private()
+  std::uint8_t copies = 0;    // grows when its name comes to mean another file
+  bool behind_gap = false;    // see note_gaps()
+  bool index_loaded = false;  // `index` is what the files say, and goes on from there
+  bool index_dirty = false;   // the index files are behind `index`, or lack its last time entry
   std::optional<base::Instant> found_whole;  // when all of its file was checked last
   std::uint64_t checked_as = 0;              // its number in CheckedSpans; 0: it has none there
   std::size_t offsets_saved = 0;

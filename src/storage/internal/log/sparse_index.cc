@@ -128,6 +128,12 @@ void SegmentIndex::truncate_to(base::Offset offset) {
 
 void SegmentIndex::clear() { *this = SegmentIndex(base_offset_); }
 
+void SegmentIndex::restore_offsets(const std::vector<OffsetEntry>& saved) {
+  if (saved.size() < offsets_dropped_) return;
+  const auto count = static_cast<std::ptrdiff_t>(std::exchange(offsets_dropped_, 0));
+  offsets_.insert(offsets_.begin(), saved.begin(), saved.begin() + count);
+}
+
 void SegmentIndex::drop_oldest(std::size_t keep) {
   const auto drop = [keep](auto& entries, std::size_t& dropped) {
     if (entries.size() <= keep) return;

@@ -104,6 +104,8 @@ class SegmentIndex {
   }
   // Lets go of the oldest entries, which the caller has written to the files.
   void drop_oldest(std::size_t keep);
+  // Takes those of the offset index back from what the file has, if it has them.
+  void restore_offsets(const std::vector<OffsetEntry>& saved);
 
   // The largest timestamp of the segment and the last offset of its batch; -1 when there is none.
   [[nodiscard]] base::Timestamp max_timestamp() const { return max_timestamp_; }

@@ -9,6 +9,7 @@
 #include "logstate/producer_snapshot.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/space_ahead.h"
@@ -108,6 +109,10 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
                         " on that were acknowledged and do not fit its segments. Restore those, or "
                         "remove the file to give up what it holds");
   }
+  if (name == kForkNoteName) {
+    CO_TRY(co_await read_fork_note(log_, &found_));
+    dense_ = dense_ && !found_.cleaned_upto.has_value();
+  }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
   if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
     log.losses.push_back(*lost);
@@ -116,6 +121,7 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     segment->size = file.info.size;
     segment->written = file.info.size;
     segment->exists = true;
+    segment->shared = file.info.shared;
     segment->created = file.info.modified;
     segment->modified = file.info.modified;
     log.segments.push_back(std::move(segment));
@@ -580,6 +586,7 @@ bool LogLoader::visit(const ScannedBatch& batch) {
   }
   if (batch.marker && !batch.marker->committed) newest_abort_ = header.base_offset;
   if (header.base_offset >= log.producers->end_offset()) {
+    forget_inherited_producers(log, header);
     if (header.attributes.control() && header.magic == record::kMagic2) {
       log.producers->replay_control(header, batch.marker);
     } else {
@@ -633,6 +640,7 @@ rt::Task<Result<void>> LogLoader::cut(std::size_t index, ScanEnd end) {
 
 rt::Task<Result<void>> LogLoader::cut_file(SegmentRef segment, std::uint64_t position) {
   LogState& log = *log_;
+  CO_TRY(co_await make_private(log_, segment));
   const auto file = CO_TRY(co_await open_segment(log, segment));
   const auto truncated = co_await disk_of(log).truncate(file, position);
   if (!truncated) co_return io_error("truncate", file->path(), truncated.error());
@@ -726,7 +734,10 @@ rt::Task<Result<void>> LogLoader::finish() {
   log.producers->advance_log_start(log.log_start);
   if (log.epochs.truncate_from_end(next_offset_)) ++log.epochs_version;
   if (log.epochs.truncate_from_start(log.log_start)) ++log.epochs_version;
-  if (!log.segments.empty()) CO_TRY(co_await load_first_timestamp());
+  if (!log.segments.empty()) {
+    CO_TRY(co_await make_private(log_, log.segments.back()));
+    CO_TRY(co_await load_first_timestamp());
+  }
   for (const SegmentRef& segment : log.segments) {
     if (segment == log.segments.back() || !segment->index_dirty) continue;
     std::vector<rt::FileRef> to_sync;

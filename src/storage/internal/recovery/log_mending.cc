@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/txn_index.h"
@@ -82,6 +83,9 @@ rt::Task<Result<bool>> remove_indexes(LogState& log, base::Offset base) {
 
 // False when nothing was changed.
 rt::Task<Result<bool>> mend_before_load(LogState& log, SegmentBounds bounds) {
+  if (const SegmentRef segment = log.segment_for(bounds.base)) {
+    CO_TRY(co_await make_private(&log, segment));
+  }
   const std::string path = log.file_path(bounds.base, kLogSuffix);
   const auto file = co_await disk_of(log).open(path, rt::OpenMode::kCreate);
   if (!file) co_return io_error("open", path, file.error());
@@ -144,6 +148,7 @@ rt::Task<bool> finish_segment(LogState& log, SegmentRef segment) {
 rt::Task<Result<void>> mend_finished(LogState& log, SegmentRef segment) {
   if (segment->deleted || !log.is_finished(segment)) co_return Result<void>();
   const base::Offset next = log.segment_after(segment)->base_offset;
+  CO_TRY(co_await make_private(&log, segment));
   const auto file = CO_TRY(co_await open_segment(log, segment));
   const bool mended = CO_TRY(co_await mend_file(log, file,
                                                 {.base = segment->base_offset,

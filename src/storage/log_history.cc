@@ -1,0 +1,69 @@
+// What Log tells a key index and a fork: how much of the past is left, and single records.
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "storage/internal/log/log_reader.h"
+#include "storage/internal/recovery/log_mending.h"
+#include "storage/internal/store_state.h"
+#include "storage/log.h"
+
+namespace moldau::storage {
+
+std::uint64_t Log::past_changes() const { return state_->past_changes; }
+
+base::Offset Log::cleaned_upto() const { return state_->cleaned_upto; }
+
+base::Offset Log::compacted_upto() const {
+  const internal::LogState& log = *state_;
+  // The gaps came from a leader, which did not say how far it had got.
+  if (log.cleaned_upto == base::Offset(0)) return log.high_watermark;
+  return std::min(std::max(log.cleaned_upto, log.cleaning_upto), log.high_watermark);
+}
+
+rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {
+  const internal::UseOfLog use(*state_);
+  CO_TRY(co_await prepare());
+  PointInTime point{.offset = state_->high_watermark};
+  if (time.value() == INT64_MAX) co_return point;
+  const auto later = CO_TRY(co_await offset_for_timestamp(time + 1, point.offset));
+  if (later) point.offset = later->offset;
+  const base::Offset compacted = compacted_upto();
+  point.compacted = point.offset < compacted;
+  // The last records that compaction has seen may have been tombstones of a later time.
+  const bool tombstones_may_be_gone =
+      state_->store->loop->wall_now() - time > state_->options->delete_retention.count();
+  if (point.offset == compacted && compacted > state_->log_start && tombstones_may_be_gone) {
+    const auto last = CO_TRY(co_await internal::read_header(*state_, compacted - 1));
+    point.compacted = !last || last->next_offset() != compacted ||
+                      last->record_count != last->last_offset_delta + 1;
+  }
+  co_return point;
+}
+
+rt::Task<std::optional<BatchPart>> Log::read_part(base::Offset offset, std::size_t position,
+                                                  std::size_t size) {
+  const internal::UseOfLog use(*state_);
+  if (!state_->prepared) co_return std::nullopt;
+  co_return co_await internal::read_batch_part(state_.get(), offset, position, size);
+}
+
+rt::Task<Result<std::vector<logstate::AbortedTxn>>> Log::aborted_between(base::Offset from,
+                                                                         base::Offset upto) {
+  const internal::UseOfLog use(*state_);
+  CO_TRY(co_await prepare());
+  internal::Mending mending(*state_);
+  for (;;) {
+    auto aborted = state_->outage().checked(co_await internal::aborted_txns(*state_, from, upto));
+    if (aborted || !co_await mending.helps(aborted.error().code)) co_return aborted;
+  }
+}
+
+Result<void> Log::check_spare_space(std::uint64_t bytes) const {
+  if (const Error* offline = state_->outage().cause()) return std::unexpected(*offline);
+  const internal::SpaceBudget& space = state_->committer->space();
+  if (space.has(bytes, internal::SpaceUse::kRecords)) return {};
+  return space.refusal(state_->committer->directory().path());
+}
+
+}  // namespace moldau::storage
