@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group log moves node records txn usage)
+glob_parts(sources ".cc" admin bench check cluster common group link log moves node records txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.

@@ -21,6 +21,8 @@ void add_consume(CLI::App& app, Action& action);
 void add_log(CLI::App& app, Action& action);
 void add_group(CLI::App& app, Action& action);
 void add_txn(CLI::App& app, Action& action);
+void add_link(CLI::App& app, Action& action);
+void add_residency(CLI::App& app, Action& action);
 void add_config(CLI::App& app, Action& action);
 void add_quota(CLI::App& app, Action& action);
 void add_user(CLI::App& app, Action& action);

@@ -55,6 +55,8 @@ int main(int argc, char** argv) {
   add_acl(app, action);
   add_security(app, action);
   add_cluster(app, action);
+  add_link(app, action);
+  add_residency(app, action);
   add_quorum(app, action);
   add_metrics(app, action);
   add_check(app, action);

@@ -17,6 +17,7 @@
 #include "wire/produce_request.h"
 #include "wire/sasl_authenticate_request.h"
 #include "wire/sasl_handshake_request.h"
+#include "apis/link_requests.h"
 
 namespace moldau::broker {
 namespace {
@@ -252,7 +253,20 @@ constexpr auto kRows = std::to_array<Api>({
 
 static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));
 
-constexpr std::array<Api, 0> kOwnRows{};
+constexpr auto kOwnRows = std::to_array<Api>({
+    controller_only<wire::ChangeLinksRequest>(
+        &serve<wire::ChangeLinksRequest, wire::ChangeLinksResponse, &handle_change_links>),
+    routed(kEntry,
+           by_broker<wire::ManageLinkRequest, wire::ManageLinkResponse, &handle_manage_link>()),
+    routed(kEntry, by_broker<wire::DescribeLinksRequest, wire::DescribeLinksResponse,
+                             &handle_describe_links>()),
+    routed(kEntry,
+           by_broker<wire::ReportLinksRequest, wire::ReportLinksResponse, &handle_report_links>()),
+    routed(kEntry,
+           by_broker<wire::VisitSourceRequest, wire::VisitSourceResponse, &handle_visit_source>()),
+    routed(kEntry, by_broker<wire::DescribeResidencyRequest, wire::DescribeResidencyResponse,
+                             &handle_describe_residency>()),
+});
 
 static_assert(std::ranges::is_sorted(kOwnRows, {}, [](const Api& api) { return api.key; }));
 

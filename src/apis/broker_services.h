@@ -22,6 +22,7 @@ namespace moldau::broker {
 
 class ActivitySource;
 class AuditTrail;
+class LinkServices;
 
 class BrokerServices : public ReplicationServices {
  public:
@@ -48,6 +49,8 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
   [[nodiscard]] virtual AuditTrail& audit_trail() const = 0;
+  // Only with the broker role.
+  [[nodiscard]] virtual LinkServices& links() const = 0;
   [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
   [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;

@@ -17,6 +17,9 @@
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/scope.h"
+#include "apis/residency_gate.h"
+#include "record/filter.h"
+#include "record/linked.h"
 
 namespace moldau::broker {
 namespace {
@@ -68,9 +71,10 @@ class FetchOperation {
     if (from_followers_) rack_ = request.rack_id;
     const ImagePtr image = shard.image();
     items_.reserve(plan_.targets.size());
+    const ResidencyGate gate(shard, context, *image);
     bool failed = false;
     for (const FetchTarget& target : plan_.targets) {
-      failed = !resolve(*image, context, target) || failed;
+      failed = !resolve(*image, context, gate, target) || failed;
     }
     for (const auto& [loop, partitions] : plan_.quiet) group_of(loop);
     const auto wait = std::max(request.max_wait_ms, base::Milliseconds32(0));
@@ -125,7 +129,7 @@ class FetchOperation {
 
  private:
   // False when the item's answer is an error already.
-  bool resolve(const metadata::Image& image, const RequestContext& context,
+  bool resolve(const metadata::Image& image, const RequestContext& context, const ResidencyGate& gate,
                const FetchTarget& target) {
     FetchAnswer& item = items_.emplace_back();
     item.topic = target.topic;
@@ -144,6 +148,12 @@ class FetchOperation {
       return refuse(wire::ErrorCode::kTopicAuthorizationFailed);
     }
     if (found.topic == nullptr) return refuse(found.error);
+    if (const std::string why = gate.refusal(found.name); !why.empty()) {
+      // The response has no place for a message.
+      shard_.peer_log().write(base::LogLevel::kWarn, "refusing a fetch of {} from {}: {}",
+                              {context.principal.to_string(), context.peer.to_string(), why});
+      return refuse(wire::ErrorCode::kPolicyViolation);
+    }
     const metadata::Partition* partition = found.topic->partitions.find(target.partition);
     if (partition == nullptr) return refuse(wire::ErrorCode::kUnknownTopicOrPartition);
     const base::TopicIdPartition id{.topic_id = found.topic->id, .partition = target.partition};
@@ -267,6 +277,25 @@ class FetchOperation {
   base::Milliseconds32 pause_{0};
 };
 
+// Of what other regions have written, a merging link needs only the offsets.
+void empty_imports(PartitionData& data) {
+  if (!data.records || data.records->empty()) return;
+  base::ByteChain sent;
+  record::BatchIterator batches(data.records->flatten());
+  for (auto next = batches.next(); next; next = batches.next()) {
+    const std::optional<record::BatchView>& batch = *next;
+    if (!batch) {
+      data.records = std::move(sent);
+      return;
+    }
+    if (record::Origin::of(batch->header())) {
+      record::empty_batch(batch->header()).append_to(sent);
+    } else {
+      sent.append(batch->bytes());
+    }
+  }
+}
+
 // Consecutive partitions of one topic share an entry.
 void add_to(wire::FetchResponse& response, const FetchAnswer& item, PartitionData data) {
   auto* last = response.responses.empty() ? nullptr : &response.responses.back();
@@ -343,6 +372,9 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
     if (waited != nullptr) *waited += last->waited();
   }
   FetchOperation& operation = *last;
+  if (const auto link = config::LinkCaller::of(context.client_id); link && link->skips_imports) {
+    for (FetchAnswer& item : operation.items()) empty_imports(item.data);
+  }
   if (quotas.enabled()) {
     const std::size_t bytes = allowed ? response_bytes(shard, context, operation) : 0;
     response.throttle_time_ms = co_await quotas.pause_after_fetch(context, bytes);

@@ -19,6 +19,7 @@
 #include "rt/scope.h"
 #include "wire/produce_request.h"
 #include "wire/produce_response.h"
+#include "apis/residency_gate.h"
 
 namespace moldau::broker {
 namespace {
@@ -272,6 +273,10 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
   if (found.name.empty()) return outcome;
   if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
     outcome.error = wire::ErrorCode::kTopicAuthorizationFailed;
+  } else if (passes_others(context) && found.topic != nullptr) {
+    const ImagePtr image = shard.image();
+    outcome.message = ResidencyGate(shard, context, *image).refusal_of_way(found.name);
+    if (!outcome.message.empty()) outcome.error = wire::ErrorCode::kPolicyViolation;
   }
   return outcome;
 }

@@ -55,6 +55,16 @@ enum class PlantedBug : std::uint8_t {
   kFollowerFetchesUnsynced,   // what a follower has written counts as durable
   kDamagedReplicaStays,       // it serves what is left, although others have all
   kSnapshotNotChecked,        // a metadata snapshot is loaded whatever its checksums say
+  // Of links between clusters.
+  kMirrorSkipsBatch,     // a new leader of a mirror goes on one batch too far
+  kFenceIgnored,         // the source of a switchover goes on taking records
+  kTailKept,             // a cluster that fails back does not cut off what its successor lacks
+  kImportedTwice,        // a new leader of a merged topic believes the last checkpoint
+  kLastArrivalWins,      // an import replaces a key's value whatever its version
+  kVersionByClockAlone,  // a local write may be older than an import before it
+  kTombstonesNotHeld,    // compaction does not wait for the other regions
+  kReplicasAnywhere,     // the controller takes replicas outside of a topic's regions
+  kLinksFromAnywhere,    // a source does not look at the region of a link
 };
 
 #ifdef MOLDAU_PLANTED_BUGS

@@ -13,6 +13,7 @@
 #include "config/internal/known_values.h"
 #include "config/properties.h"
 #include "config/table.h"
+#include "config/residency.h"
 
 namespace moldau::config {
 namespace {
@@ -189,6 +190,9 @@ std::expected<void, std::string> check_dynamic_broker(const Values& values, bool
     // An unknown name may belong to a plugin of another broker: stored, as Kafka does.
     if (key == nullptr) continue;
     if (auto value = parse_value(*key, text); !value) return std::unexpected(value.error());
+    if (name == kRegionBindingsKey) {
+      if (auto valid = check_region_bindings(text); !valid) return valid;
+    }
     if (name != kConnectionOverrides) continue;
     if (auto parsed = parse_connection_overrides(text); !parsed) {
       return std::unexpected(parsed.error());

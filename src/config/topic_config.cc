@@ -9,6 +9,7 @@
 #include "config/internal/known_values.h"
 #include "config/layers.h"
 #include "config/table.h"
+#include "config/residency.h"
 
 namespace moldau::config {
 namespace {
@@ -202,6 +203,7 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_replicas(values, topic);
   values.read("moldau.lookup", topic.lookup);
   values.read("moldau.fork.epoch", topic.fork_epoch);
+  topic.link = topic_link_of(overrides);
   topic.unreadable_key = find_unreadable(broker, overrides);
   if (topic.unreadable_key.ends_with("cleanup.policy")) {
     // The default's rules, such as "records need a key", may not be this topic's.
@@ -213,7 +215,11 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
 
 std::expected<void, std::string> check_topic(const Layers& broker, const Values& overrides,
                                              const Values& before) {
-  if (auto valid = internal::check_values(Scope::kTopic, "topic", overrides); !valid) return valid;
+  // The controller sees to it that only links set these.
+  Values of_users = overrides;
+  std::erase_if(of_users, [](const auto& setting) { return is_link_key(setting.first); });
+  if (auto valid = internal::check_values(Scope::kTopic, "topic", of_users); !valid) return valid;
+  if (auto valid = Residency::of_topic(overrides).check(); !valid) return valid;
   const TopicConfig topic = resolve_topic(broker, overrides);
   if (topic.min_compaction_lag > topic.max_compaction_lag) {
     return std::unexpected("conflict topic config setting min.compaction.lag.ms (" +

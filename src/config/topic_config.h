@@ -11,6 +11,7 @@
 
 #include "base/time.h"
 #include "config/value.h"
+#include "config/link_settings.h"
 
 namespace moldau::config {
 
@@ -67,6 +68,7 @@ struct TopicConfig {
   std::int64_t local_retention_bytes = -2;        // -2: as retention_bytes
   bool lookup = false;
   std::int32_t fork_epoch = 0;  // 0: the topic is no fork
+  TopicLink link;
   // The broker's, for all topics; here so that a change reaches the logs like any other.
   base::Milliseconds64 producer_id_expiration{86'400'000};
   // A key of the topic, or of the broker in its place, whose stored value does not parse; empty

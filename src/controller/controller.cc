@@ -174,6 +174,11 @@ Decision<wire::CreateTopicsResponse> Controller::decide(
   ASSERT(active_);
   return create_topics(view(), context, request);
 }
+Decision<wire::ChangeLinksResponse> Controller::decide(
+    const Context& context, const wire::ChangeLinksRequest& request) const {
+  ASSERT(active_);
+  return change_links(view(), context, request);
+}
 Decision<wire::DeleteTopicsResponse> Controller::decide(
     const Context& context, const wire::DeleteTopicsRequest& request) const {
   ASSERT(active_);

@@ -77,6 +77,8 @@
 #include "wire/unregister_controller_response.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
+#include "wire/change_links_request.h"
+#include "wire/change_links_response.h"
 
 namespace moldau::controller {
 
@@ -129,6 +131,7 @@ struct Context {
   // By a broker, which has checked what only it can know.
   bool forwarded = false;
   base::Timestamp wall_now{0};
+  bool by_link = false;  // it may change a topic's moldau.link.* settings
 
   [[nodiscard]] bool may_change(std::size_t partitions) const {
     return quota == nullptr || quota->take(partitions);
@@ -243,6 +246,8 @@ class Controller {
       const Context& context, const wire::AlterClientQuotasRequest& request) const;
   [[nodiscard]] Decision<wire::AllocateProducerIdsResponse> decide(
       const Context& context, const wire::AllocateProducerIdsRequest& request) const;
+  [[nodiscard]] Decision<wire::ChangeLinksResponse> decide(
+      const Context& context, const wire::ChangeLinksRequest& request) const;
   [[nodiscard]] Decision<wire::UpdateFeaturesResponse> decide(
       const Context& context, const wire::UpdateFeaturesRequest& request) const;
 

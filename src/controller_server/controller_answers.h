@@ -61,6 +61,7 @@ MOLDAU_RESPONSE(AlterUserScramCredentials);
 MOLDAU_RESPONSE(AssignReplicasToDirs);
 MOLDAU_RESPONSE(BrokerHeartbeat);
 MOLDAU_RESPONSE(BrokerRegistration);
+MOLDAU_RESPONSE(ChangeLinks);
 MOLDAU_RESPONSE(ControllerRegistration);
 MOLDAU_RESPONSE(CreateAcls);
 MOLDAU_RESPONSE(CreateDelegationToken);

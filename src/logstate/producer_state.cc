@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "record/linked.h"
 
 namespace moldau::logstate {
 namespace {
@@ -30,12 +31,17 @@ bool in_sequence(base::Sequence last, base::Sequence next) {
   return next.value() == last.value() + 1;
 }
 
+// The entry of a merged topic's origin says how far that has been imported.
+bool may_forget(const ProducerEntry& entry) {
+  return !entry.current_txn_first_offset && !record::is_reserved(entry.producer_id);
+}
+
 bool is_expired(const ProducerEntry& entry, base::Timestamp now, std::int64_t expiration_ms) {
   // Timestamps are the producer's own and may be anything: the difference wraps.
   const auto idle =
       static_cast<std::int64_t>(static_cast<std::uint64_t>(now.value()) -
                                 static_cast<std::uint64_t>(entry.last_timestamp.value()));
-  return !entry.current_txn_first_offset && idle >= expiration_ms;
+  return may_forget(entry) && idle >= expiration_ms;
 }
 
 }  // namespace
@@ -193,7 +199,7 @@ void ProducerState::evict_idle() {
   std::vector<std::pair<base::Timestamp, base::ProducerId>> idle;
   idle.reserve(producers_.size());
   for (const auto& [id, entry] : producers_) {
-    if (!entry.current_txn_first_offset) idle.emplace_back(entry.last_timestamp, id);
+    if (may_forget(entry)) idle.emplace_back(entry.last_timestamp, id);
   }
   const std::size_t count = std::min(idle.size(), kProducersMax / kEvictedShare);
   const auto end = idle.begin() + static_cast<std::ptrdiff_t>(count);
@@ -227,6 +233,12 @@ void ProducerState::replay(const record::BatchHeader& header) {
 std::optional<CompletedTxn> ProducerState::replay_control(
     const record::BatchHeader& header, const std::optional<record::EndTxnMarker>& marker) {
   end_offset_ = header.next_offset();
+  if (record::is_producer_reset(header)) {
+    // No transaction is open. Those that have just ended go on holding readers back.
+    producers_.clear();
+    ongoing_.clear();
+    return std::nullopt;
+  }
   if (!marker || !header.has_producer_id()) return std::nullopt;
   ProducerEntry& entry = entry_for(header.producer_id);
   const std::optional<base::Offset> first = entry.current_txn_first_offset;

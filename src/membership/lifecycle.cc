@@ -32,6 +32,10 @@ std::string explain_refusal(const wire::BrokerRegistrationRequest& request, wire
              ": two data directories, here or on another broker, have the same "
              "directory.id in meta.properties, or this node has none; format a new "
              "directory instead of copying one";
+    case wire::ErrorCode::kPolicyViolation:
+      return refused +
+             ": this broker holds replicas of a topic whose moldau.residency does not allow the "
+             "region in its broker.rack; restore broker.rack, or reassign those replicas first";
     case wire::ErrorCode::kUnsupportedVersion:
       return refused +
              ": the cluster has finalized a feature level that this node or the "

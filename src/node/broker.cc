@@ -17,6 +17,7 @@
 #include "rt/sleep.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
+#include "linker/link_node.h"
 
 namespace moldau::broker {
 namespace {
@@ -124,10 +125,13 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
           .applied =
               [this](base::Offset offset) {
                 if (lifecycle_ != nullptr) lifecycle_->applied(offset);
+                if (links_ != nullptr && serving()) links_->image_applied();
               }});
 }
 
 Broker::~Broker() = default;
+
+LinkServices& Broker::links() const { return *links_; }
 
 ActivitySource& Broker::activity() const { return *activity_; }
 
@@ -414,6 +418,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   offsets_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kGroups);
   transactions_topic_ =
       std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kTransactions);
+  links_ = std::make_unique<linker::LinkNode>(*this);
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
@@ -437,6 +442,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   serving_.store(true, std::memory_order_release);
   follow_listeners();
   activity_->start();
+  links_->image_applied();
   if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
   co_return {};
 }
@@ -502,6 +508,7 @@ rt::Task<> Broker::stop() {
   serving_.store(false, std::memory_order_release);
   co_await activity_->stop();
   if (!failed()) co_await audit_trail_->flush();
+  if (links_ != nullptr) links_->stop();
   if (audit_collector_ != nullptr) audit_collector_->stop();
   stage_ = "stopping";
   // Clients of one address find another node, while this one can still serve what they have sent.
@@ -522,6 +529,7 @@ rt::Task<> Broker::stop() {
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (channels_ != nullptr) channels_->shut();
   if (audit_collector_ != nullptr) co_await audit_collector_->join();
+  if (links_ != nullptr) co_await links_->join();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
   if (channels_ != nullptr) co_await channels_->close();
   // First the quorum: a leader names its successors before they find its port closed.

@@ -40,6 +40,10 @@
 #include "server/logins.h"
 #include "storage/storage.h"
 
+namespace moldau::linker {
+class LinkNode;
+}
+
 namespace moldau::broker {
 
 class ActivityRecorder;
@@ -138,6 +142,7 @@ class Broker final : public BrokerServices {
     replica_directories_->tell(id, directory);
   }
   [[nodiscard]] AuditTrail& audit_trail() const override { return *audit_trail_; }
+  [[nodiscard]] LinkServices& links() const override;
   [[nodiscard]] CoordinatorTopic& offsets_topic() override { return *offsets_topic_; }
   [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
   // What is not served, or is at risk; empty until clients are served.
@@ -220,6 +225,7 @@ class Broker final : public BrokerServices {
   std::unique_ptr<Lifecycle> lifecycle_;
   std::unique_ptr<AuditTrail> audit_trail_;
   std::unique_ptr<AuditCollector> audit_collector_;
+  std::unique_ptr<linker::LinkNode> links_;
   std::vector<base::GroupId> misplaced_groups_;
   std::unique_ptr<ActivityRecorder> activity_;
   Listeners listeners_;

@@ -17,7 +17,7 @@ relay::Links::Options link_options(const BrokerServices& broker, const BrokerCha
   };
   return {.locate = channels.locator(), .channel = channel, .cluster_id = [&broker] {
             return broker.cluster_id();
-          }};
+          }, .self = broker.node_id()};
 }
 
 }  // namespace

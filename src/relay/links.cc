@@ -34,7 +34,9 @@ Link& Links::link_to(base::BrokerId broker) {
 }
 
 StreamPtr Links::open(base::BrokerId to, const Opening& opening) {
-  return link_to(to).open(opening);
+  Opening own = opening;
+  own.entry = options_.self;
+  return link_to(to).open(own);
 }
 
 void Links::warm(base::BrokerId to) { link_to(to); }

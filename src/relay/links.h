@@ -26,6 +26,7 @@ class Links {
     std::function<std::optional<rt::Endpoint>(base::BrokerId)> locate;
     std::function<client::ChannelOptions()> channel;
     std::function<std::string()> cluster_id;
+    base::BrokerId self{-1};
   };
 
   Links(rt::Loop& loop, Options options);

@@ -96,6 +96,8 @@ base::SharedBytes encoded(const Opening& opening) {
   put_text(out, opening.software_version);
   put_byte(out, opening.hops);
   put_byte(out, std::to_underlying(opening.purpose));
+  out.i32(opening.entry.value());
+  put_text(out, opening.edge);
   return written(out);
 }
 
@@ -113,7 +115,9 @@ std::optional<Opening> opening_of(base::SharedBytes bytes) {
                   .software_name = take_text(in),
                   .software_version = take_text(in),
                   .hops = take_byte(in),
-                  .purpose = static_cast<Purpose>(take_byte(in))};
+                  .purpose = static_cast<Purpose>(take_byte(in)),
+.entry = base::BrokerId(in.i32()),
+.edge = take_text(in)};
   if (!in.ok() || opening.protocol >= kSecurityProtocols ||
       opening.purpose > Purpose::kScramAccount) {
     return std::nullopt;

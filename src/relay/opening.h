@@ -62,6 +62,10 @@ struct Opening {
   std::string software_version;
   std::uint8_t hops = 0;  // 1 from the node that routes, 0 from an edge
   Purpose purpose = Purpose::kClient;
+  // What the stream's bytes pass on their way, for residency: the node that opened it, and the
+  // principal of the edge before that node, if there is one.
+  base::BrokerId entry{-1};
+  std::string edge;
 
   friend bool operator==(const Opening&, const Opening&) = default;
 };

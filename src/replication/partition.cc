@@ -174,7 +174,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
-  if (log_ != nullptr) log_->set_options(replicas_->log_options(*config_));
+  if (log_ != nullptr) log_->set_options(log_options());
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
@@ -204,6 +204,7 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
+  if (output.role_changed) version_floor_ = base::kNoTimestamp;
   if (output.role_changed && transactions_ != nullptr) {
     transactions_->verifications.clear();
     if (!is_leader()) transactions_->open_since.clear();
@@ -279,6 +280,7 @@ void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
 void Partition::log_failed(storage::Log& log, const storage::Error& error) {
   if (!error.offline && may_withdraw()) return withdraw(error.message);
   if (!error.offline && log.prepared() && replica_ && replica_->is_sole() && !replicated_) {
+    ++tails_lost_;
     apply(replica_->step(replica::AppendsLost{}, now()));
     if (observer_ != nullptr) observer_->records_lost();
     return;
@@ -411,7 +413,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
-    if (!log_->prepared() || !replicas_->log_store().has_room()) return false;
+    if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor()) return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =
@@ -440,6 +442,7 @@ void Partition::next_turn() {
 rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
                                       ParkedProduce& parked) {
   if (!co_await ready_to_append(terms, *parked.outcome)) co_return;
+  if (lacks_version_floor()) co_await load_version_floor();
   if (input.ahead == nullptr) {
     auto validation = co_await validate(std::move(input.records), terms);
     append(std::move(validation), terms, parked);
@@ -460,7 +463,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
     return;
   }
-  if (!may_append(terms, outcome)) return;
+  if (!may_append(terms, outcome) || !admits_client(*validation, terms, outcome)) return;
   const bool verified = is_verified(validation->batch.header, terms.guard);
   if (verified && overtakes_unverified(validation->batch.header)) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;

@@ -189,6 +189,7 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] bool is_leader() const { return replica_ && replica_->is_leader(); }
   [[nodiscard]] const replica::Replica* replica() const { return replica_ ? &*replica_ : nullptr; }
   [[nodiscard]] const config::TopicConfig& config() const { return *config_; }
+  [[nodiscard]] storage::LogOptions log_options() const;
 
   // The log is open; from now on the partition serves.
   void opened(storage::Log& log);
@@ -277,6 +278,23 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] PartitionObserver* observer() const { return observer_; }
   void set_observer(PartitionObserver* observer) { observer_ = observer; }
 
+  // --- As the leader, for links between clusters
+
+  // Whoever holds the turn of a ticket knows that no client appends, until it ends the turn.
+  rt::Task<> wait_for_turn(std::uint64_t ticket);
+  void end_turn() { next_turn(); }
+  // At their own offsets, and in this leader's epoch. Only when the log is prepared and has room.
+  [[nodiscard]] ProduceOutcome append_copied(std::vector<record::StoredBatch> batches);
+  // Truncates all replicas, committed records too. Nothing may be appended before the next leader
+  // epoch: a replica that is away could not tell the new records from its old ones.
+  rt::Task<> rewind(base::Offset end);
+  // Counts the times that it went on without appends for which its disk had no space.
+  [[nodiscard]] std::uint32_t tails_lost() const { return tails_lost_; }
+  // Whether it is a merged table: the time of a batch decides between the writes of the regions.
+  [[nodiscard]] bool gives_versions() const {
+    return config_->link.merged && config_->cleanup_compact;
+  }
+
   // --- As the leader of other replicas
   void brokers_changed(const metadata::Image& image);
   // What a read would say, without its records.
@@ -362,6 +380,14 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 
+  // partition_links.cc
+  // False, with the outcome filled in, when the batch is refused. It may get a new time.
+  [[nodiscard]] bool admits_client(record::Validated& validated, const ProduceTerms& terms,
+                                   ProduceOutcome& outcome);
+  [[nodiscard]] bool lacks_version_floor() const {
+    return gives_versions() && version_floor_ < base::Timestamp(0);
+  }
+  rt::Task<> load_version_floor();
   // partition_repair.cc
   // Whether the controller can be told that this one replica is offline.
   [[nodiscard]] bool may_withdraw() const;
@@ -419,6 +445,8 @@ class Partition final : public storage::LogListener {
   bool leads_with_loss_ = false;                   // no other replica can have what it has lost
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
+  base::Timestamp version_floor_{-1};  // of the next write to a merged table; -1: not known
+  std::uint32_t tails_lost_ = 0;
   ReplicaFetcher* fetcher_ = nullptr;
   std::vector<FollowerWatch*> followers_;
   std::optional<replica::Replica> replica_;

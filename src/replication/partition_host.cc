@@ -200,7 +200,7 @@ rt::Task<> PartitionHost::stop() {
 rt::Task<storage::Result<storage::Log*>> PartitionHost::open_log(Partition& partition,
                                                                  bool is_new) {
   co_return co_await replicas_->open_log(partition.topic(), partition.id(), is_new,
-                                         replicas_->log_options(partition.config()), &partition);
+                                         partition.log_options(), &partition);
 }
 
 // The image may have moved on while the log was opened, and the partition may even be gone: it is
@@ -234,7 +234,7 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new, std::uint64_t 
   }
   partition->opened(**opened);
   // They may have changed while the log was opened, which takes as long as its recovery.
-  (*opened)->set_options(replicas_->log_options(partition->config()));
+  (*opened)->set_options(partition->log_options());
   co_await load_if_replicated(partition);
   const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition->id());

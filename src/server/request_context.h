@@ -36,6 +36,9 @@ struct ListenerInfo {
   bool routed = false;
   config::RoutingView view = config::RoutingView::kAuto;
   config::RelaySettings relay{};
+  // Of a stream on a link: the node that routes it, and the principal of the edge that it passes.
+  base::BrokerId entry{-1};
+  std::string edge{};
 };
 
 struct Principal {

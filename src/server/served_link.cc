@@ -57,7 +57,13 @@ ListenerInfo ServedLink::listener_of(const relay::Opening& opening) const {
   listener.protocol = static_cast<config::SecurityProtocol>(opening.protocol);
   listener.routed = hello_.role == relay::Role::kEdge;
   // An edge's clients count as those of the listener that the edge has dialled.
-  if (hello_.role == relay::Role::kNode) listener.name = opening.listener;
+  if (hello_.role == relay::Role::kNode) {
+    listener.name = opening.listener;
+    listener.entry = opening.entry;
+    listener.edge = opening.edge;
+  } else {
+    listener.edge = asker_.principal.to_string();
+  }
   return listener;
 }
 

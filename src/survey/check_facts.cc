@@ -8,6 +8,7 @@
 #include "config/layers.h"
 #include "survey/first_unread.h"
 #include "wire/describe_log_dirs_request.h"
+#include "client/link_admin.h"
 
 namespace moldau::survey {
 namespace {
@@ -237,6 +238,13 @@ rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster)
                          &add_unused_settings, &add_voters, &add_groups, &add_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
+  }
+  // Apache Kafka has neither; whoever may not see them has been told of that above.
+  if (auto links = co_await client::describe_links(&cluster, {}, false)) {
+    facts.links = std::move(links->links);
+  }
+  if (auto residency = co_await client::describe_residency(&cluster)) {
+    facts.residency = std::move(*residency);
   }
   co_return facts;
 }

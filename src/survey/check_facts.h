@@ -15,6 +15,8 @@
 #include "config/value.h"
 #include "survey/cluster_facts.h"
 #include "wire/describe_configs_response.h"
+#include "wire/describe_links_response.h"
+#include "wire/describe_residency_response.h"
 
 namespace moldau::survey {
 
@@ -57,6 +59,8 @@ struct CheckFacts {
   std::map<base::BrokerId, broker::Health> health;           // as the brokers report it themselves
   std::vector<VoterFacts> voters;
   std::vector<GroupFacts> groups;
+  std::vector<wire::DescribeLinksResponse::Link> links;
+  wire::DescribeResidencyResponse residency;
   std::vector<client::OpenTransaction> open_transactions;
   base::Timestamp now{0};             // when they were seen
   std::vector<std::string> not_seen;  // why something is missing here

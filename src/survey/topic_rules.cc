@@ -6,6 +6,7 @@
 
 #include "survey/cluster_rules.h"
 #include "survey/settings_rules.h"
+#include "wire/link_commands.h"
 
 namespace moldau::survey {
 namespace {
@@ -207,9 +208,48 @@ void leaders_astray(const CheckFacts& facts, Findings& found) {
                           "--all-topic-partitions"});
 }
 
+void links_in_trouble(const CheckFacts& facts, Findings& found) {
+  for (const auto& link : facts.links) {
+    const bool stopped = std::ranges::count(link.topics, wire::link_word::kStopped,
+                                            &wire::DescribeLinksResponse::Topic::state) > 0;
+    const bool paused = link.state == wire::link_word::kPaused;
+    if (link.problem.empty() && !paused) continue;
+    found.push_back({.gravity = stopped ? Gravity::kDanger : Gravity::kWarning,
+                     .rule = "link-not-copying",
+                     .where = "link " + link.name,
+                     .what = paused ? "the link is paused" : link.problem,
+                     .why = "What it does not copy is lost here when its source is.",
+                     .fix = (paused ? "moldau link resume " : "moldau link describe ") + link.name});
+  }
+}
+
+void residency_in_doubt(const CheckFacts& facts, Findings& found) {
+  std::vector<std::string> ruled;
+  for (const auto& topic : facts.residency.topics) {
+    ruled.push_back(topic.name.value());
+    for (const auto& copy : topic.copies) {
+      if (copy.allowed) continue;
+      found.push_back({.gravity = Gravity::kDanger,
+                       .rule = "copy-outside-regions",
+                       .where = "topic " + topic.name.value(),
+                       .what = copy.place + " has a copy outside of moldau.residency=" + topic.regions,
+                       .why = "The topic's bytes lie where its rule does not allow them.",
+                       .fix = "moldau residency report"});
+    }
+  }
+  if (ruled.empty() || !facts.residency.links_declare_regions) return;
+  found.push_back(
+      {.gravity = Gravity::kWarning,
+       .rule = "regions-declared",
+       .where = some_of(ruled),
+       .what = "clients connect without a login, so a link's region is the one that it declares",
+       .why = "moldau.residency then guards against mistakes, and not against a link that lies.",
+       .fix = "require logins, and bind each link's principal with moldau.residency.principals"});
+}
+
 using TopicRule = void (*)(const CheckFacts&, Findings&);
 constexpr TopicRule kTopicRules[] = {partitions_without_leader, partitions_short_of_replicas,
-                                     copies_of_topics, odd_topics, leaders_astray};
+                                     copies_of_topics, odd_topics, leaders_astray, links_in_trouble, residency_in_doubt};
 
 }  // namespace
 

@@ -93,10 +93,7 @@ std::expected<void, std::string> apply_login_flags(config::Properties& settings,
   return {};
 }
 
-}  // namespace
-
-std::expected<rt::TlsContextRef, std::string> client_tls(config::Properties settings,
-                                                         const SecurityFlags& flags) {
+std::expected<rt::TlsSettings, std::string> client_tls_settings(config::Properties settings, const SecurityFlags& flags) {
   constexpr std::string_view kHostCheck = "ssl.endpoint.identification.algorithm";
   if (setting_in_capitals(settings, kHostCheck) == "NONE") settings.set(kHostCheck, "");
   const auto lookup = [&settings](std::string_view key) -> std::optional<client::TlsKey> {
@@ -118,11 +115,18 @@ std::expected<rt::TlsContextRef, std::string> client_tls(config::Properties sett
     if (!store || store->content) continue;
     store->content = TRY(read_credential_file(store->path, store->name()));
   }
-  return io::load_tls_now(tls);
+  return tls;
 }
 
-std::expected<client::ChannelSecurity, std::string> channel_security(config::Properties settings,
-                                                                     const SecurityFlags& flags) {
+}  // namespace
+
+std::expected<rt::TlsContextRef, std::string> client_tls(config::Properties settings,
+                                                         const SecurityFlags& flags) {
+  return io::load_tls_now(TRY(client_tls_settings(std::move(settings), flags)));
+}
+
+std::expected<WantedSecurity, std::string> wanted_security(config::Properties settings,
+                                                           const SecurityFlags& flags) {
   const std::string protocol = setting_in_capitals(settings, "security.protocol");
   const bool known = protocol.empty() || protocol == "PLAINTEXT" || protocol == "SSL" ||
                      protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL";
@@ -130,21 +134,34 @@ std::expected<client::ChannelSecurity, std::string> channel_security(config::Pro
     return std::unexpected("security.protocol=" + protocol +
                            " is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
   }
-  client::ChannelSecurity secured;
+  WantedSecurity wanted;
   if (protocol.ends_with("SSL") || flags.tls || !flags.authority.empty() ||
       !flags.certificate.empty()) {
-    secured.tls = TRY(client_tls(settings, flags));
+    wanted.tls = TRY(client_tls_settings(settings, flags));
   }
   if (protocol.starts_with("SASL") || !flags.user.empty() || !flags.token_file.empty() ||
       !flags.mechanism.empty()) {
     TRY(apply_login_flags(settings, flags));
-    const auto lookup = [&settings](std::string_view key) -> std::optional<std::string> {
-      const auto value = settings.get(key);
-      if (!value) return std::nullopt;
-      return std::string(key == "sasl.password" ? *value : config::trim(*value));
-    };
-    secured.sasl = std::make_shared<client::Login>(TRY(security::sasl_login_of(lookup)));
+    config::Values& login = wanted.login.emplace();
+    for (const auto& [key, property] : settings.entries()) {
+      login[key] = key == "sasl.password" ? property.value : config::trim(property.value);
+    }
   }
+  return wanted;
+}
+
+std::expected<client::ChannelSecurity, std::string> channel_security(config::Properties settings,
+                                                                     const SecurityFlags& flags) {
+  const WantedSecurity wanted = TRY(wanted_security(std::move(settings), flags));
+  client::ChannelSecurity secured;
+  if (wanted.tls) secured.tls = TRY(io::load_tls_now(*wanted.tls));
+  if (!wanted.login) return secured;
+  const config::Values& login = *wanted.login;
+  const auto lookup = [&login](std::string_view key) -> std::optional<std::string> {
+    const auto value = login.find(key);
+    return value == login.end() ? std::nullopt : std::optional(value->second);
+  };
+  secured.sasl = std::make_shared<client::Login>(TRY(security::sasl_login_of(lookup)));
   return secured;
 }
 

@@ -3,9 +3,11 @@
 
 #include <expected>
 #include <string>
+#include <optional>
 
 #include "client/channel.h"
 #include "config/properties.h"
+#include "config/value.h"
 
 namespace moldau::cmd {
 
@@ -20,6 +22,14 @@ struct SecurityFlags {
   std::string password_file;  // else MOLDAU_PASSWORD
   std::string token_file;
 };
+
+// The same as values, with the content of the files, for whoever passes them on.
+struct WantedSecurity {
+  std::optional<rt::TlsSettings> tls;
+  std::optional<config::Values> login;  // a client's settings
+};
+[[nodiscard]] std::expected<WantedSecurity, std::string> wanted_security(
+    config::Properties settings, const SecurityFlags& flags);
 
 // Reads the files that are named. The error is a sentence without a secret.
 [[nodiscard]] std::expected<client::ChannelSecurity, std::string> channel_security(

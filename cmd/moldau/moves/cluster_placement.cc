@@ -5,6 +5,8 @@
 #include "base/result.h"
 #include "client/admin.h"
 #include "rt/call_all.h"
+#include "client/link_admin.h"
+#include "config/residency.h"
 
 namespace moldau::cmd {
 namespace {
@@ -87,6 +89,16 @@ rt::Task<client::ClientResult<Placement>> read_placement(client::Cluster* cluste
     }
   }
   for (const auto& [id, broker] : brokers) placement.brokers.push_back(broker);
+  // Without the rules the controller refuses a move that breaks one.
+  const auto ruled = co_await client::describe_residency(cluster);
+  if (!ruled) co_return placement;
+  for (const auto& topic : ruled->topics) {
+    const config::Residency rule(topic.regions);
+    for (const auto& [id, broker] : brokers) {
+      const std::optional<std::string> rack = broker.rack;
+      if (!rule.allows(config::region_of_rack(rack))) placement.barred[topic.name].insert(id);
+    }
+  }
   co_return placement;
 }
 

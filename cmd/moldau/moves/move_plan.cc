@@ -219,7 +219,9 @@ BrokerIds PartitionMove::added() const {
   return ids;
 }
 
-MovePlan plan_rebalance(const Placement& placement) {
+namespace {
+
+MovePlan rebalance_part(const Placement& placement) {
   const std::vector<PlacedPartition>& partitions = placement.partitions;
   Indexes movable(partitions.size());
   std::iota(movable.begin(), movable.end(), 0);
@@ -247,7 +249,7 @@ MovePlan plan_rebalance(const Placement& placement) {
   return planner.moves();
 }
 
-std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
+std::expected<MovePlan, std::string> drain_part(const Placement& placement,
                                                 const std::set<BrokerId>& leaving) {
   Planner planner(placement, leaving);
   for (std::size_t i = 0; i < placement.partitions.size(); ++i) {
@@ -266,7 +268,7 @@ std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
   return planner.moves();
 }
 
-std::expected<MovePlan, std::string> plan_replication_factor(
+std::expected<MovePlan, std::string> replicate_part(
     const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor) {
   Planner planner(placement);
   for (std::size_t i = 0; i < placement.partitions.size(); ++i) {
@@ -282,6 +284,48 @@ std::expected<MovePlan, std::string> plan_replication_factor(
     }
   }
   return planner.moves();
+}
+
+// Topics with the same regions are planned together, as if the cluster had no other brokers.
+template <class Plan>
+std::expected<MovePlan, std::string> within_regions(const Placement& placement, Plan plan) {
+  if (placement.barred.empty()) return plan(placement);
+  std::map<std::set<BrokerId>, Placement> parts;
+  for (const PlacedPartition& partition : placement.partitions) {
+    const auto barred = placement.barred.find(partition.id.topic);
+    parts[barred == placement.barred.end() ? std::set<BrokerId>() : barred->second]
+        .partitions.push_back(partition);
+  }
+  MovePlan moves;
+  for (auto& [barred, part] : parts) {
+    part.brokers = placement.brokers;
+    for (PlacementBroker& broker : part.brokers) broker.available &= !barred.contains(broker.id);
+    std::expected<MovePlan, std::string> planned = plan(part);
+    if (!planned) {
+      return std::unexpected(planned.error() +
+                             (barred.empty() ? "" : " (within the topic's moldau.residency)"));
+    }
+    moves.insert(moves.end(), planned->begin(), planned->end());
+  }
+  std::ranges::sort(moves, {}, &PartitionMove::id);
+  return moves;
+}
+
+}  // namespace
+
+MovePlan plan_rebalance(const Placement& placement) {
+  return within_regions(placement, &rebalance_part).value_or(MovePlan());
+}
+
+std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
+                                                const std::set<BrokerId>& leaving) {
+  return within_regions(placement, [&](const Placement& part) { return drain_part(part, leaving); });
+}
+
+std::expected<MovePlan, std::string> plan_replication_factor(
+    const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor) {
+  return within_regions(placement,
+                        [&](const Placement& part) { return replicate_part(part, topics, factor); });
 }
 
 std::string broker_list(const BrokerIds& ids) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <vector>
+#include <map>
 
 #include "base/ids.h"
 
@@ -32,6 +33,8 @@ struct PlacedPartition {
 struct Placement {
   std::vector<PlacementBroker> brokers;
   std::vector<PlacedPartition> partitions;
+  // The brokers that a topic's moldau.residency keeps it from.
+  std::map<base::TopicName, std::set<base::BrokerId>> barred{};
 };
 
 struct PartitionMove {

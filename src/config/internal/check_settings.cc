@@ -2,6 +2,8 @@
 
 #include "config/internal/values_reader.h"
 
+#include "config/residency.h"
+
 namespace moldau::config::internal {
 namespace {
 
@@ -196,6 +198,8 @@ void check_settings(ValuesReader& values, const BrokerConfig& config) {
   check_limits(values, config);
   check_logs(values, config);
   check_groups(values, config);
+  const auto bindings = check_region_bindings(config.layers.get(kRegionBindingsKey).value_or(""));
+  values.require(bindings.has_value(), kRegionBindingsKey, bindings ? "" : bindings.error());
 }
 
 }  // namespace moldau::config::internal

@@ -171,6 +171,10 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Principals that may connect as an edge, and so speak for any user but super.users; "
      "semicolons separate them. Only with the prefix listener.name.NAME."},
+    {"moldau.residency.principals", Type::kString, "", any(), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "The regions of the principals of links and edges, such as User:london=uk; semicolons "
+     "separate them. Such a principal reads only topics whose moldau.residency allows its region."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "

@@ -86,6 +86,9 @@ ErrorCode check_registration(const View& view, const Context& context,
   }
   if (request.is_migrating_zk_broker) return ErrorCode::kBrokerIdNotRegistered;
   if (const auto error = check_log_dirs(view, request); error != ErrorCode::kNone) return error;
+  if (!may_return_in(view, request.broker_id, config::region_of_rack(request.rack))) {
+    return ErrorCode::kPolicyViolation;
+  }
   return check_features(view, request);
 }
 

@@ -9,6 +9,7 @@
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/topic_name.h"
+#include "config/link_settings.h"
 
 namespace moldau::controller {
 namespace {
@@ -177,7 +178,10 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_name(resource); error.failed()) return error;
   if (auto error = check_values(view, resource, changed, next, before); error.failed())
     return error;
-  return check_existence(view, resource);
+  if (auto error = check_existence(view, resource); error.failed()) return error;
+  if (resource.type != ResourceType::kTopic) return {};
+  if (auto error = check_link_keys(context, next, before); error.failed()) return error;
+  return check_new_residency(view, *view.image().topic(resource.name), next);
 }
 
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,
@@ -266,7 +270,7 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
                                             const Legacy& request) {
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
-    changed[key] = std::nullopt;
+    if (!config::is_link_key(key)) changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
   if (resource.type == ResourceType::kBroker && resource.name.empty() &&

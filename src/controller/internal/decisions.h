@@ -9,6 +9,7 @@
 
 #include "controller/internal/partition_change.h"
 #include "controller/internal/view.h"
+#include "config/residency.h"
 
 namespace moldau::controller {
 
@@ -52,7 +53,7 @@ ApiError check_partition_count(const View& view, std::size_t more);
 // Places replicas; the error is one of Kafka's for this case.
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
-                                                       base::Rng& chance);
+                                                       base::Rng& chance, const config::Residency& rule);
 // Checks brokers that a client named. Those that hold the replica already may be cordoned.
 ApiError check_replicas(const View& view, const std::vector<base::BrokerId>& brokers,
                         const metadata::Replicas& holders = {});
@@ -105,6 +106,24 @@ Decision<wire::AlterConfigsResponse> alter_configs(const View& view, const Conte
 // Whether a topic, new or not, may have these overrides; the layers are the view's.
 ApiError check_topic_configs(const config::Layers& layers, const config::Values& overrides,
                              const config::Values& before);
+
+// --- residency_rules.cc ---
+config::Residency residency_of(const View& view, const metadata::Topic& topic);
+// An error when one of the brokers is outside of the rule's regions.
+ApiError check_residency(const View& view, std::string_view topic, const config::Residency& rule,
+                         const std::vector<base::BrokerId>& brokers);
+// An error when the settings have a new rule, and a copy of the topic lies outside of its regions.
+ApiError check_new_residency(const View& view, const metadata::Topic& topic,
+                             const config::Values& settings);
+// Whether all topics of which the broker has replicas may be in that region.
+bool may_return_in(const View& view, base::BrokerId broker, std::string_view region);
+
+// --- link_changes.cc ---
+Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context& asked,
+                                                 const wire::ChangeLinksRequest& request);
+// An error when a client would change what links keep among a topic's settings.
+ApiError check_link_keys(const Context& context, const config::Values& next,
+                         const config::Values& before);
 
 // --- acls.cc ---
 Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& context,

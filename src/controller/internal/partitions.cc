@@ -69,14 +69,18 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   // While it moves, a partition has its old replicas and its new ones.
   const metadata::Partition& model = (*topic->partitions.begin()).value;
   const auto replication_factor = model.replicas.size() - model.removing_replicas.size();
+  const config::Residency rule = residency_of(view, *topic);
   if (!wanted.assignments) {
-    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance);
+    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance, rule);
   }
   std::vector<Assignment> assignments;
   std::int32_t index = now;
   for (const auto& manual : *wanted.assignments) {
     auto assignment = check_assignment(view, manual.broker_ids, replication_factor, index++);
     if (!assignment) return std::unexpected(assignment.error());
+    if (auto error = check_residency(view, name, rule, manual.broker_ids); error.failed()) {
+      return std::unexpected(std::move(error));
+    }
     assignments.push_back(std::move(*assignment));
   }
   return assignments;
@@ -127,12 +131,19 @@ ApiError check_partition_count(const View& view, std::size_t more) {
 
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
-                                                       base::Rng& chance) {
+                                                       base::Rng& chance, const config::Residency& rule) {
   std::vector<UsableBroker> brokers;
   for (const auto& [id, broker] : view.image().brokers()) {
     const bool leaving = broker.in_controlled_shutdown && !broker.fenced;
     if (leaving || !broker.has_uncordoned_dirs()) continue;
+    if (!rule.allows(config::region_of_rack(broker.rack))) continue;
     brokers.push_back({.id = id, .rack = broker.rack, .fenced = broker.fenced});
+  }
+  if (rule.restricts() && std::cmp_less(brokers.size(), replication_factor)) {
+    return refuse(ErrorCode::kInvalidReplicationFactor,
+                  "Only " + std::to_string(brokers.size()) + " broker(s) are in the regions of " +
+                      std::string(config::kResidencyKey) + "=" + rule.list() +
+                      "; a broker's region stands before the slash in its broker.rack.");
   }
   auto placed = place_replicas(brokers, partitions, replication_factor, chance);
   if (!placed) return refuse(ErrorCode::kInvalidReplicationFactor, placed.error());

@@ -108,6 +108,10 @@ Reassigned reassign(const View& view, const base::TopicName& name,
   if (auto error = check_replicas(view, *wanted.replicas, partition->replicas); error.failed()) {
     return std::unexpected(std::move(error));
   }
+  if (auto error = check_residency(view, name.view(), residency_of(view, *topic), *wanted.replicas);
+      error.failed()) {
+    return std::unexpected(std::move(error));
+  }
   const std::size_t factor = partition->replicas.size() - partition->adding_replicas.size();
   if (!may_change_factor && factor != wanted.replicas->size()) {
     return refuse(wire::ErrorCode::kInvalidReplicationFactor,

@@ -109,7 +109,7 @@ std::expected<std::vector<Assignment>, ApiError> manual_assignments(const View& 
 
 std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view,
                                                                 const Context& context,
-                                                                const Creatable& topic) {
+                                                                const Creatable& topic, const config::Residency& rule) {
   if (!topic.assignments.empty()) return manual_assignments(view, topic);
   if (topic.replication_factor < -1 || topic.replication_factor == 0) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
@@ -124,7 +124,7 @@ std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view
       topic.num_partitions == -1 ? defaults.partitions : topic.num_partitions;
   const std::int32_t replication_factor =
       topic.replication_factor == -1 ? defaults.replication_factor : topic.replication_factor;
-  auto placed = place(view, partitions, replication_factor, context.chance);
+  auto placed = place(view, partitions, replication_factor, context.chance, rule);
   if (placed) return placed;
   return refuse(placed.error().code, "Unable to replicate the partition " +
                                          std::to_string(replication_factor) +
@@ -214,8 +214,17 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   auto configs = new_configs(layers, topic);
   if (!configs) return std::unexpected(configs.error());
-  auto assignments = assignments_of(view, context, topic);
+  if (auto error = check_link_keys(context, *configs, {}); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
+  const config::Residency rule = config::Residency::of_topic(*configs);
+  auto assignments = assignments_of(view, context, topic, rule);
   if (!assignments) return std::unexpected(assignments.error());
+  for (const auto& manual : topic.assignments) {
+    if (auto error = check_residency(view, topic.name.view(), rule, manual.broker_ids); error.failed()) {
+      return std::unexpected(std::move(error));
+    }
+  }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
   if (auto error = plan_fork(view, layers, topic, plan); error.failed()) {

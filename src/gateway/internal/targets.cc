@@ -18,6 +18,7 @@ relay::Opening opening_for(const RequestContext& context) {
   opening.listener = context.listener->name;
   opening.advertised = context.listener->advertised;
   opening.hops = 1;
+  opening.edge = context.listener->edge;
   return opening;
 }
 

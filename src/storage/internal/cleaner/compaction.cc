@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "record/filter.h"
 #include "record/outline_reader.h"
+#include "record/linked.h"
 
 namespace moldau::storage::internal {
 
@@ -89,6 +90,10 @@ class CompactedRecords final : public record::RecordChoice {
     const auto horizon = header_->delete_horizon();
     if (base::planted(base::PlantedBug::kTombstonesGoAtOnce) && !record.value.has_value())
       return false;
+    if (record.offset >= compaction_->rules_.tombstones_kept_from &&
+        !base::planted(base::PlantedBug::kTombstonesNotHeld)) {
+      return true;
+    }
     return record.value.has_value() || !horizon.has_value() || compaction_->rules_.now < *horizon;
   }
 
@@ -132,7 +137,7 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
   const bool spent = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
   const auto horizon = header.delete_horizon();
   const bool no_records = spent && (!control || (horizon.has_value() && *horizon <= rules_.now));
-  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark;
+  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark || record::is_producer_reset(header);
   if (no_records && !keep_empty) {
     cleaned.records_read += static_cast<std::uint64_t>(header.record_count);
     return {};

@@ -44,6 +44,7 @@ struct CompactionRules {
   base::SipKey secret;
   base::Timestamp now{0};
   base::Timestamp delete_horizon{0};  // of tombstones that are seen for the first time
+  base::Offset tombstones_kept_from{INT64_MAX};
   base::Offset high_watermark{0};
   std::vector<LastOfProducer> producers;  // in order of their ids
 };

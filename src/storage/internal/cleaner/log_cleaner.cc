@@ -76,6 +76,7 @@ CompactionRules LogCleaner::rules() const {
           .secret = fresh_secret(*log_->store->loop),
           .now = now,
           .delete_horizon = now + log_->options->delete_retention.count(),
+          .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
           .producers = last_of_producers(log_->producer_state(), range_.upto)};
 }

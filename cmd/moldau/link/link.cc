@@ -1,0 +1,317 @@
+// moldau link: its command line, and create|pause|resume|delete|forget.
+#include "cmd/moldau/link/link.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iostream>
+#include <memory>
+#include <utility>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/profiles.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/usage/value_checks.h"
+#include "rt/sleep.h"
+#include "security/base64.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace link_setting = wire::link_setting;
+using LinkTask = rt::Task<int> (*)(client::Cluster*, const LinkOptions*);
+
+// How long `create` waits to tell what the link has found.
+constexpr base::Duration kFirstRoundTime = std::chrono::seconds(8);
+constexpr base::Duration kFirstRoundLook = std::chrono::milliseconds(50);
+
+void add_link_setting(wire::ManageLinkRequest& request, std::string_view name, std::string value) {
+  request.settings.emplace_back().name = name;
+  request.settings.back().value = std::move(value);
+}
+
+void add_link_tls(wire::ManageLinkRequest& request, const rt::TlsSettings& tls) {
+  add_link_setting(request, link_setting::kTls, "true");
+  if (!tls.check_host) add_link_setting(request, link_setting::kTlsAnyHost, "true");
+  if (tls.key_password) add_link_setting(request, link_setting::kTlsKeySecret, *tls.key_password);
+  const auto add = [&](std::string_view name, const std::optional<rt::TlsStore>& store) {
+    if (!store) return;
+    add_link_setting(request, name, security::to_base64(store->content.value_or("")));
+    if (!store->password) return;
+    add_link_setting(request, std::string(name) + std::string(link_setting::kPassword),
+                     *store->password);
+  };
+  add(link_setting::kTlsTrust, tls.trust);
+  add(link_setting::kTlsIdentity, tls.identity);
+  add(link_setting::kTlsKey, tls.key);
+}
+
+// The files are read here, and the brokers get what is in them.
+std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOptions& options) {
+  config::Properties file;
+  if (!options.source_config.empty()) file = TRY(read_client_properties(options.source_config));
+  wire::ManageLinkRequest request = options.request(wire::LinkCommand::kCreate);
+  const bool merges = options.mode == "merge";
+  for (const auto& [name, value] :
+       {std::pair{link_setting::kMode, options.mode},
+        {link_setting::kSource, options.source},
+        {link_setting::kTopics, options.pattern},
+        {link_setting::kGroups, merges ? "" : options.groups},
+        {link_setting::kRegion, options.region},
+        {link_setting::kOwnSettings, options.own_settings},
+        {link_setting::kConflicts, options.flag ? "true" : ""}}) {
+    if (!value.empty()) add_link_setting(request, name, value);
+  }
+  const auto wanted = wanted_security(std::move(file), options.source_security);
+  if (!wanted) {
+    std::string why = wanted.error();
+    if (const std::size_t flag = why.find("--"); flag != why.npos) why.insert(flag + 2, "source-");
+    return std::unexpected(std::move(why));
+  }
+  if (const auto& tls = wanted->tls) add_link_tls(request, *tls);
+  for (const auto& [name, value] : wanted->login.value_or(config::Values())) {
+    if (name.starts_with("sasl.")) add_link_setting(request, name, value);
+  }
+  if (wanted->login && !wanted->login->contains("sasl.mechanisms") &&
+      !wanted->login->contains("sasl.mechanism")) {
+    return std::unexpected("the source's settings ask for SASL, and name no sasl.mechanism");
+  }
+  return request;
+}
+
+rt::Task<int> create_link(client::Cluster* cluster, const LinkOptions* options) {
+  auto request = link_creation(*options);
+  if (!request) {
+    print_error(request.error());
+    co_return kExitUsage;
+  }
+  const auto created = co_await client::manage_link(cluster, std::move(*request));
+  if (!created) co_return failed(created.error());
+  const base::Instant deadline = cluster->loop().now() + kFirstRoundTime;
+  for (;;) {
+    const auto link = co_await describe_one_link(cluster, options->name, false);
+    // Who may create a link need not be able to look at it.
+    const bool starting =
+        link ? link->state == wire::link_word::kStarting ||
+                   std::ranges::count(link->topics, wire::link_word::kStarting,
+                                      &wire::DescribeLinksResponse::Topic::state) > 0
+             : link.error().code == wire::ErrorCode::kResourceNotFound;
+    if (starting && cluster->loop().now() < deadline) {
+      co_await rt::sleep_for(cluster->loop(), kFirstRoundLook);
+      continue;
+    }
+    if (options->client.json) {
+      print_json(link ? link_document(*link) : boost::json::object{{"name", options->name}});
+    } else {
+      std::cout << "created link " << escaped(options->name) << "\n";
+      if (link) print_link_topics(*link);
+    }
+    co_return kExitDone;
+  }
+}
+
+// `done`: "paused link". `about_topics`: said when the command concerns some.
+rt::Task<int> change_link(client::Cluster* cluster, const LinkOptions* options,
+                          wire::ManageLinkRequest request, std::string done,
+                          std::string about_topics) {
+  const auto topics = co_await client::manage_link(cluster, std::move(request));
+  if (!topics) co_return failed(topics.error());
+  if (options->client.json) {
+    boost::json::array names;
+    for (const base::TopicName& name : *topics) names.emplace_back(name.value());
+    print_json(boost::json::object{{"name", options->name}, {"topics", std::move(names)}});
+    co_return kExitDone;
+  }
+  std::cout << done << " " << escaped(options->name) << "\n";
+  if (!topics->empty() && !about_topics.empty()) {
+    std::cout << topics->size() << " topic(s) " << about_topics << "\n";
+  }
+  co_return kExitDone;
+}
+
+rt::Task<int> pause_link(client::Cluster* cluster, const LinkOptions* options) {
+  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kPause),
+                                 "paused link", "");
+}
+
+rt::Task<int> resume_link(client::Cluster* cluster, const LinkOptions* options) {
+  wire::ManageLinkRequest request = options->request(wire::LinkCommand::kResume);
+  if (options->flag) add_link_setting(request, link_setting::kSkipLost, "true");
+  co_return co_await change_link(cluster, options, std::move(request), "resumed link", "");
+}
+
+rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) {
+  co_return co_await change_link(
+      cluster, options, options->request(wire::LinkCommand::kDelete), "deleted link",
+      "keep their records, and a new link takes them up where they are. Mirrors stay read-only "
+      "until: moldau link failover " +
+          escaped(options->name));
+}
+
+rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
+  wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
+  co_return co_await change_link(cluster, options, std::move(request), "forgot cluster",
+                                 "had a copy there, and no longer wait for it.");
+}
+
+template <LinkTask kTask>
+[[clang::coro_wrapper]] rt::Task<int> link_task(client::Cluster& cluster,
+                                                const LinkOptions& options) {
+  return kTask(&cluster, &options);
+}
+
+struct LinkSubcommand {
+  CLI::App* command;
+  std::shared_ptr<LinkOptions> options;
+
+  void takes_name() const { command->add_option("name", options->name, "The link")->required(); }
+  void takes_topics() const {
+    command->add_option("--topic,-t", options->topics, "Only this topic; may be repeated")
+        ->allow_extra_args(false);
+  }
+  void takes_wait(const char* help) const {
+    command->add_option("--wait", options->wait_seconds, help)
+        ->capture_default_str()
+        ->check(above_zero());
+  }
+};
+
+template <LinkTask kTask>
+LinkSubcommand add_link_command(CLI::App& link, Action& action, const char* name, const char* help,
+                                const char* footer) {
+  const auto options = std::make_shared<LinkOptions>();
+  CLI::App* command = add_client_command(link, name, help, options, &link_task<kTask>, action);
+  command->footer(footer);
+  return {.command = command, .options = options};
+}
+
+void add_source_security(CLI::App& command, LinkOptions& options) {
+  const auto add = [&command](const char* name, std::string& into, const char* type,
+                              const char* help) {
+    return command.add_option(name, into, help)->type_name(type)->group("Security of the source");
+  };
+  SecurityFlags& flags = options.source_security;
+  add("--source-config", options.source_config, "FILE", "A client.properties for the source");
+  command.add_flag("--source-tls", flags.tls, "Use TLS, and trust the brokers' system authorities")
+      ->group("Security of the source");
+  add("--source-tls-ca", flags.authority, "FILE", "Use TLS, and trust these certificates");
+  CLI::Option* certificate =
+      add("--source-tls-cert", flags.certificate, "FILE", "Use TLS, and show this certificate");
+  add("--source-tls-key", flags.key, "FILE", "Its key, if that is in another file")
+      ->needs(certificate);
+  CLI::Option* user = add("--source-sasl-user", flags.user, "NAME", "Log in as this user");
+  user->needs(add("--source-sasl-password-file", flags.password_file, "FILE", "Its password")
+                  ->needs(user));
+  add("--source-sasl-mechanism", flags.mechanism, "NAME",
+      "SCRAM-SHA-512 (default), SCRAM-SHA-256, PLAIN");
+  add("--source-sasl-token-file", flags.token_file, "FILE", "Log in with this OAUTHBEARER token")
+      ->excludes(user);
+}
+
+void add_link_create(CLI::App& link, Action& action) {
+  const LinkSubcommand create = add_link_command<&create_link>(
+      link, action, "create", "Have this cluster copy topics from another",
+      "Examples:\n"
+      "  moldau link create from-kafka --source kafka-1:9092 --mode mirror --topics '.*'\n"
+      "  moldau link create us --source us.example.com:9092 --mode merge --topics 'scores|chat'");
+  create.takes_name();
+  CLI::App& command = *create.command;
+  LinkOptions& options = *create.options;
+  command.add_option("--source", options.source, "Brokers of the other cluster, host:port,...")
+      ->required();
+  command
+      .add_option("--mode", options.mode,
+                  "mirror: a read-only copy with the same offsets; merge: written in every region")
+      ->check(CLI::IsMember({"mirror", "merge"}))
+      ->capture_default_str();
+  command.add_option("--topics", options.pattern, "Regular expression for whole topic names")
+      ->required();
+  command
+      .add_option("--groups", options.groups,
+                  "The same for the groups whose offsets a mirror copies; '' for none")
+      ->capture_default_str();
+  command.add_option("--region", options.region,
+                     "Where this cluster is, for a source without logins (default: by broker.rack)");
+  command.add_option("--own-settings", options.own_settings,
+                     "Topic settings that a mirror does not take over, with commas between");
+  command.add_flag("--conflicts", options.flag,
+                   "Keep the writes that lose in a merged table, in TOPIC.conflicts");
+  add_source_security(command, options);
+}
+
+void add_link_promotions(CLI::App& link, Action& action) {
+  const LinkSubcommand switchover{
+      .command = link.add_subcommand("switchover", "Make mirrors writable, and lose nothing"),
+      .options = std::make_shared<LinkOptions>()};
+  switchover.options->client.add_to(*switchover.command);
+  switchover.takes_name();
+  switchover.takes_topics();
+  switchover.takes_wait("Seconds after which it is cancelled");
+  switchover.command->add_flag("--cancel", switchover.options->flag,
+                               "Cancel one that is under way, and let the source write again");
+  switchover.command->footer(
+      "Moldau as a source is fenced. Stop the producers of Apache Kafka first.\n\n"
+      "Example:\n  moldau link switchover from-kafka --topic orders");
+  switchover.command->callback([options = switchover.options, &action] {
+    action = [options] {
+      return with_cluster<LinkOptions>(options->client, options.get(), &switch_over);
+    };
+  });
+
+  const LinkSubcommand failover = add_link_command<&fail_over>(
+      link, action, "failover", "Make mirrors writable without their source, and tell what is lost",
+      "Example:\n  moldau link failover from-eu");
+  failover.takes_name();
+  failover.takes_topics();
+  failover.takes_wait("Seconds to wait for it");
+}
+
+}  // namespace
+
+wire::ManageLinkRequest LinkOptions::request(wire::LinkCommand command) const {
+  wire::ManageLinkRequest asked = client::link_request(command, name);
+  for (const std::string& topic : topics) asked.topics.emplace_back(topic);
+  return asked;
+}
+
+void add_link(CLI::App& app, Action& action) {
+  CLI::App& link = *app.add_subcommand("link", "Mirror or merge topics of other clusters");
+  link.require_subcommand(1);
+  link.footer(
+      "Give each command to the cluster that receives the records.\n\n"
+      "Examples:\n"
+      "  moldau link create from-kafka --source kafka-1:9092 --mode mirror --topics '.*'\n"
+      "  moldau link describe from-kafka\n"
+      "  moldau link switchover from-kafka");
+  add_link_create(link, action);
+  const LinkSubcommand list = add_link_command<&list_links>(
+      link, action, "list", "List the links with their lag", "Example:\n  moldau link list --watch");
+  list.options->client.add_watch_to(*list.command);
+  const LinkSubcommand describe = add_link_command<&show_link>(
+      link, action, "describe", "Show a link's topics, their lag, and why one has stopped",
+      "Example:\n  moldau link describe from-kafka --partitions");
+  describe.takes_name();
+  describe.options->client.add_watch_to(*describe.command);
+  describe.command->add_flag("--partitions", describe.options->flag, "With each partition");
+  add_link_command<&pause_link>(link, action, "pause", "Stop copying for now",
+                                "Example:\n  moldau link pause from-kafka")
+      .takes_name();
+  const LinkSubcommand resume = add_link_command<&resume_link>(
+      link, action, "resume", "Go on copying", "Example:\n  moldau link resume from-kafka");
+  resume.takes_name();
+  resume.command->add_flag("--skip-lost", resume.options->flag,
+                           "Pass over what the source has deleted, until a resume without this");
+  add_link_promotions(link, action);
+  add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",
+                                 "Example:\n  moldau link delete from-kafka")
+      .takes_name();
+  const LinkSubcommand forget = add_link_command<&forget_cluster>(
+      link, action, "forget", "Tell this cluster that another one's copies are gone",
+      "Topics stop keeping tombstones for that cluster, and its fences are lifted.\n\n"
+      "Example:\n  moldau link forget q1Sh-9_ISia_zwGINzRvyQ --topic orders");
+  forget.command
+      ->add_option("cluster", forget.options->name, "Its id, from: moldau residency report --all")
+      ->required();
+  forget.takes_topics();
+}
+
+}  // namespace moldau::cmd

@@ -1,0 +1,49 @@
+// What the files of `moldau link` share.
+#pragma once
+
+#include <boost/json.hpp>
+#include <string>
+#include <vector>
+
+#include "client/link_admin.h"
+#include "cmd/moldau/common/client_options.h"
+
+namespace moldau::cmd {
+
+using DescribedLink = wire::DescribeLinksResponse::Link;
+
+struct LinkOptions {
+  ClientOptions client;
+  std::string name;
+  std::vector<std::string> topics;
+  bool flag = false;  // each command has one at most
+  double wait_seconds = 60;
+
+  // Of create.
+  std::string source;
+  std::string mode = "mirror";
+  std::string pattern;
+  std::string groups = ".*";
+  std::string region;
+  std::string own_settings;
+  std::string source_config;
+  SecurityFlags source_security;
+
+  [[nodiscard]] wire::ManageLinkRequest request(wire::LinkCommand command) const;
+};
+
+// link_show.cc
+rt::Task<client::ClientResult<DescribedLink>> describe_one_link(client::Cluster* cluster,
+                                                                std::string name, bool ask_source);
+[[nodiscard]] boost::json::object link_document(const DescribedLink& link);
+// With what is wrong with each below the table.
+void print_link_topics(const DescribedLink& link);
+rt::Task<int> list_links(client::Cluster* cluster, const LinkOptions* options);
+rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options);
+
+// link_promotion.cc
+rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
+                          rt::StopToken interrupted);
+rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options);
+
+}  // namespace moldau::cmd

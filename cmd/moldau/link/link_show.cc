@@ -1,0 +1,161 @@
+// moldau link list|describe.
+#include <chrono>
+#include <iostream>
+#include <utility>
+
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/link/link.h"
+
+namespace moldau::cmd {
+namespace {
+
+std::string count_or_unknown(std::int64_t count) {
+  return count < 0 ? "?" : human_count(static_cast<std::uint64_t>(count));
+}
+
+std::string link_lag_time(std::int64_t ms) {
+  if (ms <= 0) return ms < 0 ? "?" : "0 s";
+  return human_duration(std::chrono::milliseconds(ms));
+}
+
+boost::json::value number_or_null(std::int64_t number) {
+  return number < 0 ? boost::json::value(nullptr) : boost::json::value(number);
+}
+
+boost::json::value text_or_null(const std::string& text) {
+  return text.empty() ? boost::json::value(nullptr) : boost::json::value(text);
+}
+
+template <class Lagging>
+boost::json::object with_link_lag(boost::json::object document, const Lagging& lagging) {
+  document["lag_records"] = number_or_null(lagging.lag_records);
+  document["lag_seconds"] = nullptr;
+  if (lagging.lag_ms >= 0) document["lag_seconds"] = static_cast<double>(lagging.lag_ms) / 1000;
+  return document;
+}
+
+void print_link_partitions(const DescribedLink& link) {
+  Table table({"TOPIC", ">PARTITION", ">POSITION", ">SOURCE-END", ">LAG", ">BEHIND"});
+  for (const auto& topic : link.topics) {
+    for (const auto& one : topic.partitions) {
+      table.add({topic.name.value(), std::to_string(one.partition.value()),
+                 count_or_unknown(one.position.value()), count_or_unknown(one.source_end.value()),
+                 count_or_unknown(one.lag_records), link_lag_time(one.lag_ms)});
+    }
+  }
+  std::cout << "\n";
+  table.print();
+}
+
+}  // namespace
+
+rt::Task<client::ClientResult<DescribedLink>> describe_one_link(client::Cluster* cluster,
+                                                                std::string name, bool ask_source) {
+  auto told = CO_TRY(co_await client::describe_links(cluster, std::move(name), ask_source));
+  if (told.links.size() != 1) co_return client::fail(client::ClientErrorKind::kUsage, "name a link");
+  co_return std::move(told.links.front());
+}
+
+boost::json::object link_document(const DescribedLink& link) {
+  boost::json::array topics;
+  for (const auto& topic : link.topics) {
+    boost::json::array partitions;
+    for (const auto& one : topic.partitions) {
+      partitions.push_back(with_link_lag({{"partition", one.partition.value()},
+                                          {"position", number_or_null(one.position.value())},
+                                          {"source_end", number_or_null(one.source_end.value())}},
+                                         one));
+    }
+    boost::json::object entry = with_link_lag({{"name", topic.name.value()},
+                                               {"state", topic.state},
+                                               {"problem", text_or_null(topic.problem)},
+                                               {"side_topic", text_or_null(topic.side_topic)}},
+                                              topic);
+    entry["partitions"] = std::move(partitions);
+    topics.push_back(std::move(entry));
+  }
+  boost::json::object document =
+      with_link_lag({{"name", link.name},
+                     {"mode", link.mode},
+                     {"source", link.source},
+                     {"source_cluster_id", text_or_null(link.source_cluster_id)},
+                     {"pattern", link.pattern},
+                     {"region", text_or_null(link.region)},
+                     {"security", link.security},
+                     {"state", link.state},
+                     {"problem", text_or_null(link.problem)}},
+                    link);
+  document["topics"] = std::move(topics);
+  return document;
+}
+
+void print_link_topics(const DescribedLink& link) {
+  if (link.state == wire::link_word::kRetrying) {
+    std::cout << coloured("It tries again.", Colour::kYellow) << " " << printable(link.problem)
+              << "\n";
+  } else if (link.topics.empty() && link.state == wire::link_word::kRunning) {
+    std::cout << "No topic of the source matches yet; those that come are taken up.\n";
+  }
+  if (link.topics.empty()) return;
+  Table table({"TOPIC", "STATE", ">PARTITIONS", ">LAG", ">BEHIND"});
+  for (const auto& topic : link.topics) {
+    const bool pulled = !topic.partitions.empty();
+    table.add({topic.name.value(), topic.state,
+               pulled ? std::to_string(topic.partitions.size()) : "-",
+               pulled ? count_or_unknown(topic.lag_records) : "-",
+               pulled ? link_lag_time(topic.lag_ms) : "-"});
+  }
+  table.print();
+  for (const auto& topic : link.topics) {
+    const std::string name = escaped(topic.name.value());
+    if (!topic.problem.empty()) std::cout << name << ": " << printable(topic.problem) << "\n";
+    if (topic.side_topic.empty()) continue;
+    std::cout << name << ": what was written here and never reached the source is in the topic "
+              << escaped(topic.side_topic) << ".\n";
+  }
+}
+
+rt::Task<int> list_links(client::Cluster* cluster, const LinkOptions* options) {
+  const auto told = co_await client::describe_links(cluster);
+  if (!told) co_return failed(told.error());
+  if (options->client.json) {
+    boost::json::array documents;
+    for (const DescribedLink& link : told->links) documents.push_back(link_document(link));
+    print_json(documents);
+    co_return kExitDone;
+  }
+  Table table({"LINK", "MODE", "SOURCE", "STATE", ">TOPICS", ">LAG", ">BEHIND"});
+  for (const DescribedLink& link : told->links) {
+    table.add({link.name, link.mode, link.source, link.state, std::to_string(link.topics.size()),
+               count_or_unknown(link.lag_records), link_lag_time(link.lag_ms)});
+  }
+  table.print();
+  for (const DescribedLink& link : told->links) {
+    if (link.problem.empty()) continue;
+    std::cout << escaped(link.name) << ": " << printable(link.problem) << "\n";
+  }
+  co_return kExitDone;
+}
+
+rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options) {
+  const auto link = co_await describe_one_link(cluster, options->name, true);
+  if (!link) co_return failed(link.error());
+  if (options->client.json) {
+    print_json(link_document(*link));
+    co_return kExitDone;
+  }
+  std::cout << escaped(link->name) << "  " << escaped(link->state);
+  if (link->state != wire::link_word::kDeleted) {
+    std::cout << ", " << escaped(link->mode) << " of '" << printable(link->pattern) << "' from "
+              << printable(link->source) << " (" << printable(link->security) << ")";
+  }
+  if (!link->source_cluster_id.empty()) std::cout << ", cluster " << escaped(link->source_cluster_id);
+  if (!link->region.empty()) std::cout << ", into region " << escaped(link->region);
+  std::cout << "\n";
+  print_link_topics(*link);
+  if (options->flag) print_link_partitions(*link);
+  co_return kExitDone;
+}
+
+}  // namespace moldau::cmd

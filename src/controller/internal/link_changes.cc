@@ -1,0 +1,179 @@
+// What brokers store for links between clusters. Each change names what it expects to find, so two
+// brokers that both take themselves for the manager of the links cannot undo each other.
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/link_settings.h"
+#include "controller/internal/decisions.h"
+
+namespace moldau::controller {
+namespace {
+
+using LinkChange = wire::ChangeLinksRequest::Change;
+using LinkRecords = std::expected<std::vector<metadata::Record>, ApiError>;
+
+// Each costs every broker a connection to each broker of its source, for each core.
+constexpr std::size_t kLinksInClusterMax = 100;
+constexpr auto kLinkResource = static_cast<metadata::ResourceType>(config::kLinkResourceType);
+
+bool finds_expected(const LinkChange& change, const config::Values& stored) {
+  return std::ranges::all_of(change.expected, [&](const auto& expected) {
+    return config::text_at(stored, expected.name) == expected.value.value_or("");
+  });
+}
+
+std::unexpected<ApiError> changed_meanwhile() {
+  return refuse(wire::ErrorCode::kInvalidUpdateVersion, "It was changed meanwhile; try again.");
+}
+
+std::size_t count_links(const View& view) {
+  const auto& configs = view.image().configs();
+  std::size_t count = 0;
+  for (auto at = configs.lower_bound(metadata::ConfigResource{.type = kLinkResource, .name = {}});
+       at != configs.end() && (*at).key.type == kLinkResource; ++at) {
+    ++count;
+  }
+  return count;
+}
+
+LinkRecords change_link_itself(const View& view, const LinkChange& change) {
+  const config::Values& stored = view.image().configs(kLinkResource, change.name);
+  if (!finds_expected(change, stored)) return changed_meanwhile();
+  if (stored.empty() && count_links(view) >= kLinksInClusterMax) {
+    return refuse(wire::ErrorCode::kPolicyViolation,
+                  "The cluster has " + std::to_string(kLinksInClusterMax) +
+                      " links and may have no more; delete one.");
+  }
+  std::vector<metadata::Record> records;
+  for (const auto& setting : change.settings) {
+    wire::ConfigRecord record;
+    record.resource_type = config::kLinkResourceType;
+    record.resource_name = change.name;
+    record.name = setting.name;
+    record.value = setting.value;
+    records.push_back(view.record(std::move(record)));
+  }
+  return records;
+}
+
+template <class Response, class Result>
+LinkRecords records_or_refusal(Decision<Response>& decision, const Result& result) {
+  if (result.error_code == wire::ErrorCode::kNone) return std::move(decision.records);
+  return std::unexpected(ApiError{.code = result.error_code, .message = result.error_message});
+}
+
+LinkRecords create_linked_topic(const View& view, const Context& context,
+                                const LinkChange& change) {
+  wire::CreateTopicsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = base::TopicName(change.name);
+  topic.num_partitions = change.partitions;
+  topic.replication_factor = change.replication_factor;
+  for (const auto& setting : change.settings) {
+    if (!setting.value) continue;
+    topic.configs.emplace_back().name = setting.name;
+    topic.configs.back().value = setting.value;
+  }
+  auto decision = create_topics(view, context, request);
+  return records_or_refusal(decision, decision.response.topics.front());
+}
+
+LinkRecords grow_linked_topic(const View& view, const Context& context, const LinkChange& change) {
+  wire::CreatePartitionsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = base::TopicName(change.name);
+  topic.count = change.partitions;
+  topic.assignments.reset();
+  auto decision = create_partitions(view, context, request);
+  return records_or_refusal(decision, decision.response.results.front());
+}
+
+LinkRecords alter_linked_topic(const View& view, const Context& context, const LinkChange& change) {
+  wire::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = std::to_underlying(metadata::ResourceType::kTopic);
+  resource.resource_name = change.name;
+  for (const auto& setting : change.settings) {
+    auto& config = resource.configs.emplace_back();
+    config.name = setting.name;
+    config.config_operation = setting.value ? 0 : 1;  // SET or DELETE
+    config.value = setting.value;
+  }
+  auto decision = incremental_alter_configs(view, context, request);
+  return records_or_refusal(decision, decision.response.responses.front());
+}
+
+LinkRecords change_linked_topic(const View& view, const Context& context,
+                                const LinkChange& change) {
+  if (change.topic_id.is_zero()) return create_linked_topic(view, context, change);
+  const metadata::Topic* topic = view.image().topic(change.topic_id);
+  if (topic == nullptr || topic->name.view() != change.name ||
+      !finds_expected(change, view.image().configs(metadata::ResourceType::kTopic, change.name))) {
+    return changed_meanwhile();
+  }
+  if (change.partitions > 0) return grow_linked_topic(view, context, change);
+  LinkRecords records = alter_linked_topic(view, context, change);
+  if (!records || !change.new_leader_epochs) return records;
+  for (const auto& [index, partition] : topic->partitions) {
+    // A record that names a leader begins an epoch. A partition without one gets that by its
+    // election.
+    if (!partition.has_leader()) continue;
+    wire::PartitionChangeRecord record;
+    record.topic_id = topic->id;
+    record.partition_id = index;
+    record.leader = partition.leader;
+    records->push_back(view.record(std::move(record)));
+  }
+  return records;
+}
+
+}  // namespace
+
+ApiError check_link_keys(const Context& context, const config::Values& next,
+                         const config::Values& before) {
+  if (context.by_link) return {};
+  for (const config::Values* values : {&next, &before}) {
+    for (const auto& [key, value] : *values) {
+      if (!config::is_link_key(key) || config::text_at(next, key) == config::text_at(before, key)) {
+        continue;
+      }
+      return {.code = wire::ErrorCode::kInvalidConfig,
+              .message = key + " is kept by the links of the cluster; change it with moldau link."};
+    }
+  }
+  return {};
+}
+
+Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context& asked,
+                                                 const wire::ChangeLinksRequest& request) {
+  Context context = asked;
+  context.by_link = true;
+  Decision<wire::ChangeLinksResponse> decision;
+  // All are decided on the same state. So one name may come once, and what could pass a limit of
+  // the cluster only together with another change waits for the next request.
+  std::set<std::pair<bool, std::string_view>> named;
+  std::size_t partitions = 0;
+  for (const LinkChange& change : request.changes) {
+    LinkRecords records = changed_meanwhile();
+    const auto more = static_cast<std::size_t>(std::max(change.partitions, 0));
+    const bool fits = partitions == 0 || !check_partition_count(view, partitions + more).failed();
+    if (fits && decision.records.size() < kRecordsInDecisionMax &&
+        named.emplace(change.of_link, change.name).second) {
+      records = change.of_link ? change_link_itself(view, change)
+                               : change_linked_topic(view, context, change);
+    }
+    auto& result = decision.response.results.emplace_back();
+    if (!records) {
+      result.error_code = records.error().code;
+      result.error_message = records.error().message.value_or("");
+      continue;
+    }
+    partitions += more;
+    for (metadata::Record& record : *records) decision.records.push_back(std::move(record));
+  }
+  return decision;
+}
+
+}  // namespace moldau::controller

@@ -1,0 +1,79 @@
+// Keeps replicas, and the copies that links make, in the regions that moldau.residency names.
+#include <string>
+#include <vector>
+
+#include "base/planted.h"
+#include "config/link_settings.h"
+#include "controller/internal/decisions.h"
+
+namespace moldau::controller {
+namespace {
+
+std::string_view region_of_broker(const View& view, base::BrokerId id) {
+  const metadata::BrokerRegistration* broker = view.image().broker(id);
+  return broker == nullptr ? std::string_view() : config::region_of_rack(broker->rack);
+}
+
+ApiError against_residency(std::string message) {
+  return {.code = wire::ErrorCode::kPolicyViolation, .message = std::move(message)};
+}
+
+}  // namespace
+
+config::Residency residency_of(const View& view, const metadata::Topic& topic) {
+  return config::Residency::of_topic(
+      view.image().configs(metadata::ResourceType::kTopic, topic.name.view()));
+}
+
+ApiError check_residency(const View& view, std::string_view topic, const config::Residency& rule,
+                         const std::vector<base::BrokerId>& brokers) {
+  if (base::planted(base::PlantedBug::kReplicasAnywhere)) return {};
+  for (const base::BrokerId id : brokers) {
+    const std::string_view region = region_of_broker(view, id);
+    if (rule.allows(region)) continue;
+    return against_residency("Broker " + std::to_string(id.value()) + " is in " +
+                             config::region_text(region) + " (broker.rack), and the rule " +
+                             rule.rule_of(topic) + " allows no replica there.");
+  }
+  return {};
+}
+
+ApiError check_new_residency(const View& view, const metadata::Topic& topic,
+                             const config::Values& settings) {
+  const config::Residency rule = config::Residency::of_topic(settings);
+  if (!rule.restricts() || rule == residency_of(view, topic)) return {};
+  const std::string refused = "The rule " + rule.rule_of(topic.name.view()) + " cannot be set: ";
+  for (const auto& [index, partition] : topic.partitions) {
+    for (const base::BrokerId id : partition.replicas) {
+      const std::string_view region = region_of_broker(view, id);
+      if (rule.allows(region)) continue;
+      return against_residency(refused + "partition " + std::to_string(index.value()) +
+                               " has a replica on broker " + std::to_string(id.value()) + " in " +
+                               config::region_text(region) + " (broker.rack). Move it first.");
+    }
+  }
+  for (const config::LinkReader& reader : config::link_readers_of(settings)) {
+    if (rule.allows(reader.region)) continue;
+    return against_residency(refused + "the link " + reader.link + " of cluster " +
+                             reader.cluster_id + " has a copy in " +
+                             config::region_text(reader.region) +
+                             ". Delete the link and the copy there, and then run here: moldau link "
+                             "forget " +
+                             reader.cluster_id + " --topic " + topic.name.value());
+  }
+  return {};
+}
+
+bool may_return_in(const View& view, base::BrokerId broker, std::string_view region) {
+  const metadata::BrokerRegistration* before = view.image().broker(broker);
+  if (before != nullptr && config::region_of_rack(before->rack) == region) return true;
+  for (const auto& [id, topic] : view.image().topics()) {
+    if (residency_of(view, *topic).allows(region)) continue;
+    for (const auto& [index, partition] : topic->partitions) {
+      if (partition.replicas.contains(broker)) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace moldau::controller

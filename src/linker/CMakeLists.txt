@@ -1,0 +1,4 @@
+add_module(linker
+  DEPS base config rt wire record security logstate metadata replica storage client peers server
+       replication membership apis links)
+plant_for_sim(linker puller_merge.cc puller_mirror.cc)

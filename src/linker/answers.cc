@@ -1,0 +1,133 @@
+// The answers to DescribeLinks and to the visit of another cluster's link.
+#include <chrono>
+#include <utility>
+
+#include "linker/commands.h"
+#include "rt/call_all.h"
+
+namespace moldau::linker {
+namespace {
+
+// Of a source that takes longer, the ends are told that the link has last heard.
+constexpr base::Duration kAskTimeMax = std::chrono::seconds(3);
+
+rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link) {
+  std::vector<base::TopicName> names;
+  const broker::ImagePtr image = home->broker().image();
+  for (const links::LocalTopic& topic : links::topics_of_link(*image, link.name)) {
+    names.push_back(topic.topic().name);
+  }
+  if (names.empty()) co_return links::EndsByTopic();
+  auto options = co_await source_options(&home->loop(), link, home->caller(link));
+  if (!options) co_return links::EndsByTopic();
+  options->patience = base::Duration(0);
+  BriefSource source(home->loop(), std::move(*options), kAskTimeMax);
+  static_cast<void>(co_await source.get()->refresh(names, source.get()->default_deadline()));
+  links::EndsByTopic ends = co_await offsets_at(source.get(), std::move(names),
+                                                link.merges() ? Edge::kStableEnd : Edge::kEnd);
+  co_await source.close();
+  co_return ends;
+}
+
+void refuse_visit(wire::VisitSourceResponse::Topic& answer, wire::ErrorCode error,
+                  std::string message) {
+  answer.error_code = error;
+  answer.error_message = std::move(message);
+}
+
+rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
+                       wire::VisitSourceResponse* response) {
+  const broker::ImagePtr image = home->broker().image();
+  std::vector<links::Change> changes;
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < visit->topics.size(); ++i) {
+    const wire::VisitSourceRequest::Topic& asked = visit->topics[i];
+    const metadata::Topic* found = image->topic(asked.name.view());
+    if (found == nullptr || found->id != asked.topic_id) continue;
+    const links::LocalTopic topic(*image, *found);
+    auto planned = links::plan_visit(topic, home->is_compacted(topic),
+                                     {visit->reader, visit->may_alter[i]}, asked);
+    if (!planned) {
+      refuse_visit(response->topics[i], wire::ErrorCode::kPolicyViolation, planned.error());
+    } else if (std::optional<links::Change>& change = *planned) {
+      // The link's region was held against this rule, which nobody may tighten meanwhile.
+      change->expected.emplace_back().name = config::kResidencyKey;
+      change->expected.back().value = std::string(topic.get(config::kResidencyKey));
+      changes.push_back(std::move(*change));
+      places.push_back(i);
+    }
+  }
+  const std::vector<Home::Result> results = co_await home->store(std::move(changes));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (results[i].error_code == wire::ErrorCode::kNone) continue;
+    refuse_visit(response->topics[places[i]],
+                 may_pass(results[i]) ? wire::ErrorCode::kRequestTimedOut : results[i].error_code,
+                 may_pass(results[i]) ? "" : results[i].error_message);
+  }
+}
+
+}  // namespace
+
+rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
+                                                     wire::DescribeLinksRequest request) {
+  wire::DescribeLinksResponse response;
+  broker::ImagePtr image = home->broker().image();
+  std::vector<links::LinkSpec> specs = links::links_in(*image);
+  if (!request.name.empty()) {
+    std::erase_if(specs, [&](const links::LinkSpec& link) { return link.name != request.name; });
+    if (specs.empty() && links::topics_of_link(*image, request.name).empty()) {
+      response.error_code = wire::ErrorCode::kResourceNotFound;
+      response.error_message =
+          "There is no link " + request.name + "; moldau link list shows the links.";
+      co_return response;
+    }
+    if (specs.empty()) specs.push_back({.name = request.name});
+  }
+  if (specs.empty()) co_return response;
+  // The sources first: a lag of 0 then means that all is here which they had at the request.
+  std::vector<links::EndsByTopic> ends(specs.size());
+  if (request.ask_source) {
+    rt::CallAll<links::EndsByTopic> calls(home->loop());
+    for (const links::LinkSpec& link : specs) calls.add(home->loop(), fresh_ends(home, link));
+    ends = co_await calls;
+  }
+  image = home->broker().image();
+  wire::ReportLinksRequest asked;
+  asked.with_notes = true;
+  const links::Reports reports = co_await home->gather(std::move(asked));
+  for (std::size_t i = 0; i < specs.size(); ++i) {
+    response.links.push_back(links::describe_link(*image, specs[i], reports, ends[i]));
+  }
+  co_return response;
+}
+
+rt::Task<wire::VisitSourceResponse> receive_visit(Home* home, broker::AdmittedVisit visit) {
+  wire::VisitSourceResponse response;
+  for (const auto& asked : visit.topics) response.topics.emplace_back().name = asked.name;
+  co_await store_visit(home, &visit, &response);
+  // The settings are read before the ends: a merging peer relies on that order.
+  const broker::ImagePtr image = home->broker().image();
+  wire::ReportLinksRequest wanted;
+  for (const auto& asked : visit.topics) {
+    const auto topic = links::LocalTopic::find(*image, asked.name.view());
+    if (topic && asked.copies &&
+        links::tells_ends(*topic, home->is_compacted(*topic), visit.reader.merges)) {
+      wanted.topics.push_back(topic->id());
+    }
+  }
+  links::Reports reports;
+  if (!wanted.topics.empty()) reports = co_await home->gather(std::move(wanted));
+  for (std::size_t i = 0; i < visit.topics.size(); ++i) {
+    wire::VisitSourceResponse::Topic& answer = response.topics[i];
+    if (answer.error_code != wire::ErrorCode::kNone) continue;
+    const auto topic = links::LocalTopic::find(*image, answer.name.view());
+    if (topic && topic->id() == visit.topics[i].topic_id) {
+      links::answer_visit(*topic, reports, answer);
+    } else {
+      refuse_visit(answer, wire::ErrorCode::kUnknownTopicOrPartition, "");
+    }
+  }
+  co_return response;
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,231 @@
+// The rounds of a link's manager: what it plans, carries out and notes.
+#include "linker/link_manager.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "wire/link_commands.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kRoundPeriod = std::chrono::seconds(1);
+constexpr base::Duration kBusyRoundPeriod = std::chrono::milliseconds(50);
+constexpr base::Duration kRoundPeriodMax = std::chrono::seconds(30);
+// A source lists all its partitions for each round, so a large one is asked less often.
+constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
+// Offsets that do not change at the source expire here all the same, and are then copied again.
+constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
+constexpr std::uint32_t kManagerLinesMax = 50;
+
+links::Pattern pattern_in(const links::LinkSpec& link, std::string_view key) {
+  return links::Pattern::of(link.get(key)).value_or(links::Pattern());
+}
+
+bool is_derived(const config::Values& settings) {
+  return settings.contains(config::kLinkConflictsOfKey) || settings.contains(config::kLinkTailOfKey);
+}
+
+}  // namespace
+
+LinkManager::LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link)
+    : home_(&home),
+      memories_(&memories),
+      loop_(&home.loop()),
+      link_(std::move(link)),
+      caller_(home.caller(link_)),
+      topics_(pattern_in(link_, wire::link_setting::kTopics)),
+      groups_(pattern_in(link_, wire::link_setting::kGroups)),
+      log_(*loop_, "link", kManagerLinesMax),
+      scope_(*loop_) {
+  scope_.spawn(run());
+}
+
+bool LinkManager::serves(const links::LinkSpec& link) const {
+  return link.name == link_.name &&
+         link.get(links::kLinkIdSetting) == link_.get(links::kLinkIdSetting) &&
+         home_->caller(link).region == caller_.region;
+}
+
+void LinkManager::hurry() {
+  hurried_ = true;
+  if (pause_ != nullptr) pause_->set();
+}
+
+std::optional<links::LinkNote> LinkManager::note() const {
+  std::optional<links::LinkNote> told = note_;
+  if (!told) return told;
+  for (links::TopicNote& topic : told->topics) {
+    const auto heard = ends_.find(topic.name);
+    if (heard == ends_.end()) continue;
+    topic.source_ends = heard->second.ends;
+    topic.source_ends_age_ms =
+        std::chrono::duration_cast<base::Milliseconds64>(loop_->now() - heard->second.at).count();
+  }
+  return told;
+}
+
+rt::Task<> LinkManager::stop() {
+  scope_.stop();
+  if (source_ != nullptr) co_await source_->close();
+  co_await scope_.join();
+}
+
+rt::Task<> LinkManager::run() {
+  while (!scope_.stop_requested()) {
+    hurried_ = false;
+    Round round{.image = home_->broker().image()};
+    std::optional<links::LinkSpec> now = links::find_link(*round.image, link_.name);
+    if (now && serves(*now)) {
+      link_ = std::move(*now);
+      std::string problem = co_await take_round(&round);
+      if (!scope_.stop_requested()) keep_notes(round, std::move(problem));
+    }
+    if (hurried_) continue;
+    const auto of_size = kPeriodPerPartition * static_cast<std::int64_t>(round.source_partitions);
+    const base::Duration period = round.changed || round.draining ? kBusyRoundPeriod : kRoundPeriod;
+    rt::TimedEvent pause(*loop_,
+                         loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax));
+    pause_ = &pause;
+    co_await pause.wait(scope_.token());
+    pause_ = nullptr;
+  }
+}
+
+rt::Task<std::string> LinkManager::take_round(Round* round) {
+  if (source_ == nullptr) {
+    auto options = co_await source_options(loop_, link_, caller_);
+    if (!options) co_return options.error();
+    if (scope_.stop_requested()) co_return "";
+    source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
+  }
+  std::string problem = co_await find_topics(round);
+  if (problem.empty() && !link_.paused()) problem = co_await learn_settings(round);
+  if (problem.empty() && !link_.paused()) {
+    if (link_.merges()) refuse_unfit_merges(*round);
+    problem = co_await visit(round);
+  }
+  if (problem.empty()) co_await learn_ends(round);
+  if (!problem.empty() || link_.paused() || scope_.stop_requested()) {
+    round->plans.clear();
+    round->draining = false;
+    co_return problem;
+  }
+  round->reports = co_await home_->gather({});
+  plan(*round);
+  problem = co_await copy_groups(round);
+  // The topics of a switchover go together: one that cannot leaves all as they were.
+  const bool all_drained =
+      problem.empty() && std::ranges::all_of(round->plans, [&](const auto& one) {
+        const auto local = links::LocalTopic::find(*round->image, one.first.view());
+        return one.second.drained || !local || local->link() != link_.name ||
+               local->state() != config::LinkState::kDraining;
+      });
+  for (auto& [name, planned] : round->plans) {
+    if (planned.drained && !all_drained) planned.changes.clear();
+  }
+  co_await carry_out(round);
+  co_return problem;
+}
+
+void LinkManager::plan(Round& round) {
+  const links::Situation situation = home_->situation(*round.image, round.reports);
+  for (const links::SourceTopic& topic : round.topics) {
+    const auto local = links::LocalTopic::find(*round.image, topic.name.view());
+    if (link_.merges() && (is_derived(topic.linked) || (local && is_derived(local->settings())))) {
+      round.plans.erase(topic.name);
+    } else if (round.plans.contains(topic.name)) {
+      continue;
+    } else if (!link_.merges()) {
+      round.plans[topic.name] = links::plan_mirror(situation, link_, topic);
+    } else if (local) {
+      round.plans[topic.name] = links::plan_merge(situation, link_, topic, source_->cluster_id(),
+                                                  (*memories_)[local->id()]);
+    }
+  }
+}
+
+rt::Task<std::string> LinkManager::copy_groups(Round* round) {
+  if (link_.merges() || link_.get(wire::link_setting::kGroups).empty()) co_return "";
+  links::EndsByTopic ends;
+  bool last = false;
+  for (const links::SourceTopic& source : round->topics) {
+    const auto local = links::LocalTopic::find(*round->image, source.name.view());
+    if (!local || !config::is_copying(local->state()) || local->link() != link_.name ||
+        local->get(config::kLinkSourceKey) != source.id.to_string()) {
+      continue;
+    }
+    last = last || round->plans[source.name].drained;
+    for (std::size_t i = 0; i < local->partitions(); ++i) {
+      const links::PartitionReport* report = round->reports.of(*local, i);
+      ends[source.name].push_back(report == nullptr ? base::kNoOffset : report->high_watermark);
+    }
+  }
+  if (ends.empty()) co_return "";
+  client::Cluster* own = home_->own_cluster().get();
+  if (own == nullptr) co_return "Offsets cannot be committed here: this broker is fenced.";
+  if (last || loop_->now() - groups_forgotten_ > kGroupsRecheck) {
+    copier_.forget();
+    groups_forgotten_ = loop_->now();
+  }
+  co_return co_await copier_.copy(source_.get(), own, groups_, std::move(ends));
+}
+
+rt::Task<> LinkManager::carry_out(Round* round) {
+  if (scope_.stop_requested()) co_return;
+  std::vector<links::Change> changes;
+  std::vector<links::Plan*> owners;
+  for (auto& [name, planned] : round->plans) {
+    for (links::Change& change : planned.changes) {
+      changes.push_back(std::move(change));
+      owners.push_back(&planned);
+    }
+  }
+  const std::vector<Home::Result> results = co_await home_->store(std::move(changes));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    links::Plan& planned = *owners[i];
+    if (results[i].error_code == wire::ErrorCode::kNone) {
+      round->changed = round->changed || planned.state != wire::link_word::kMerging;
+    } else if (!may_pass(results[i])) {
+      if (planned.state == wire::link_word::kStarting) planned.state = wire::link_word::kRefused;
+      planned.problem = "This cluster refuses it: " + results[i].error_message;
+    }
+  }
+}
+
+void LinkManager::keep_notes(const Round& round, std::string problem) {
+  links::LinkNote before = std::move(note_).value_or(links::LinkNote());
+  links::LinkNote note;
+  note.link = link_.name;
+  note.link_id = link_.get(links::kLinkIdSetting);
+  note.source_cluster_id = source_ == nullptr ? "" : source_->cluster_id();
+  note.problem = std::move(problem);
+  if (!note.problem.empty() && before.problem.empty()) {
+    log_.write(base::LogLevel::kWarn, "link {link} tries again: {error}", {link_.name, note.problem});
+  }
+  std::map<base::TopicName, std::string> states;
+  for (const links::TopicNote& topic : before.topics) states[topic.name] = topic.state;
+  for (const auto& [name, planned] : round.plans) {
+    links::TopicNote& topic = note.topics.emplace_back();
+    topic.name = name;
+    topic.state = planned.state;
+    topic.problem = planned.problem;
+    if (states[name] == planned.state || planned.state == wire::link_word::kStarting) continue;
+    log_.write(planned.problem.empty() ? base::LogLevel::kInfo : base::LogLevel::kWarn,
+               "link {link}: topic {topic} is {state}. {error}",
+               {link_.name, name, planned.state, planned.problem});
+  }
+  // A round that has not come as far as the topics leaves what was known of them.
+  if (round.plans.empty() && (!note.problem.empty() || link_.paused())) {
+    note.topics = std::move(before.topics);
+    for (const auto& [name, heard] : ends_) {
+      if (!states.contains(name)) note.topics.emplace_back().name = name;
+    }
+  } else {
+    std::erase_if(ends_, [&](const auto& heard) { return !round.plans.contains(heard.first); });
+  }
+  note_ = std::move(note);
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,92 @@
+// LinkManager compares the topics of one link with their source, round after round, and has the
+// controller make the changes that links/plan.h decides on. It runs on one broker of the cluster,
+// and knows nothing that another could not find out again. Loop 0; stop() is awaited before its end.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "linker/group_copier.h"
+#include "linker/home.h"
+#include "rt/timed_event.h"
+#include "server/paced_log.h"
+
+namespace moldau::linker {
+
+// The links into a merged topic share what they have heard.
+using MergeMemories = std::map<base::TopicId, links::MergeMemory>;
+
+class LinkManager {
+ public:
+  LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link);
+
+  // Whether it is for this link, as it is named at the source.
+  [[nodiscard]] bool serves(const links::LinkSpec& link) const;
+  // A command has changed the link or one of its topics: the next round begins now.
+  void hurry();
+  // Nothing before the first round has ended.
+  [[nodiscard]] std::optional<links::LinkNote> note() const;
+  rt::Task<> stop();
+
+ private:
+  struct Round;
+  struct KnownSettings {
+    base::TopicId id;
+    base::Instant learned;
+    config::Values values;
+  };
+  struct HeardEnds {
+    links::Offsets ends;
+    base::Instant at;
+  };
+
+  // link_manager.cc
+  rt::Task<> run();
+  // Each yields the problem of the link as a whole, if there is one.
+  rt::Task<std::string> take_round(Round* round);
+  void plan(Round& round);
+  rt::Task<std::string> copy_groups(Round* round);
+  rt::Task<> carry_out(Round* round);
+  void keep_notes(const Round& round, std::string problem);
+
+  // link_manager_source.cc
+  rt::Task<std::string> find_topics(Round* round);
+  rt::Task<std::string> learn_settings(Round* round);
+  void refuse_unfit_merges(Round& round) const;
+  rt::Task<std::string> visit(Round* round);
+  rt::Task<> learn_ends(Round* round);
+
+  Home* home_;
+  MergeMemories* memories_;
+  rt::Loop* loop_;
+  links::LinkSpec link_;
+  config::LinkCaller caller_;
+  links::Pattern topics_;
+  links::Pattern groups_;
+  broker::PacedLog log_;
+  std::map<base::TopicName, KnownSettings> settings_;
+  std::map<base::TopicName, HeardEnds> ends_;
+  GroupCopier copier_;
+  base::Instant groups_forgotten_;
+  std::optional<links::LinkNote> note_;
+  bool hurried_ = false;
+  rt::TimedEvent* pause_ = nullptr;
+  std::unique_ptr<client::Cluster> source_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+// What one round has found. All of it is judged by one image.
+struct LinkManager::Round {
+  broker::ImagePtr image;
+  std::size_t source_partitions = 0;  // of all its topics
+  std::vector<links::SourceTopic> topics;
+  // For each topic of the source; one that has a plan before it is planned goes no further.
+  std::map<base::TopicName, links::Plan> plans;
+  links::Reports reports;
+  bool draining = false;
+  bool changed = false;
+};
+
+}  // namespace moldau::linker

@@ -1,0 +1,197 @@
+// The half of LinkManager that asks the source: its topics, their settings, and their ends.
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "linker/link_manager.h"
+#include "wire/describe_configs_request.h"
+#include "wire/describe_configs_response.h"
+#include "wire/link_commands.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kSettingsAgeMax = std::chrono::seconds(3);
+constexpr std::size_t kTopicsInRequestMax = 500;
+constexpr std::int8_t kDefaultConfigSource = 5;
+
+links::Plan refused_plan(std::string problem) {
+  return {.state = wire::link_word::kRefused, .problem = std::move(problem)};
+}
+
+// The round says nothing about the topic; the next one will.
+links::Plan postponed_plan(std::string problem) {
+  return {.state = wire::link_word::kStarting, .problem = std::move(problem)};
+}
+
+config::Values mirrored_settings(const wire::DescribeConfigsResponse::DescribeConfigsResult& told) {
+  config::Values values;
+  for (const auto& entry : told.configs) {
+    const bool is_default = entry.config_source == kDefaultConfigSource;
+    if (entry.value && links::is_mirrored_setting(entry.name, *entry.value, is_default)) {
+      values.emplace(entry.name, *entry.value);
+    }
+  }
+  return values;
+}
+
+void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
+                const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
+                bool merges) {
+  for (auto& setting : told.settings) topic.linked[setting.name] = std::move(setting.value);
+  const links::Fence ours{own_cluster_id, asked.copy_id, asked.fence};
+  if (merges || links::Fence::of(topic.linked) == ours) topic.ends = std::move(told.ends);
+}
+
+}  // namespace
+
+rt::Task<std::string> LinkManager::find_topics(Round* round) {
+  const auto told =
+      co_await source_->refresh(std::vector<base::TopicName>(), source_->default_deadline());
+  if (!told) co_return "The source does not respond: " + told.error().message;
+  std::set<base::TopicName> missing;
+  for (const links::LocalTopic& topic : links::topics_of_link(*round->image, link_.name)) {
+    round->draining = round->draining || topic.state() == config::LinkState::kDraining;
+    if (config::is_copying(topic.state()) || topic.merged()) missing.insert(topic.topic().name);
+  }
+  for (const auto& topic : told->topics) {
+    round->source_partitions += topic.partitions.size();
+    if (!topic.name) continue;
+    const base::TopicName& name = *topic.name;
+    const bool is_ours = missing.erase(name) > 0;
+    const bool internal = topic.is_internal || name.view().starts_with("__");
+    if (!is_ours && (internal || !topics_.matches(name.view()))) continue;
+    if (topic.error_code != wire::ErrorCode::kNone || topic.partitions.empty()) {
+      round->plans[name] = postponed_plan("The source responds with " +
+                                          wire::to_string(topic.error_code) + ".");
+      continue;
+    }
+    round->topics.push_back({.name = name,
+                             .id = topic.topic_id,
+                             .partitions = topic.partitions.size(),
+                             .replicas = topic.partitions.front().replica_nodes.size()});
+  }
+  for (const base::TopicName& name : missing) {
+    round->plans[name] = {.state = wire::link_word::kStopped,
+                          .problem =
+                              "The source has no topic of that name any more, or the link's "
+                              "principal may not see it. The copy here stays as it is."};
+  }
+  co_return "";
+}
+
+rt::Task<std::string> LinkManager::learn_settings(Round* round) {
+  std::map<base::TopicName, KnownSettings> before = std::exchange(settings_, {});
+  std::vector<wire::DescribeConfigsRequest> requests;
+  std::map<std::string, base::TopicId> ids;
+  for (const links::SourceTopic& topic : round->topics) {
+    const auto known = before.find(topic.name);
+    if (known != before.end() && known->second.id == topic.id && !round->draining &&
+        loop_->now() - known->second.learned < kSettingsAgeMax) {
+      settings_.insert(before.extract(known));
+      continue;
+    }
+    if (ids.size() % kTopicsInRequestMax == 0) requests.emplace_back();
+    ids[topic.name.value()] = topic.id;
+    auto& resource = requests.back().resources.emplace_back();
+    resource.resource_type = std::to_underlying(metadata::ResourceType::kTopic);
+    resource.resource_name = topic.name.value();
+    resource.configuration_keys.reset();
+  }
+  for (wire::DescribeConfigsRequest& request : requests) {
+    const auto told = co_await source_->call_any<wire::DescribeConfigsResponse>(
+        std::move(request), source_->default_deadline());
+    if (!told) co_return "The source does not respond: " + told.error().message;
+    for (const auto& result : told->results) {
+      const base::TopicName name(result.resource_name);
+      if (!ids.contains(result.resource_name)) continue;
+      if (result.error_code == wire::ErrorCode::kNone) {
+        settings_[name] = {ids[result.resource_name], loop_->now(), mirrored_settings(result)};
+      } else if (result.error_code == wire::ErrorCode::kTopicAuthorizationFailed) {
+        round->plans[name] =
+            refused_plan("The link's principal lacks DescribeConfigs on the topic at the source.");
+      }
+    }
+  }
+  for (links::SourceTopic& topic : round->topics) {
+    const auto known = settings_.find(topic.name);
+    if (known != settings_.end()) topic.settings = known->second.values;
+    if (known == settings_.end()) round->plans.try_emplace(topic.name, postponed_plan(""));
+  }
+  co_return "";
+}
+
+void LinkManager::refuse_unfit_merges(Round& round) const {
+  for (const links::SourceTopic& topic : round.topics) {
+    const auto local = links::LocalTopic::find(*round.image, topic.name.view());
+    std::string why = links::merge_refusal(local, local && home_->is_compacted(*local), topic);
+    if (why.empty() && source_->cluster_id() == home_->broker().cluster_id()) {
+      why = "The source has the id of this cluster. Regions need ids of their own to be merged.";
+    }
+    for (const links::Peer& peer : local ? links::peers_of(local->settings())
+                                         : std::vector<links::Peer>()) {
+      if (peer.link != link_.name && peer.topic_id == topic.id && !local->peer(link_.name) &&
+          links::find_link(*round.image, peer.link)) {
+        why = "The link " + peer.link + " merges it with that source already.";
+      }
+    }
+    if (!why.empty()) round.plans.try_emplace(topic.name, refused_plan(std::move(why)));
+  }
+}
+
+rt::Task<std::string> LinkManager::visit(Round* round) {
+  wire::VisitSourceRequest request;
+  request.cluster_id = home_->broker().cluster_id();
+  request.merges = link_.merges();
+  std::map<base::TopicName, std::size_t> places;
+  for (const links::SourceTopic& topic : round->topics) {
+    places[topic.name] = request.topics.size();
+    auto& asked = request.topics.emplace_back(links::visit_for(*round->image, link_, topic));
+    asked.copies = (asked.copies || link_.merges()) && !round->plans.contains(topic.name);
+  }
+  auto told =
+      co_await source_->call_any<wire::VisitSourceResponse>(request, source_->default_deadline());
+  if (!told && told.error().kind == client::ClientErrorKind::kUnsupported) {
+    co_return link_.merges() ? "The source is not Moldau, and only Moldau can be merged with. "
+                               "Delete the link, and create one with --mode mirror."
+                             : "";
+  }
+  if (!told) co_return "The source does not respond: " + told.error().message;
+  for (wire::VisitSourceResponse::Topic& answer : told->topics) {
+    const auto place = places.extract(answer.name);
+    if (place.empty()) continue;
+    links::SourceTopic& topic = round->topics[place.mapped()];
+    topic.is_moldau = true;
+    if (answer.error_code == wire::ErrorCode::kNone) {
+      take_visit(topic, answer, request.topics[place.mapped()], request.cluster_id, request.merges);
+    } else if (wire::is_retriable(answer.error_code)) {
+      round->plans.try_emplace(topic.name, postponed_plan(std::move(answer.error_message)));
+    } else {
+      round->plans[topic.name] = refused_plan(std::move(answer.error_message));
+    }
+  }
+  for (const auto& [name, place] : places) round->plans.try_emplace(name, postponed_plan(""));
+  co_return "";
+}
+
+// For the lag of partitions that do not fetch, and for the switchover from Apache Kafka.
+rt::Task<> LinkManager::learn_ends(Round* round) {
+  std::vector<base::TopicName> names;
+  for (const links::LocalTopic& topic : links::topics_of_link(*round->image, link_.name)) {
+    if (config::is_copying(topic.state()) || topic.merged()) names.push_back(topic.topic().name);
+  }
+  links::EndsByTopic ends = co_await offsets_at(source_.get(), std::move(names),
+                                                link_.merges() ? Edge::kStableEnd : Edge::kEnd);
+  std::erase_if(ends, [](const auto& topic) {
+    return std::ranges::count(topic.second, base::kNoOffset) > 0;
+  });
+  for (links::SourceTopic& topic : round->topics) {
+    const auto heard = ends.find(topic.name);
+    if (heard == ends.end()) continue;
+    ends_[topic.name] = {.ends = heard->second, .at = loop_->now()};
+    if (!topic.is_moldau) topic.ends = heard->second;
+  }
+}
+
+}  // namespace moldau::linker

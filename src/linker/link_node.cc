@@ -1,0 +1,242 @@
+// Starts and ends a broker's tasks for links, and answers for them.
+#include "linker/link_node.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "linker/commands.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
+#include "config/tls_settings.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kTransitionLook = std::chrono::milliseconds(50);
+// After a step that failed.
+constexpr base::Duration kTransitionRetry = std::chrono::seconds(1);
+
+std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image) {
+  std::vector<links::LocalTopic> topics = links::linked_topics(image);
+  std::erase_if(topics, [](const links::LocalTopic& topic) {
+    return !links::is_in_transition(topic.state());
+  });
+  return topics;
+}
+
+bool has_work_for_links(const metadata::Image& image) {
+  return !links::links_in(image).empty() || !topics_in_transition(image).empty();
+}
+
+std::string commands_in(const metadata::Image& image, const links::LinkSpec& link) {
+  std::string text(link.get(links::kPausedSetting));
+  for (const links::LocalTopic& topic : links::topics_of_link(image, link.name)) {
+    text += " " + std::to_string(topic.step());
+  }
+  return text;
+}
+
+bool takes_anonymous(const config::Layers& layers, const config::Listener& listener) {
+  if (listener.protocol != config::SecurityProtocol::kSsl) {
+    return listener.protocol == config::SecurityProtocol::kPlaintext;
+  }
+  const auto wanted = config::listener_value(layers, listener, "ssl.client.auth");
+  return !wanted || wanted->value != "required";
+}
+
+// Those that are about to be mirrors again, with the offsets at which their own history ends.
+links::EndsByTopic rewound_by(const metadata::Image& image, const std::vector<links::Change>& changes) {
+  links::EndsByTopic ends;
+  for (const links::Change& change : changes) {
+    if (!change.new_leader_epochs) continue;
+    const links::LocalTopic topic(image, *image.topic(change.topic_id));
+    links::Offsets& boundary = ends[topic.topic().name];
+    boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
+    boundary.resize(topic.partitions());
+  }
+  return ends;
+}
+
+}  // namespace
+
+LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker), scope_(broker.loop0()) {}
+
+void LinkNode::image_applied() {
+  const broker::ImagePtr image = home_.broker().image();
+  const bool same_settings = seen_ && seen_->same_as(image->configs());
+  seen_ = image->configs();
+  if (scope_.stop_requested() || (same_settings && !following_)) return;
+  changed_ = true;
+  if (pause_ != nullptr) pause_->set();
+  if (following_ || !has_work_for_links(*image)) return;
+  following_ = true;
+  scope_.spawn(follow());
+}
+
+void LinkNode::make_loops() {
+  broker::BrokerServices& broker = home_.broker();
+  for (std::size_t i = loops_.size(); i < broker.shard_count(); ++i) {
+    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id()));
+  }
+}
+
+rt::Task<> LinkNode::follow() {
+  make_loops();
+  rt::Loop& loop = home_.loop();
+  while (!scope_.stop_requested()) {
+    changed_ = false;
+    const broker::ImagePtr image = home_.broker().image();
+    for (const std::unique_ptr<LoopLinks>& one : loops_) {
+      co_await rt::call(loop, one->loop(), one->follow(image));
+    }
+    if (scope_.stop_requested()) break;
+    keep_managers(*image);
+    const bool moving = !topics_in_transition(*image).empty();
+    if (moving && links::manager_in(*image) == home_.broker().node_id() &&
+        !std::exchange(in_transitions_, true)) {
+      scope_.spawn(run_transitions());
+    }
+    if (changed_) continue;
+    if (!has_work_for_links(*image)) break;
+    rt::TimedEvent pause(loop, moving ? loop.now() + kTransitionLook : base::kNever);
+    pause_ = &pause;
+    co_await pause.wait(scope_.token());
+    pause_ = nullptr;
+  }
+  following_ = false;
+}
+
+void LinkNode::keep_managers(const metadata::Image& image) {
+  std::vector<links::LinkSpec> specs;
+  if (links::manager_in(image) == home_.broker().node_id()) specs = links::links_in(image);
+  for (auto at = managers_.begin(); at != managers_.end();) {
+    const auto serves = [&](const links::LinkSpec& link) { return at->second->serves(link); };
+    if (std::ranges::any_of(specs, serves)) {
+      ++at;
+      continue;
+    }
+    scope_.spawn(retire(retiring_.emplace_back(std::move(at->second)).get()));
+    commanded_.erase(at->first);
+    at = managers_.erase(at);
+  }
+  for (const links::LinkSpec& link : specs) {
+    std::unique_ptr<LinkManager>& manager = managers_[link.name];
+    if (manager == nullptr) manager = std::make_unique<LinkManager>(home_, memories_, link);
+    const std::string commanded = commands_in(image, link);
+    if (std::exchange(commanded_[link.name], commanded) != commanded) manager->hurry();
+  }
+  std::erase_if(memories_, [&](const auto& memory) { return image.topic(memory.first) == nullptr; });
+}
+
+rt::Task<> LinkNode::retire(LinkManager* manager) {
+  co_await manager->stop();
+  std::erase_if(retiring_, [manager](const auto& one) { return one.get() == manager; });
+}
+
+rt::Task<> LinkNode::run_transitions() {
+  while (co_await take_transitions()) {
+    const base::Duration pause = transition_problems_.empty() ? kTransitionLook : kTransitionRetry;
+    if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;
+  }
+  transition_problems_.clear();
+  in_transitions_ = false;
+}
+
+rt::Task<bool> LinkNode::take_transitions() {
+  const broker::ImagePtr image = home_.broker().image();
+  const std::vector<links::LocalTopic> topics = topics_in_transition(*image);
+  if (topics.empty() || links::manager_in(*image) != home_.broker().node_id()) co_return false;
+  const links::Reports reports = co_await home_.gather({});
+  std::vector<links::Change> changes;
+  std::vector<base::TopicName> owners;
+  for (const links::LocalTopic& topic : topics) {
+    for (links::Change& change : links::plan_transition(home_.situation(*image, reports), topic,
+                                                        home_.is_compacted(topic))) {
+      changes.push_back(std::move(change));
+      owners.push_back(topic.topic().name);
+    }
+  }
+  std::map<base::TopicName, std::string> problems;
+  if (links::EndsByTopic rewound = rewound_by(*image, changes); !rewound.empty()) {
+    client::Cluster* own = home_.own_cluster().get();
+    if (own == nullptr) co_return true;
+    const std::string problem = co_await cap_group_offsets(own, rewound);
+    for (std::size_t i = changes.size(); !problem.empty() && i-- > 0;) {
+      if (!changes[i].new_leader_epochs) continue;
+      problems[owners[i]] = "Its groups' offsets cannot be moved back: " + problem;
+      changes.erase(changes.begin() + static_cast<std::ptrdiff_t>(i));
+      owners.erase(owners.begin() + static_cast<std::ptrdiff_t>(i));
+    }
+  }
+  const std::vector<Home::Result> results = co_await home_.store(std::move(changes));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (results[i].error_code == wire::ErrorCode::kNone || may_pass(results[i])) continue;
+    problems[owners[i]] = "This cluster refuses its next step: " + results[i].error_message;
+  }
+  transition_problems_ = std::move(problems);
+  co_return true;
+}
+
+void LinkNode::stop() {
+  if (scope_.stop_requested()) return;
+  scope_.stop();
+  if (!loops_.empty()) scope_.spawn(stop_all());
+}
+
+rt::Task<> LinkNode::stop_all() {
+  for (auto& [name, manager] : std::exchange(managers_, {})) {
+    scope_.spawn(retire(retiring_.emplace_back(std::move(manager)).get()));
+  }
+  co_await home_.own_cluster().close();
+  for (const std::unique_ptr<LoopLinks>& one : loops_) {
+    co_await rt::call(home_.loop(), one->loop(), one->stop());
+  }
+}
+
+rt::Task<> LinkNode::join() { co_await scope_.join(); }
+
+rt::Task<wire::ManageLinkResponse> LinkNode::manage(wire::ManageLinkRequest request) {
+  co_return co_await run_command(&home_, std::move(request));
+}
+
+rt::Task<wire::DescribeLinksResponse> LinkNode::describe(wire::DescribeLinksRequest request) {
+  co_return co_await describe_links(&home_, std::move(request));
+}
+
+rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_topics) {
+  const broker::BrokerServices& broker = home_.broker();
+  wire::DescribeResidencyResponse response;
+  response.cluster_id = broker.cluster_id();
+  response.topics = links::describe_copies(*broker.image(), all_topics);
+  response.links_declare_regions =
+      std::ranges::any_of(broker.config().network.broker_listeners, [&](const config::Listener& listener) { return takes_anonymous(broker.config().layers, listener); });
+  co_return response;
+}
+
+rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest request) {
+  wire::ReportLinksResponse response;
+  if (scope_.stop_requested()) co_return response;
+  make_loops();
+  for (const std::unique_ptr<LoopLinks>& one : loops_) {
+    auto reports = co_await rt::call(home_.loop(), one->loop(), one->report(request.topics));
+    std::ranges::move(reports, std::back_inserter(response.partitions));
+  }
+  if (!request.with_notes) co_return response;
+  for (const auto& [name, manager] : managers_) {
+    std::optional<links::LinkNote> note = manager->note();
+    if (!note) continue;
+    for (links::TopicNote& topic : note->topics) {
+      const auto problem = transition_problems_.find(topic.name);
+      if (problem != transition_problems_.end()) topic.problem = problem->second;
+    }
+    response.notes.push_back(std::move(*note));
+  }
+  co_return response;
+}
+
+rt::Task<wire::VisitSourceResponse> LinkNode::visit(broker::AdmittedVisit visit) {
+  co_return co_await receive_visit(&home_, std::move(visit));
+}
+
+}  // namespace moldau::linker

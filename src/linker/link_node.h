@@ -1,0 +1,62 @@
+// LinkNode is one broker's part in the links of its cluster. It has each loop follow the metadata
+// and, on the broker with the lowest id, keeps a manager for each link and takes topics through
+// their transitions. While the cluster has no link it has no task. Loop 0.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "apis/link_requests.h"
+#include "linker/link_manager.h"
+#include "linker/loop_links.h"
+
+namespace moldau::linker {
+
+class LinkNode final : public broker::LinkServices {
+ public:
+  // Once storage is open.
+  explicit LinkNode(broker::BrokerServices& broker);
+
+  // The loops have done what the newest image asks of them. The first call comes when the broker
+  // serves.
+  void image_applied();
+  // Nothing new begins, and the connections to other clusters end.
+  void stop();
+  // After the partitions have stopped, and the channels to the controller are shut.
+  rt::Task<> join();
+
+  rt::Task<wire::ManageLinkResponse> manage(wire::ManageLinkRequest request) override;
+  rt::Task<wire::DescribeLinksResponse> describe(wire::DescribeLinksRequest request) override;
+  rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics) override;
+  rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request) override;
+  rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit) override;
+
+ private:
+  void make_loops();
+  rt::Task<> follow();
+  void keep_managers(const metadata::Image& image);
+  rt::Task<> retire(LinkManager* manager);
+  rt::Task<> run_transitions();
+  // False when no topic is in one.
+  rt::Task<bool> take_transitions();
+  rt::Task<> stop_all();
+
+  Home home_;
+  std::optional<metadata::Image::Configs> seen_;
+  bool following_ = false;
+  bool changed_ = false;
+  bool in_transitions_ = false;
+  rt::TimedEvent* pause_ = nullptr;
+  std::vector<std::unique_ptr<LoopLinks>> loops_;
+  MergeMemories memories_;
+  std::map<std::string, std::unique_ptr<LinkManager>> managers_;  // by link
+  // Of each link, what commands change: a manager is told when that is different.
+  std::map<std::string, std::string> commanded_;
+  std::vector<std::unique_ptr<LinkManager>> retiring_;
+  std::map<base::TopicName, std::string> transition_problems_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+}  // namespace moldau::linker

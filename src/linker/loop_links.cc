@@ -1,0 +1,259 @@
+// From the metadata to pullers, and a leader's steps in the transitions of a topic.
+#include "linker/loop_links.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/endian.h"
+#include "config/topic_config.h"
+#include "links/plan.h"
+#include "record/control.h"
+#include "replication/route.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr std::size_t kWindowKeysMin = 10'000;
+
+base::SipKey window_secret(rt::Loop& loop) {
+  std::array<std::byte, 16> bytes{};
+  loop.fill_random(bytes);
+  return {.low = base::load_be<std::uint64_t>(bytes.data()),
+          .high = base::load_be<std::uint64_t>(bytes.data() + 8)};
+}
+
+std::size_t index_of(const PullTarget& target) {
+  return static_cast<std::size_t>(target.id.partition.value());
+}
+
+}  // namespace
+
+struct LoopLinks::Wanted {
+  struct Work {
+    links::LinkSpec link;
+    std::vector<PullTarget> targets;
+  };
+
+  // A link that was deleted copies nothing.
+  void add(std::string_view name, PullKind kind, PullTarget target) {
+    const auto link = std::ranges::find(specs, name, &links::LinkSpec::name);
+    if (link == specs.end() || link->merges() == (kind == PullKind::kMirror)) return;
+    const auto [region, is_new] = regions.try_emplace(link->name);
+    if (is_new) region->second = links::declared_region(*link, *image);
+    Work& work = by_key[{link->name, std::string(link->get(links::kLinkIdSetting)), region->second,
+                         kind}];
+    if (work.targets.empty()) work.link = *link;
+    work.targets.push_back(std::move(target));
+  }
+
+  const metadata::Image* image = nullptr;
+  std::vector<links::LinkSpec> specs;
+  std::map<std::string, std::string> regions;
+  std::map<PullerKey, Work> by_key;
+  Tables tables;
+};
+
+LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id)
+    : replicas_(&replicas),
+      cluster_id_(std::move(cluster_id)),
+      own_(replicas),
+      scope_(replicas.loop()) {}
+
+rt::Task<> LoopLinks::follow(broker::ImagePtr image) {
+  if (scope_.stop_requested()) co_return;
+  Wanted wanted{.image = image.get(), .specs = links::links_in(*image)};
+  wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
+  for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    if (config::is_copying(topic.state())) want_mirror(wanted, topic);
+    if (topic.state() == config::LinkState::kOpen && topic.merged()) want_merges(wanted, topic);
+    if (links::is_in_transition(topic.state())) take_step(topic);
+  }
+  tables_ = std::move(wanted.tables);
+  for (const auto& [id, table] : tables_) {
+    table->keys_max = std::max(kWindowKeysMin, kWindowKeysMax / tables_.size());
+  }
+  keep_pullers(wanted);
+}
+
+std::vector<PullTarget> LoopLinks::led_of(const links::LocalTopic& topic) const {
+  std::vector<PullTarget> led;
+  for (const auto& [index, partition] : topic.topic().partitions) {
+    const base::TopicIdPartition id{.topic_id = topic.id(), .partition = index};
+    if (partition.leader == replicas_->node_id() &&
+        broker::loop_of(id, replicas_->node().loops().size()) == loop().index()) {
+      led.push_back({.id = id, .epoch = partition.leader_epoch, .source_name = topic.topic().name});
+    }
+  }
+  return led;
+}
+
+void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) const {
+  const std::string_view tail_of = topic.get(config::kLinkTailOfKey);
+  const links::Offsets boundary = config::offsets_of(topic.get(config::kLinkCutKey));
+  for (PullTarget& target : led_of(topic)) {
+    target.source_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
+    target.synced =
+        base::Timestamp(config::whole_number_of(topic.get(config::kLinkSyncedKey)).value_or(0));
+    if (topic.link() == links::kOwnCluster) {
+      target.source_name = base::TopicName(tail_of.substr(0, tail_of.find(';')));
+      target.from = links::offset_at(boundary, index_of(target));
+    }
+    wanted.add(topic.link(), PullKind::kMirror, std::move(target));
+  }
+}
+
+void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
+  const std::vector<links::Peer> peers = links::peers_of(topic.settings());
+  for (PullTarget& led : led_of(topic)) {
+    const broker::Partition* partition = replicas_->partitions().find(led.id);
+    if (partition == nullptr || peers.empty()) continue;
+    led.own_origin = links::origin_id(cluster_id_, topic.id());
+    const bool compacted = partition->config().cleanup_compact;
+    if (compacted) led.table = wanted.tables[led.id] = table_for(led);
+    for (const links::Peer& peer : peers) {
+      PullTarget target = led;
+      target.source_id = peer.topic_id;
+      target.from = links::offset_at(peer.checkpoint, index_of(target));
+      target.peer_cluster_id = peer.cluster_id;
+      wanted.add(peer.link, compacted ? PullKind::kTable : PullKind::kUnion, std::move(target));
+    }
+  }
+}
+
+std::shared_ptr<Table> LoopLinks::table_for(const PullTarget& target) {
+  const auto known = tables_.find(target.id);
+  if (known != tables_.end() && known->second->epoch == target.epoch) return known->second;
+  return std::make_shared<Table>(loop(), target.epoch, window_secret(loop()));
+}
+
+void LoopLinks::keep_pullers(Wanted& wanted) {
+  for (auto at = pullers_.begin(); at != pullers_.end();) {
+    if (wanted.by_key.contains(at->first)) {
+      ++at;
+      continue;
+    }
+    // From now on it appends nothing, so its successor may begin.
+    at->second->follow({}, {});
+    scope_.spawn(retire(retiring_.emplace_back(std::move(at->second)).get()));
+    at = pullers_.erase(at);
+  }
+  for (auto& [key, work] : wanted.by_key) {
+    std::unique_ptr<Puller>& puller = pullers_[key];
+    if (puller == nullptr) {
+      puller = std::make_unique<Puller>(*replicas_, own_, work.link, std::get<PullKind>(key),
+                                        std::get<2>(key));
+    }
+    puller->follow(std::move(work.link), std::move(work.targets));
+  }
+}
+
+rt::Task<> LoopLinks::retire(Puller* puller) {
+  co_await puller->stop();
+  std::erase_if(retiring_, [puller](const auto& one) { return one.get() == puller; });
+}
+
+broker::Partition* LoopLinks::ready(const base::TopicIdPartition& id) {
+  broker::Partition* partition = replicas_->partitions().find(id);
+  if (partition == nullptr || !partition->is_leader()) return nullptr;
+  if (partition->log()->prepared()) return partition;
+  if (loading_.insert(id).second) scope_.spawn(load(id));
+  return nullptr;
+}
+
+rt::Task<> LoopLinks::load(base::TopicIdPartition id) {
+  broker::Partition* partition = replicas_->partitions().find_awake(id);
+  if (partition != nullptr && partition->is_leader()) {
+    const broker::Partition::Use use(*partition);
+    // After a failure the next look tries again.
+    static_cast<void>(co_await partition->log()->prepare());
+  }
+  loading_.erase(id);
+}
+
+void LoopLinks::take_step(const links::LocalTopic& topic) {
+  const links::Offsets cut = config::offsets_of(topic.get(config::kLinkCutKey));
+  for (const PullTarget& led : led_of(topic)) {
+    broker::Partition* partition = ready(led.id);
+    if (partition == nullptr || partition->config().link.step != topic.step()) continue;
+    if (topic.state() == config::LinkState::kClosing) end_transactions(*partition);
+    const base::Offset end = links::offset_at(cut, index_of(led));
+    if (topic.state() == config::LinkState::kRewinding && partition->log()->end_offset() > end) {
+      scope_.spawn(rewind(led.id, topic.step(), end));
+    }
+  }
+}
+
+// Their coordinator is in the other cluster, so readers of committed records would wait for ever.
+void LoopLinks::end_transactions(broker::Partition& partition) {
+  const logstate::ProducerState& producers = partition.log()->producers();
+  if (producers.producers().empty()) return;
+  const base::Timestamp now = loop().wall_now();
+  base::Offset offset = partition.log()->end_offset();
+  std::vector<record::StoredBatch> batches;
+  for (const auto& [first, id] : producers.open_transactions()) {
+    const logstate::ProducerEntry& entry = *producers.find(id);
+    batches.push_back(record::end_txn_batch({.committed = false,
+                                             .coordinator_epoch = std::max(entry.coordinator_epoch, 0),
+                                             .producer_id = id,
+                                             .producer_epoch = entry.epoch,
+                                             .timestamp = now}));
+    batches.back().header.base_offset = std::exchange(offset, offset + 1);
+    loop().mark("transaction aborted by a promotion");
+  }
+  batches.push_back(links::reset_batch(offset, now));
+  // After a refusal the producers are still there, and the next look tries again.
+  static_cast<void>(partition.append_copied(std::move(batches)));
+}
+
+rt::Task<> LoopLinks::rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end) {
+  broker::Partition* partition = ready(id);
+  if (partition == nullptr || partition->log()->end_offset() <= end) co_return;
+  const broker::ImagePtr image = replicas_->image();
+  const metadata::Topic* topic = image->topic(id.topic_id);
+  if (topic == nullptr || links::LocalTopic(*image, *topic).step() != step) co_return;
+  loop().mark("divergent tail cut");
+  co_await partition->rewind(end);
+}
+
+rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base::TopicId> topics) {
+  std::vector<links::PartitionReport> reports;
+  if (scope_.stop_requested()) co_return reports;
+  std::ranges::sort(topics);
+  const broker::ImagePtr image = replicas_->image();
+  for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    if (topic.state() == config::LinkState::kOpen && !topic.merged()) continue;
+    if (!topics.empty() && !std::ranges::binary_search(topics, topic.id())) continue;
+    for (const PullTarget& led : led_of(topic)) {
+      const broker::Partition* partition = ready(led.id);
+      if (partition == nullptr) continue;
+      const replica::Replica& replica = *partition->replica();
+      const logstate::ProducerState& producers = partition->log()->producers();
+      links::PartitionReport& told = reports.emplace_back();
+      told.topic_id = led.id.topic_id;
+      told.partition = led.id.partition;
+      told.leader_epoch = replica.leader_epoch();
+      told.step = partition->config().link.step;
+      told.end = replica.log_end();
+      told.high_watermark = replica.high_watermark();
+      told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
+      told.has_producers = !producers.producers().empty();
+      told.replicas_agree = !replica.under_min_isr() &&
+                            replica.followers_with(told.end).size() + 1 == replica.isr().size();
+      for (const auto& [key, puller] : pullers_) {
+        if (auto pull = puller->report(*partition)) told.pulls.push_back(std::move(*pull));
+      }
+    }
+  }
+  co_return reports;
+}
+
+rt::Task<> LoopLinks::stop() {
+  Wanted nothing;
+  keep_pullers(nothing);
+  scope_.stop();
+  co_await own_.close();
+  co_await scope_.join();
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,60 @@
+// LoopLinks is what links do with the partitions that one loop leads: it keeps their pullers, does a
+// leader's part of a promotion and of failing back, and reports how they stand. One loop.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "linker/puller.h"
+
+namespace moldau::linker {
+
+// Versions that the windows of a loop's merged tables hold together, at about 60 bytes each.
+inline constexpr std::size_t kWindowKeysMax = 4'000'000;
+
+class LoopLinks {
+ public:
+  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id);
+
+  [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
+
+  rt::Task<> follow(broker::ImagePtr image);
+  // Of all linked topics when none is named.
+  rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics);
+  rt::Task<> stop();
+
+ private:
+  // The link's name, its id, the region that it declares, and the kind.
+  using PullerKey = std::tuple<std::string, std::string, std::string, PullKind>;
+  using Tables = std::map<base::TopicIdPartition, std::shared_ptr<Table>>;
+  struct Wanted;
+
+  // The partitions of the topic that this loop leads, with their leader epochs.
+  [[nodiscard]] std::vector<PullTarget> led_of(const links::LocalTopic& topic) const;
+  void want_mirror(Wanted& wanted, const links::LocalTopic& topic) const;
+  void want_merges(Wanted& wanted, const links::LocalTopic& topic);
+  [[nodiscard]] std::shared_ptr<Table> table_for(const PullTarget& target);
+  void keep_pullers(Wanted& wanted);
+  rt::Task<> retire(Puller* puller);
+  // Null until it leads with its log loaded, which this begins.
+  [[nodiscard]] broker::Partition* ready(const base::TopicIdPartition& id);
+  rt::Task<> load(base::TopicIdPartition id);
+  void take_step(const links::LocalTopic& topic);
+  void end_transactions(broker::Partition& partition);
+  rt::Task<> rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end);
+
+  broker::ReplicaManager* replicas_;
+  std::string cluster_id_;
+  OwnCluster own_;
+  Tables tables_;
+  std::map<PullerKey, std::unique_ptr<Puller>> pullers_;
+  std::vector<std::unique_ptr<Puller>> retiring_;
+  std::set<base::TopicIdPartition> loading_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+}  // namespace moldau::linker

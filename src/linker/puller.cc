@@ -1,0 +1,441 @@
+// The half of Puller that talks to the source: its leaders, fetches, and their errors.
+#include "linker/puller.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "rt/sleep.h"
+#include "wire/link_commands.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Milliseconds32 kPullWait{500};
+constexpr std::int32_t kPullBytesMax = 16 << 20;
+constexpr std::int32_t kPullPartitionBytesMax = 4 << 20;
+// Local writes wait while so much is judged.
+constexpr std::int32_t kTablePartitionBytesMax = 512 << 10;
+// A partition's replicas are at most twice this far behind their leader.
+constexpr std::size_t kUnreplicatedBytesMax = std::size_t{16} << 20;
+constexpr base::Duration kPullBackoffMin = std::chrono::milliseconds(10);
+constexpr base::Duration kPullBackoffMax = std::chrono::seconds(1);
+constexpr base::Duration kHaltedLook = std::chrono::seconds(5);
+constexpr std::int16_t kFetchEpochVersion = 12;
+constexpr std::int16_t kFetchByIdVersion = 13;
+constexpr std::uint32_t kPullLinesMax = 10;
+
+std::int64_t milliseconds_in(base::Duration duration) {
+  return std::chrono::duration_cast<base::Milliseconds64>(duration).count();
+}
+
+}  // namespace
+
+Puller::Puller(broker::ReplicaManager& replicas, OwnCluster& own, links::LinkSpec link,
+               PullKind kind, std::string region)
+    : replicas_(&replicas),
+      loop_(&replicas.loop()),
+      own_(&own),
+      link_(std::move(link)),
+      kind_(kind),
+      region_(std::move(region)),
+      log_(*loop_, "link", kPullLinesMax),
+      scope_(*loop_) {
+  scope_.spawn(run());
+}
+
+void Puller::follow(links::LinkSpec link, std::vector<PullTarget> targets) {
+  const bool resumed = link != link_;
+  link_ = std::move(link);
+  std::map<base::TopicIdPartition, PullRef> before = std::exchange(pulls_, {});
+  for (PullTarget& target : targets) {
+    PullRef& pull = pulls_[target.id];
+    const auto known = before.find(target.id);
+    if (known != before.end() && known->second->target.epoch == target.epoch &&
+        known->second->target.source_id == target.source_id) {
+      pull = std::move(before.extract(known).mapped());
+    } else {
+      pull = std::make_shared<Pull>();
+      pull->caught_up_at = loop_->now();
+    }
+    pull->target = std::move(target);
+    if (resumed) pull->retry_at = loop_->now();
+  }
+  for (const auto& [id, pull] : before) pull->dropped = true;
+  changed_ = true;
+  if (pause_ != nullptr) pause_->set();
+}
+
+std::optional<links::PullReport> Puller::report(const broker::Partition& partition) {
+  const auto found = pulls_.find(partition.id());
+  if (found == pulls_.end()) return std::nullopt;
+  Pull& pull = *found->second;
+  if (pull.target.epoch != partition.replica()->leader_epoch()) return std::nullopt;
+  links::PullReport told;
+  told.link = link_.name;
+  told.source_id = pull.target.source_id;
+  if (kind_ == PullKind::kMirror) {
+    told.position = partition.log()->high_watermark();
+  } else {
+    if (pull.prepared && writable(pull) != nullptr) note_committed(pull, *partition.log());
+    told.position = std::max(pull.committed, pull.target.from);
+  }
+  told.source_end = pull.source_end;
+  told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
+  told.behind_ms = milliseconds_in(loop_->now() - pull.caught_up_at);
+  told.stopped = pull.stopped;
+  told.problem = pull.problem;
+  return told;
+}
+
+rt::Task<> Puller::stop() {
+  scope_.stop();
+  if (source_ != nullptr) co_await source_->close();
+  co_await scope_.join();
+}
+
+rt::Task<> Puller::run() {
+  while (!scope_.stop_requested()) {
+    changed_ = false;
+    std::vector<PullRef> fresh;
+    for (const auto& [id, pull] : pulls_) {
+      if (!pull->prepared && pull->retry_at <= loop_->now()) fresh.push_back(pull);
+    }
+    for (const PullRef& pull : fresh) co_await prepare(pull);
+    if (!link_.paused()) co_await find_leaders();
+    base::Instant next = base::kNever;
+    for (const auto& [id, pull] : pulls_) {
+      const bool waits = !pull->prepared || (pull->leader == base::kNoBroker && !link_.paused());
+      if (waits) next = std::min(next, pull->retry_at);
+    }
+    if (changed_) continue;
+    rt::TimedEvent pause(*loop_, next);
+    pause_ = &pause;
+    co_await pause.wait(scope_.token());
+    pause_ = nullptr;
+  }
+}
+
+rt::Task<> Puller::connect() {
+  std::expected<client::ClusterOptions, std::string> options = std::unexpected("");
+  if (!link_.settings.empty()) {
+    const config::LinkCaller caller{
+        .link = link_.name, .region = region_, .skips_imports = kind_ == PullKind::kUnion};
+    options = co_await source_options(loop_, link_, caller);
+  } else if (std::optional<client::ClusterOptions> own = own_options(*replicas_)) {
+    options = std::move(*own);
+  }
+  if (!options) {
+    for (const auto& [id, pull] : pulls_) retry(*pull, options.error());
+  } else if (!scope_.stop_requested()) {
+    source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
+  }
+}
+
+rt::Task<> Puller::prepare(PullRef pull) {
+  if (scope_.stop_requested()) co_return;
+  broker::Partition* partition = replicas_->partitions().find(pull->target.id);
+  if (partition == nullptr || !partition->is_leader()) co_return retry(*pull);
+  const broker::Partition::Use use(*partition);
+  if (const auto loaded = co_await partition->log()->prepare(); !loaded) {
+    co_return retry(*pull, loaded.error().message);
+  }
+  pull->tails_lost = partition->tails_lost();
+  if (writable(*pull) != partition || partition->log()->failure() != nullptr) co_return retry(*pull);
+  pull->leader = base::kNoBroker;
+  pull->fetched_epoch = base::kNoLeaderEpoch;
+  if (kind_ == PullKind::kMirror) {
+    if (!co_await prepare_mirror(pull, partition)) co_return retry(*pull);
+  } else {
+    prepare_merge(*pull, *partition);
+  }
+  pull->prepared = true;
+}
+
+rt::Task<> Puller::find_leaders() {
+  std::vector<PullRef> lost;
+  std::set<base::TopicName> names;
+  for (const auto& [id, pull] : pulls_) {
+    if (!pull->prepared || pull->leader != base::kNoBroker || pull->retry_at > loop_->now()) continue;
+    lost.push_back(pull);
+    names.insert(pull->target.source_name);
+  }
+  if (lost.empty() || scope_.stop_requested()) co_return;
+  if (source_ == nullptr) co_await connect();
+  if (source_ == nullptr) co_return;
+  const auto told = co_await source_->refresh(std::vector(names.begin(), names.end()),
+                                              source_->default_deadline());
+  for (const PullRef& pull : lost) {
+    const client::TopicInfo* info = source_->cached_topic(pull->target.source_name);
+    const auto index = static_cast<std::size_t>(pull->target.id.partition.value());
+    if (!told) {
+      retry(*pull, told.error().message);
+    } else if (info == nullptr) {
+      retry(*pull, "The source has no such topic, or the link's principal may not see it.");
+    } else if (info->id != pull->target.source_id) {
+      retry(*pull, "The source's topic of that name is another one now.");
+    } else if (index >= info->partitions.size()) {
+      // The partition exists only here; its mirror is complete.
+      pull->source_end = base::Offset(0);
+      pull->heard_at = pull->caught_up_at = loop_->now();
+      pull->retry_at = loop_->now() + kPullBackoffMax;
+    } else if (info->partitions[index].leader == base::kNoBroker) {
+      retry(*pull, "It has no leader at the source.");
+    } else {
+      pull->leader = info->partitions[index].leader;
+      pull->leader_epoch = info->partitions[index].leader_epoch;
+      if (lanes_.insert(pull->leader).second) scope_.spawn(run_lane(pull->leader));
+    }
+  }
+}
+
+rt::Task<> Puller::run_lane(base::BrokerId leader) {
+  for (std::size_t round = 0; !scope_.stop_requested(); ++round) {
+    std::vector<PullRef> pulls;
+    for (const auto& [id, pull] : pulls_) {
+      if (pull->leader != leader) continue;
+      if (link_.paused()) pull->leader = base::kNoBroker;
+      if (!link_.paused()) pulls.push_back(pull);
+    }
+    if (pulls.empty()) break;
+    // The source fills its response in the order of the request, so each comes first in turn.
+    std::ranges::rotate(pulls, pulls.begin() + static_cast<std::ptrdiff_t>(round % pulls.size()));
+    co_await fetch(leader, std::move(pulls));
+  }
+  lanes_.erase(leader);
+}
+
+wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
+                                       std::int16_t version) const {
+  wire::FetchRequest request;
+  request.max_wait_ms = kPullWait;
+  request.min_bytes = 1;
+  request.max_bytes = kPullBytesMax;
+  request.isolation_level = kind_ == PullKind::kMirror ? 0 : 1;
+  for (const PullRef& pull : pulls) {
+    if (request.topics.empty() || request.topics.back().topic != pull->target.source_name) {
+      request.topics.emplace_back().topic = pull->target.source_name;
+      request.topics.back().topic_id = pull->target.source_id;
+    }
+    auto& asked = request.topics.back().partitions.emplace_back();
+    asked.partition = pull->target.id.partition;
+    asked.current_leader_epoch = pull->leader_epoch;
+    asked.fetch_offset = pull->cursor;
+    if (version >= kFetchEpochVersion) asked.last_fetched_epoch = pull->fetched_epoch;
+    asked.partition_max_bytes =
+        kind_ == PullKind::kTable ? kTablePartitionBytesMax : kPullPartitionBytesMax;
+  }
+  return request;
+}
+
+rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
+  const auto retry_all = [&](const std::string& problem) {
+    for (const PullRef& pull : pulls) retry(*pull, problem);
+  };
+  const auto channel = co_await source_->channel(leader);
+  if (!channel) co_return retry_all(channel.error().message);
+  const bool has_ids = std::ranges::none_of(
+      pulls, [](const PullRef& pull) { return pull->target.source_id.is_zero(); });
+  const std::int16_t newest = has_ids ? wire::FetchRequest::kStableVersion : kFetchEpochVersion;
+  const std::int16_t version =
+      (*channel)->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
+          .value_or(newest);
+  auto response =
+      co_await (*channel)->call<wire::FetchResponse>(request_for(pulls, version), version);
+  if (!response) co_return retry_all(response.error().message);
+  if (response->error_code != wire::ErrorCode::kNone) {
+    co_return retry_all("The source responds with " + wire::to_string(response->error_code) + ".");
+  }
+  const bool by_id = version >= kFetchByIdVersion;
+  std::map<std::tuple<base::TopicId, std::string_view, base::PartitionIndex>, FetchedData*> fetched;
+  for (auto& topic : response->responses) {
+    for (FetchedData& data : topic.partitions) {
+      fetched[{topic.topic_id, topic.topic.view(), data.partition_index}] = &data;
+    }
+  }
+  for (const PullRef& pull : pulls) {
+    const PullTarget& target = pull->target;
+    const auto data = fetched.find({by_id ? target.source_id : base::TopicId(),
+                                    by_id ? "" : target.source_name.view(), target.id.partition});
+    if (data != fetched.end()) co_await take(pull, std::move(*data->second));
+  }
+  if (response->throttle_time_ms.count() > 0 || fetched.empty()) {
+    const auto pause = std::max<base::Duration>(response->throttle_time_ms, kPullBackoffMin);
+    co_await rt::sleep_for(*loop_, pause, scope_.token());
+  }
+}
+
+rt::Task<> Puller::take(PullRef pull, FetchedData data) {
+  if (pull->dropped || link_.paused() || scope_.stop_requested()) co_return;
+  if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
+    co_return co_await return_into_range(pull);
+  }
+  if (data.error_code != wire::ErrorCode::kNone) co_return take_error(*pull, data.error_code);
+  if (data.diverging_epoch.end_offset != base::kNoOffset) {
+    co_return halt(*pull, "The source has lost the records from offset " +
+                              std::to_string(data.diverging_epoch.end_offset.value()) +
+                              " on, which were copied already, as after an unclean election.");
+  }
+  pull->source_end = kind_ == PullKind::kMirror ? data.high_watermark : data.last_stable_offset;
+  pull->heard_at = loop_->now();
+  auto batches = links::whole_batches(data.records.value_or(base::ByteChain()));
+  if (!batches) co_return halt(*pull, batches.error());
+  const base::LeaderEpoch epoch =
+      batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;
+  if (!batches->empty() && !co_await wait_for_room(pull)) co_return retry(*pull);
+  bool taken = false;
+  if (kind_ == PullKind::kMirror) {
+    taken = take_mirrored(*pull, std::move(*batches), data.high_watermark);
+    if (pull->new_start >= base::Offset(0)) co_await move_start(pull);
+  } else {
+    std::vector<links::AbortedFrom> aborted;
+    for (const auto& txn : data.aborted_transactions.value_or(
+             std::vector<wire::FetchResponse::AbortedTransaction>())) {
+      aborted.push_back({.producer_id = txn.producer_id, .first_offset = txn.first_offset});
+    }
+    taken = co_await take_merged(pull, std::move(*batches), std::move(aborted));
+  }
+  if (!taken) co_return;
+  pull->fetched_epoch = epoch;
+  pull->backoff = base::Duration(0);
+  pull->problem.clear();
+  pull->stopped = false;
+  if (pull->cursor >= pull->source_end) {
+    pull->caught_up_at = pull->heard_at;
+    pull->complete_at = loop_->wall_now();
+  }
+}
+
+void Puller::take_error(Pull& pull, wire::ErrorCode error) {
+  if (error == wire::ErrorCode::kPolicyViolation) {
+    halt(pull, "The source refuses the link, by the topic's moldau.residency.");
+  } else if (error == wire::ErrorCode::kTopicAuthorizationFailed) {
+    halt(pull, "The link's principal lacks Read on the topic at the source.");
+  } else {
+    retry(pull, "The source responds with " + wire::to_string(error) + ".");
+  }
+}
+
+rt::Task<> Puller::return_into_range(PullRef pull) {
+  const std::vector<base::TopicName> names{pull->target.source_name};
+  const auto index = static_cast<std::size_t>(pull->target.id.partition.value());
+  const auto of_pull = [&](links::EndsByTopic all) {
+    const links::Offsets& offsets = all[names.front()];
+    return index < offsets.size() ? offsets[index] : base::kNoOffset;
+  };
+  const base::Offset start = of_pull(co_await offsets_at(source_.get(), names, Edge::kStart));
+  if (start < base::Offset(0)) co_return retry(*pull);
+  const base::Offset needed = pull->unverified ? pull->cursor + 1 : pull->cursor;
+  const std::string at = std::to_string(needed.value());
+  if (start > pull->cursor) {
+    const broker::Partition* partition = writable(*pull);
+    const bool has_nothing = kind_ == PullKind::kMirror && partition != nullptr
+                                 ? partition->log()->end_offset() == base::Offset(0)
+                                 : pull->fetched_epoch == base::kNoLeaderEpoch &&
+                                       pull->target.from == base::Offset(0) &&
+                                       pull->pending.cursor < base::Offset(0);
+    if (start > needed && !has_nothing && !skips_lost()) {
+      co_return halt(*pull, "The source has deleted the records from offset " + at + " to " +
+                                std::to_string(start.value() - 1) +
+                                " before they were copied. To go on without them: moldau link "
+                                "resume " +
+                                link_.name + " --skip-lost");
+    }
+    pull->cursor = start;
+    pull->unverified.reset();
+    pull->fetched_epoch = base::kNoLeaderEpoch;
+    co_return;
+  }
+  const base::Offset end = of_pull(co_await offsets_at(source_.get(), names, Edge::kEnd));
+  if (end >= base::Offset(0) && end < needed) {
+    co_return halt(*pull, "The source ends at offset " + std::to_string(end.value()) +
+                              ", and was copied up to " + at + ": it has lost records.");
+  }
+  // It does not know the epoch of the last batch any more. A mirror compares that batch instead.
+  pull->fetched_epoch = base::kNoLeaderEpoch;
+  if (kind_ == PullKind::kMirror) pull->prepared = false;
+  retry(*pull);
+}
+
+rt::Task<bool> Puller::wait_for_room(PullRef pull) {
+  const base::Instant deadline = loop_->now() + kPullBackoffMax;
+  storage::LogStore& store = replicas_->log_store();
+  while (!scope_.stop_requested() && loop_->now() < deadline) {
+    broker::Partition* partition = writable(*pull);
+    if (partition == nullptr) co_return false;
+    if (partition->log()->high_watermark() >= pull->flow_mark) {
+      pull->flow_mark = partition->log()->end_offset();
+      pull->bytes_since_mark = 0;
+    }
+    if (pull->bytes_since_mark > kUnreplicatedBytesMax) {
+      rt::TimedEvent moved(*loop_, deadline);
+      broker::FetchWatch watch(moved);
+      partition->watch(watch);
+      co_await moved.wait(scope_.token());
+    } else if (!store.has_room()) {
+      co_await store.room(scope_.token());
+    } else {
+      co_return true;
+    }
+  }
+  co_return false;
+}
+
+broker::Partition* Puller::writable(const Pull& pull) const {
+  broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
+  if (pull.dropped || partition == nullptr || !partition->is_leader() ||
+      partition->replica()->leader_epoch() != pull.target.epoch || !partition->log()->prepared() || partition->tails_lost() != pull.tails_lost) {
+    return nullptr;
+  }
+  const config::TopicLink& link = partition->config().link;
+  if (kind_ != PullKind::kMirror) {
+    const bool fits = link.state == config::LinkState::kOpen && link.merged &&
+                      partition->gives_versions() == (kind_ == PullKind::kTable);
+    return fits ? partition : nullptr;
+  }
+  // A partition that has just been opened may lead by newer metadata than its settings are of.
+  const broker::ImagePtr image = replicas_->image();
+  const std::string_view step = config::text_at(
+      image->configs(metadata::ResourceType::kTopic, partition->topic().view()),
+      config::kLinkStepKey);
+  const bool current = config::whole_number_of(step).value_or(0) == link.step;
+  return current && config::is_copying(link.state) ? partition : nullptr;
+}
+
+bool Puller::append(Pull& pull, broker::Partition& partition,
+                    std::vector<record::StoredBatch> batches) {
+  if (batches.empty()) return true;
+  for (const record::StoredBatch& batch : batches) pull.bytes_since_mark += batch.size();
+  const broker::ProduceOutcome outcome = partition.append_copied(std::move(batches));
+  if (outcome.error == wire::ErrorCode::kNone) return true;
+  retry(pull, "It cannot be appended to here: " +
+                  (outcome.message.empty() ? wire::to_string(outcome.error) : outcome.message));
+  return false;
+}
+
+void Puller::retry(Pull& pull, std::string problem) {
+  const broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
+  if (partition != nullptr && partition->tails_lost() != pull.tails_lost) pull.prepared = false;
+  if (!pull.stopped) pull.problem = std::move(problem);
+  pull.leader = base::kNoBroker;
+  pull.backoff = std::clamp(2 * pull.backoff, kPullBackoffMin, kPullBackoffMax);
+  pull.retry_at = loop_->now() + pull.backoff;
+  if (pause_ != nullptr) pause_->set();
+}
+
+void Puller::halt(Pull& pull, std::string problem) {
+  if (!std::exchange(pull.stopped, true) && !link_.settings.empty()) {
+    loop_->mark("link stopped");
+    log_.write(base::LogLevel::kWarn, "link {link} has stopped copying {topic}-{partition}: {error}",
+               {link_.name, pull.target.source_name, pull.target.id.partition, problem});
+  }
+  pull.problem = std::move(problem);
+  retry(pull);
+  pull.retry_at = loop_->now() + kHaltedLook;
+}
+
+bool Puller::skips_lost() const {
+  return link_.settings.empty() || link_.is_on(wire::link_setting::kSkipLost);
+}
+
+}  // namespace moldau::linker

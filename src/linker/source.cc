@@ -1,0 +1,179 @@
+// A link's settings as those of a client, and the offsets at its source.
+#include "linker/source.h"
+
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "base/result.h"
+#include "client/login.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+#include "security/base64.h"
+#include "wire/link_commands.h"
+#include "wire/list_offsets_request.h"
+#include "wire/list_offsets_response.h"
+
+namespace moldau::linker {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Everything is tried again in the next round, so no call has to be patient.
+void set_link_timeouts(client::ClusterOptions& options) {
+  options.channel.connect_timeout = 5s;
+  options.channel.request_timeout = 20s;
+  options.call_timeout = 5s;
+  options.patience = 1s;
+}
+
+std::optional<std::string> optional_setting(const links::LinkSpec& link, std::string_view key) {
+  const auto at = link.settings.find(key);
+  return at == link.settings.end() ? std::nullopt : std::optional(at->second);
+}
+
+std::optional<rt::TlsStore> store_in(const links::LinkSpec& link, std::string_view key,
+                                     std::string_view what) {
+  if (link.get(key).empty()) return std::nullopt;
+  return rt::TlsStore{.setting = "the link's " + std::string(what),
+                      .path = {},
+                      .content = security::from_base64(link.get(key)).value_or(""),
+                      .password = optional_setting(
+                          link, std::string(key) + std::string(wire::link_setting::kPassword))};
+}
+
+rt::TlsSettings tls_of(const links::LinkSpec& link) {
+  namespace setting = wire::link_setting;
+  rt::TlsSettings tls;
+  tls.trust = store_in(link, setting::kTlsTrust, "authorities");
+  tls.identity = store_in(link, setting::kTlsIdentity, "certificate");
+  tls.key = store_in(link, setting::kTlsKey, "key");
+  tls.key_password = optional_setting(link, setting::kTlsKeySecret);
+  tls.check_host = !link.is_on(setting::kTlsAnyHost);
+  return tls;
+}
+
+std::expected<std::shared_ptr<const client::Login>, std::string> login_of(
+    const links::LinkSpec& link) {
+  const auto first = link.settings.lower_bound("sasl.");
+  if (first == link.settings.end() || !first->first.starts_with("sasl.")) return nullptr;
+  security::SaslLogin login = TRY(
+      security::sasl_login_of([&](std::string_view key) { return optional_setting(link, key); }));
+  if (const auto& provider = login.token_request) {
+    // Else whoever may create a link could have any file of a broker sent to an address of theirs.
+    const bool reads_files =
+        provider->url.scheme == security::ProviderUrl::Scheme::kFile ||
+        std::ranges::any_of(provider->tls,
+                            [](const auto& option) { return option.first.ends_with(".location"); });
+    if (reads_files) {
+      return std::unexpected(
+          "A link reads no files on the brokers. Give it the token itself, or an https: endpoint.");
+    }
+  }
+  return std::make_shared<const client::Login>(std::move(login));
+}
+
+rt::Task<client::ClientResult<wire::ListOffsetsResponse>> list_offsets_at(
+    client::Cluster* cluster, base::BrokerId leader, wire::ListOffsetsRequest request) {
+  co_return co_await cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request));
+}
+
+void take_offsets(const wire::ListOffsetsResponse& response, links::EndsByTopic& found) {
+  for (const auto& topic : response.topics) {
+    const auto offsets = found.find(topic.name);
+    for (const auto& partition : topic.partitions) {
+      const auto index = static_cast<std::size_t>(partition.partition_index.value());
+      if (offsets != found.end() && index < offsets->second.size() &&
+          partition.error_code == wire::ErrorCode::kNone) {
+        offsets->second[index] = partition.offset;
+      }
+    }
+  }
+}
+
+}  // namespace
+
+rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
+    rt::Loop* loop, links::LinkSpec link, config::LinkCaller caller) {
+  client::ClusterOptions options;
+  set_link_timeouts(options);
+  options.channel.client_id = caller.client_id();
+  const std::vector<links::Address> addresses = CO_TRY(link.source());
+  for (const links::Address& address : addresses) {
+    options.bootstrap.push_back({.host = address.host, .port = address.port});
+  }
+  options.channel.security.sasl = CO_TRY(login_of(link));
+  if (link.is_on(wire::link_setting::kTls)) {
+    options.channel.security.tls = CO_TRY(co_await loop->net().load_tls(tls_of(link)));
+  }
+  co_return options;
+}
+
+std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replicas) {
+  const std::optional<rt::Endpoint> self = replicas.brokers().locator()(replicas.node_id());
+  if (!self) return std::nullopt;
+  client::ClusterOptions options;
+  options.bootstrap = {*self};
+  options.channel = replicas.brokers().options()();
+  options.channel.client_id = "broker-" + std::to_string(replicas.node_id().value()) + "-linker";
+  set_link_timeouts(options);
+  return options;
+}
+
+client::Cluster* OwnCluster::get() {
+  if (closed_) return nullptr;
+  if (cluster_ != nullptr) return cluster_.get();
+  if (std::optional<client::ClusterOptions> options = own_options(*replicas_)) {
+    cluster_ = std::make_unique<client::Cluster>(replicas_->loop(), std::move(*options));
+  }
+  return cluster_.get();
+}
+
+rt::Task<> OwnCluster::close() {
+  closed_ = true;
+  if (cluster_ != nullptr) co_await cluster_->close();
+}
+
+BriefSource::BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time)
+    : cluster_(loop, std::move(options)), scope_(loop) {
+  scope_.spawn(close_after(time));
+}
+
+rt::Task<> BriefSource::close_after(base::Duration time) {
+  co_await rt::sleep_for(cluster_.loop(), time, scope_.token());
+  co_await cluster_.close();
+}
+
+rt::Task<> BriefSource::close() { co_await scope_.stop_and_join(); }
+
+rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
+                                        std::vector<base::TopicName> topics, Edge edge) {
+  links::EndsByTopic found;
+  std::map<base::BrokerId, wire::ListOffsetsRequest> requests;
+  for (const base::TopicName& name : topics) {
+    const client::TopicInfo* info = cluster->cached_topic(name);
+    if (info == nullptr) continue;
+    found[name].assign(info->partitions.size(), base::kNoOffset);
+    for (std::size_t i = 0; i < info->partitions.size(); ++i) {
+      if (info->partitions[i].leader == base::kNoBroker) continue;
+      auto& asked = requests[info->partitions[i].leader].topics;
+      if (asked.empty() || asked.back().name != name) asked.emplace_back().name = name;
+      auto& partition = asked.back().partitions.emplace_back();
+      partition.partition_index = base::PartitionIndex(static_cast<std::int32_t>(i));
+      partition.current_leader_epoch = info->partitions[i].leader_epoch;
+      partition.timestamp = base::Timestamp(edge == Edge::kStart ? -2 : -1);
+    }
+  }
+  rt::CallAll<client::ClientResult<wire::ListOffsetsResponse>> calls(cluster->loop());
+  for (auto& [leader, request] : requests) {
+    request.replica_id = base::kNoBroker;
+    request.isolation_level = edge == Edge::kStableEnd ? 1 : 0;
+    calls.add(cluster->loop(), list_offsets_at(cluster, leader, std::move(request)));
+  }
+  for (const auto& response : co_await calls) {
+    if (response) take_offsets(*response, found);
+  }
+  co_return found;
+}
+
+}  // namespace moldau::linker

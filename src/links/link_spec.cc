@@ -1,0 +1,167 @@
+// Reads and checks the settings of a link.
+#include "links/link_spec.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "base/result.h"
+#include "config/link_settings.h"
+#include "config/residency.h"
+#include "config/table.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+namespace setting = wire::link_setting;
+
+constexpr auto kStoredLink = static_cast<metadata::ResourceType>(config::kLinkResourceType);
+constexpr std::size_t kSettingBytesMax = 32'767;  // of a ConfigRecord's value
+
+bool is_known_setting(std::string_view key) {
+  constexpr std::array kKnown = {setting::kMode,        setting::kSource,    setting::kTopics,
+                                 setting::kGroups,      setting::kRegion,    setting::kOwnSettings,
+                                 setting::kConflicts,   setting::kSkipLost,  setting::kTls,
+                                 setting::kTlsAnyHost,  setting::kTlsTrust,  setting::kTlsIdentity,
+                                 setting::kTlsKey,      setting::kTlsKeySecret};
+  if (key.starts_with("sasl.")) return config::is_plain_name(key);
+  if (key.starts_with("tls.") && key.ends_with(setting::kPassword)) {
+    key.remove_suffix(setting::kPassword.size());
+  }
+  return std::ranges::count(kKnown, key) > 0;
+}
+
+std::optional<Address> address_of(std::string_view text) {
+  if (const std::size_t scheme = text.find("://"); scheme != std::string_view::npos) {
+    text.remove_prefix(scheme + 3);
+  }
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos) return std::nullopt;
+  std::string_view host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const std::int64_t port = config::whole_number_of(text.substr(colon + 1)).value_or(0);
+  const bool printable = std::ranges::all_of(host, [](char c) { return c > ' ' && c <= '~'; });
+  if (host.empty() || !printable || port < 1 || port > 65'535) return std::nullopt;
+  return Address{.host = std::string(host), .port = static_cast<std::uint16_t>(port)};
+}
+
+std::expected<void, std::string> check_own_settings(std::string_view list) {
+  for (const std::string& key : config::split_list(list)) {
+    if (config::find_key(config::Scope::kTopic, key) == nullptr) {
+      return std::unexpected(key + " is not a setting of topics.");
+    }
+    if (key == config::kResidencyKey || key == "cleanup.policy" || config::is_link_key(key)) {
+      return std::unexpected("A mirror cannot have a value of its own for " + key + ".");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+std::expected<Pattern, std::string> Pattern::of(std::string_view text) {
+  Pattern pattern;
+  if (text.empty()) return pattern;
+  if (text.size() > kPatternBytesMax) {
+    return std::unexpected("A regular expression may have " + std::to_string(kPatternBytesMax) +
+                           " bytes.");
+  }
+  re2::RE2::Options options;
+  options.set_log_errors(false);
+  pattern.compiled_ = std::make_shared<const re2::RE2>(std::string(text), options);
+  if (pattern.compiled_->ok()) return pattern;
+  return std::unexpected("'" + std::string(text) + "' is not a regular expression: " +
+                         pattern.compiled_->error() + ". For all names write '.*'.");
+}
+
+bool Pattern::matches(std::string_view name) const {
+  return compiled_ != nullptr && re2::RE2::FullMatch({name.data(), name.size()}, *compiled_);
+}
+
+std::string_view LinkSpec::get(std::string_view key) const {
+  return config::text_at(settings, key);
+}
+
+bool LinkSpec::merges() const { return get(setting::kMode) == "merge"; }
+
+std::expected<std::vector<Address>, std::string> LinkSpec::source() const {
+  std::vector<Address> addresses;
+  for (const std::string& text : config::split_list(get(setting::kSource))) {
+    std::optional<Address> address = address_of(text);
+    if (!address) {
+      return std::unexpected("The source '" + text + "' is not HOST:PORT, such as kafka-1:9092.");
+    }
+    addresses.push_back(std::move(*address));
+  }
+  if (addresses.empty()) return std::unexpected("A link needs a source, as HOST:PORT.");
+  return addresses;
+}
+
+std::expected<void, std::string> LinkSpec::check() const {
+  constexpr std::string_view kPlain = " has up to 64 letters, digits, '.', '_' and '-'.";
+  if (!config::is_plain_name(name)) return std::unexpected("A link's name" + std::string(kPlain));
+  if (settings.size() > kLinkSettingsMax) {
+    return std::unexpected("A link may have " + std::to_string(kLinkSettingsMax) + " settings.");
+  }
+  for (const auto& [key, value] : settings) {
+    if (!is_known_setting(key)) return std::unexpected(key + " is not a setting of links.");
+    if (value.size() > kSettingBytesMax) {
+      return std::unexpected(key + " is larger than " + std::to_string(kSettingBytesMax) +
+                             " bytes; give the link only the certificates that it needs.");
+    }
+  }
+  if (!merges() && get(setting::kMode) != "mirror") {
+    return std::unexpected("A link's mode is mirror or merge.");
+  }
+  TRY(source());
+  if (get(setting::kTopics).empty()) return std::unexpected("A link needs a pattern of topics.");
+  TRY(Pattern::of(get(setting::kTopics)));
+  TRY(Pattern::of(get(setting::kGroups)));
+  if (settings.contains(setting::kRegion) && !config::is_plain_name(get(setting::kRegion))) {
+    return std::unexpected("A region" + std::string(kPlain));
+  }
+  if (!merges() && is_on(setting::kConflicts)) {
+    return std::unexpected("Only a link that merges has conflicts.");
+  }
+  return check_own_settings(get(setting::kOwnSettings));
+}
+
+std::vector<LinkSpec> links_in(const metadata::Image& image) {
+  std::vector<LinkSpec> found;
+  const auto& configs = image.configs();
+  for (auto at = configs.lower_bound(metadata::ConfigResource{.type = kStoredLink, .name = {}});
+       at != configs.end() && (*at).key.type == kStoredLink; ++at) {
+    found.push_back({.name = (*at).key.name, .settings = *(*at).value});
+  }
+  return found;
+}
+
+std::optional<LinkSpec> find_link(const metadata::Image& image, std::string_view name) {
+  const config::Values& settings = image.configs(kStoredLink, name);
+  if (settings.empty()) return std::nullopt;
+  return LinkSpec{.name = std::string(name), .settings = settings};
+}
+
+std::string declared_region(const LinkSpec& link, const metadata::Image& image) {
+  if (const std::string_view own = link.get(setting::kRegion); !own.empty()) {
+    return std::string(own);
+  }
+  std::set<std::string_view> regions;
+  for (const auto& [id, broker] : image.brokers()) {
+    regions.insert(config::region_of_rack(broker.rack));
+  }
+  const bool one = regions.size() == 1 && config::is_plain_name(*regions.begin());
+  return one ? std::string(*regions.begin()) : std::string();
+}
+
+base::BrokerId manager_in(const metadata::Image& image) {
+  for (const auto& [id, broker] : image.brokers()) {
+    if (broker.active()) return id;
+  }
+  return base::kNoBroker;
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,69 @@
+// A link as its operator has defined it, and as the metadata keeps it. Values; any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/value.h"
+#include "metadata/image.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace moldau::links {
+
+inline constexpr std::size_t kLinkSettingsMax = 64;
+inline constexpr std::size_t kPatternBytesMax = 4096;
+// Tells a link from an earlier one of its name; brokers set it.
+inline constexpr std::string_view kLinkIdSetting = "id";
+inline constexpr std::string_view kPausedSetting = "paused";
+
+// A regular expression of RE2 that whole names are held against. The empty one matches nothing.
+class Pattern {
+ public:
+  [[nodiscard]] static std::expected<Pattern, std::string> of(std::string_view text);
+  [[nodiscard]] bool matches(std::string_view name) const;
+
+ private:
+  std::shared_ptr<const re2::RE2> compiled_;
+};
+
+struct Address {
+  std::string host;
+  std::uint16_t port = 0;
+};
+
+struct LinkSpec {
+  std::string name;
+  config::Values settings;  // with the credentials
+
+  [[nodiscard]] std::string_view get(std::string_view key) const [[clang::lifetimebound]];
+  [[nodiscard]] bool is_on(std::string_view key) const { return get(key) == "true"; }
+  [[nodiscard]] bool merges() const;
+  [[nodiscard]] bool paused() const { return is_on(kPausedSetting); }
+  [[nodiscard]] std::expected<std::vector<Address>, std::string> source() const;
+  // Whether a client may create a link with these settings.
+  [[nodiscard]] std::expected<void, std::string> check() const;
+
+  friend bool operator==(const LinkSpec&, const LinkSpec&) = default;
+};
+
+// By name.
+[[nodiscard]] std::vector<LinkSpec> links_in(const metadata::Image& image);
+[[nodiscard]] std::optional<LinkSpec> find_link(const metadata::Image& image,
+                                                std::string_view name);
+
+// What the link says of itself at its source: its own setting, or the region of all brokers.
+[[nodiscard]] std::string declared_region(const LinkSpec& link, const metadata::Image& image);
+
+// The broker that compares the links' topics with their sources; -1 while none serves.
+[[nodiscard]] base::BrokerId manager_in(const metadata::Image& image);
+
+}  // namespace moldau::links

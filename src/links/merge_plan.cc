@@ -1,0 +1,202 @@
+// Compares a merged topic with its peer's: makes them known to each other, notes how far the peer's
+// log has been read, and which tombstones may go.
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "links/plan.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+// Each checkpoint is a record in the metadata log.
+constexpr std::int64_t kCheckpointPeriodMs = 5'000;
+constexpr std::string_view kConflictSuffix = ".conflicts";
+constexpr std::size_t kConflictStemMax = 249 - kConflictSuffix.size();
+
+Plan merge_goes_on(Change change) {
+  return {.state = wire::link_word::kMerging, .changes = {std::move(change)}};
+}
+
+// A new step, so that no manager goes on with what it knew of the former peers.
+Change meet_peer(const LocalTopic& local, const Peer& peer) {
+  Change change = local.step_to(config::LinkState::kOpen);
+  set(change, config::kLinkMergedKey, "true");
+  set(change, peer.key(), peer.value());
+  set(change, config::kLinkSettledKey, std::nullopt);
+  return change;
+}
+
+// Nothing when the conflict topic is as it should be.
+std::optional<Change> keep_conflict_topic(const metadata::Image& image, const LocalTopic& local) {
+  const std::string name = conflict_topic_name(local.name());
+  const std::optional<LocalTopic> conflicts = LocalTopic::find(image, name);
+  if (!conflicts) {
+    Change change = derived_topic(local, name);
+    set(change, "cleanup.policy", "delete");
+    // Whatever the topic has taken, with a few headers more.
+    set(change, "max.message.bytes", "67108864");
+    set(change, "message.timestamp.after.max.ms",
+        std::to_string(std::numeric_limits<std::int64_t>::max()));
+    set(change, config::kLinkConflictsOfKey, local.name());
+    return change;
+  }
+  Change change = conflicts->change();
+  const config::Residency rule = config::Residency::of_topic(local.settings());
+  if (conflicts->partitions() < local.partitions()) {
+    change.partitions = static_cast<std::int32_t>(local.partitions());
+  } else if (rule.restricts() && rule != config::Residency::of_topic(conflicts->settings())) {
+    set(change, config::kResidencyKey, rule.list());
+  } else {
+    return std::nullopt;
+  }
+  return change;
+}
+
+Offsets positions_of(const Reports& reports, const LocalTopic& local, const Peer& peer) {
+  Offsets positions;
+  for (std::size_t i = 0; i < local.partitions(); ++i) {
+    positions.push_back(offset_at(peer.checkpoint, i));
+    const PullReport* pull = pull_of(reports.of(local, i), peer.link);
+    if (pull != nullptr && pull->source_id == peer.topic_id) {
+      positions.back() = std::max(positions.back(), pull->position);
+    }
+  }
+  return positions;
+}
+
+void hear_peer(Settlement& settlement, const LocalTopic& local, const SourceTopic& source) {
+  if (source.ends.size() != local.partitions()) return;
+  for (const Peer& theirs : peers_of(source.linked)) {
+    if (theirs.topic_id == local.id()) settlement.hear(theirs.checkpoint, source.ends);
+  }
+}
+
+// Empty while some region has not said anything.
+Offsets settled_with_all(const LocalTopic& local, const MergeMemory& memory) {
+  const std::vector<Peer> peers = peers_of(local.settings());
+  for (const config::LinkReader& reader : config::link_readers_of(local.settings())) {
+    if (reader.merges && std::ranges::count(peers, reader.cluster_id, &Peer::cluster_id) == 0) {
+      return {};
+    }
+  }
+  Offsets settled(local.partitions(), base::Offset(std::numeric_limits<std::int64_t>::max()));
+  const Offsets stored = config::offsets_of(local.get(config::kLinkSettledKey));
+  for (const Peer& peer : peers) {
+    const auto heard = memory.settlements.find(peer.link);
+    if (heard == memory.settlements.end()) return {};
+    for (std::size_t i = 0; i < settled.size(); ++i) {
+      const base::Offset agreed = offset_at(heard->second.agreed(), i);
+      settled[i] = std::min(settled[i], std::max(agreed, offset_at(stored, i)));
+    }
+  }
+  return settled;
+}
+
+Plan note_progress(const Situation& situation, const LocalTopic& local, const SourceTopic& source,
+                   Peer peer, MergeMemory& memory) {
+  if (memory.step != local.step()) memory = {.step = local.step()};
+  if (source.compacted()) {
+    Settlement& settlement = memory.settlements[peer.link];
+    settlement.have_read(peer.checkpoint);
+    hear_peer(settlement, local, source);
+    settlement.have_read(peer.checkpoint);
+  }
+  base::Timestamp& last = memory.checkpointed[peer.link];
+  if (situation.now >= last && situation.now - last < kCheckpointPeriodMs) {
+    return {.state = wire::link_word::kMerging};
+  }
+  Change change = local.change();
+  peer.checkpoint = positions_of(*situation.reports, local, peer);
+  if (peer.value() != local.get(peer.key())) set(change, peer.key(), peer.value());
+  const std::string settled = config::offsets_text(settled_with_all(local, memory)).value_or("");
+  if (!settled.empty() && settled != local.get(config::kLinkSettledKey)) {
+    set(change, config::kLinkSettledKey, settled);
+  }
+  if (change.settings.empty()) return {.state = wire::link_word::kMerging};
+  last = situation.now;
+  return merge_goes_on(std::move(change));
+}
+
+}  // namespace
+
+void Settlement::hear(const Offsets& has_read, const Offsets& ends) {
+  pending_.resize(ends.size());
+  agreed_.resize(ends.size());
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    // The oldest report stays, or a busy peer's end would never be reached. An end that has come
+    // down was of records that were never committed.
+    std::optional<Report>& pending = pending_[i];
+    if (pending && pending->end <= ends[i]) continue;
+    pending = Report{.has_read = offset_at(has_read, i), .end = ends[i]};
+  }
+}
+
+void Settlement::have_read(const Offsets& checkpoint) {
+  for (std::size_t i = 0; i < pending_.size(); ++i) {
+    std::optional<Report>& pending = pending_[i];
+    if (!pending || offset_at(checkpoint, i) < pending->end) continue;
+    agreed_[i] = std::max(agreed_[i], pending->has_read);
+    pending.reset();
+  }
+}
+
+std::string conflict_topic_name(std::string_view topic) {
+  return std::string(topic.substr(0, kConflictStemMax)) + std::string(kConflictSuffix);
+}
+
+std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted,
+                          const SourceTopic& source) {
+  const std::string count = std::to_string(source.partitions);
+  if (!local) {
+    return "This cluster has no topic of that name. Create it: moldau topic create " +
+           source.name.value() + " --partitions " + count +
+           (source.compacted() ? " --config cleanup.policy=compact" : "");
+  }
+  if (local->id() == source.id) return "The link's source is this very cluster.";
+  if (local->state() != config::LinkState::kOpen) {
+    return "The topic is a mirror here, or fenced, and cannot be merged into.";
+  }
+  if (local->partitions() != source.partitions) {
+    return "The topic has " + std::to_string(local->partitions()) + " partition(s) here and " +
+           count + " at the source. Give both the same number with moldau topic alter.";
+  }
+  if (compacted != source.compacted()) {
+    return std::string("The topic is compacted ") + (compacted ? "here" : "at the source") +
+           " only. Give both the same cleanup.policy.";
+  }
+  return {};
+}
+
+Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTopic& source,
+                const std::string& peer_cluster_id, MergeMemory& memory) {
+  const LocalTopic local(*situation.image, *situation.image->topic(source.name.view()));
+  const config::Residency own = config::Residency::of_topic(local.settings());
+  const config::Residency theirs = config::Residency::of_topic(source.linked);
+  const std::optional<config::Residency> both = own.within(theirs);
+  if (!both) {
+    return {.state = wire::link_word::kRefused,
+            .problem = "The source's rule " + theirs.rule_of(local.name()) +
+                       " and this cluster's, " + own.list() + ", have no region in common."};
+  }
+  // The rule travels with the records: they are about to lie here, and to be passed on from here.
+  if (*both != own) {
+    Change change = local.change();
+    set(change, config::kResidencyKey, both->list());
+    return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
+  }
+  if (link.is_on(wire::link_setting::kConflicts) && source.compacted()) {
+    if (std::optional<Change> change = keep_conflict_topic(*situation.image, local)) {
+      return {.state = wire::link_word::kStarting, .changes = {std::move(*change)}};
+    }
+  }
+  std::optional<Peer> peer = local.peer(link.name);
+  if (peer && peer->topic_id == source.id) {
+    return note_progress(situation, local, source, std::move(*peer), memory);
+  }
+  return merge_goes_on(meet_peer(
+      local, {.link = link.name, .cluster_id = peer_cluster_id, .topic_id = source.id}));
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,153 @@
+// The steps by which a mirror becomes writable, and by which a former writer gives up its tail.
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "links/plan.h"
+
+namespace moldau::links {
+namespace {
+
+using LeaderReports = std::vector<const PartitionReport*>;
+
+// So that the longest suffix fits into the name of a topic.
+constexpr std::size_t kSideTopicStemMax = 215;
+
+bool all_committed(const LeaderReports& reports) {
+  return std::ranges::all_of(
+      reports, [](const PartitionReport* one) { return one->high_watermark == one->end; });
+}
+
+// Before any marker is appended: a later leader could not tell the markers from copied ones.
+Change note_boundary(const LocalTopic& topic, const LeaderReports& reports) {
+  Offsets ends;
+  std::int64_t open = 0;
+  for (const PartitionReport* report : reports) {
+    ends.push_back(report->end);
+    open += report->open_transactions;
+  }
+  Change change = topic.step_to(config::LinkState::kClosing);
+  set(change, config::kLinkEndsKey, config::offsets_text(ends));
+  set(change, config::kLinkAbortedKey, std::to_string(open));
+  return change;
+}
+
+Change begin_term(const LocalTopic& topic) {
+  Change change = topic.step_to(config::LinkState::kOpen);
+  set(change, config::kLinkParentKey, topic.term());
+  set(change, config::kLinkTermKey, topic.id().to_string() + "/" + std::to_string(topic.step()));
+  for (const std::string_view key :
+       {config::kLinkSourceKey, config::kLinkCutKey, config::kLinkSyncedKey}) {
+    set(change, key, std::nullopt);
+  }
+  if (topic.link() == kOwnCluster) set(change, config::kLinkNameKey, std::nullopt);
+  return change;
+}
+
+// A mirror of the topic itself that begins at the boundary: same bytes, same offsets, and exactly
+// once whatever crashes.
+Change create_side_topic(const LocalTopic& topic) {
+  Change change = derived_topic(topic, side_topic_name(topic));
+  set(change, "cleanup.policy", "delete");
+  set(change, "retention.ms", "-1");
+  set(change, "retention.bytes", "-1");
+  set(change, config::kLinkStateKey, to_string(config::LinkState::kMirror));
+  set(change, config::kLinkNameKey, kOwnCluster);
+  set(change, config::kLinkSourceKey, topic.id().to_string());
+  set(change, config::kLinkCutKey, topic.get(config::kLinkEndsKey));
+  set(change, config::kLinkTailOfKey, tail_mark(topic));
+  return change;
+}
+
+std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topic,
+                              const LeaderReports& reports, bool compacted) {
+  const Offsets boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
+  Offsets cut;
+  std::vector<std::size_t> with_tail;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    cut.push_back(offset_at(boundary, i));
+    if (reports[i]->end <= cut.back()) continue;
+    with_tail.push_back(i);
+    // Compaction may have removed older values for the sake of the tail's.
+    if (compacted) cut.back() = base::Offset(0);
+    if (base::planted(base::PlantedBug::kTailKept)) cut.back() = reports[i]->end;
+  }
+  if (!with_tail.empty()) {
+    const std::optional<LocalTopic> side = LocalTopic::find(*situation.image, side_topic_name(topic));
+    // When somebody else's topic has the name, the controller's refusal tells the operator.
+    if (!side || side->get(config::kLinkTailOfKey) != tail_mark(topic)) {
+      return {create_side_topic(topic)};
+    }
+    if (config::is_copying(side->state())) {
+      for (const std::size_t i : with_tail) {
+        const PartitionReport* saved = situation.reports->of(*side, i);
+        if (saved == nullptr || saved->high_watermark < reports[i]->end) return {};
+      }
+      return {side->step_to(config::LinkState::kSealing)};
+    }
+  }
+  Change change = topic.step_to(config::LinkState::kRewinding);
+  set(change, config::kLinkCutKey, config::offsets_text(cut));
+  return {std::move(change)};
+}
+
+std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& topic,
+                                 const LeaderReports& reports) {
+  const Offsets cut = config::offsets_of(topic.get(config::kLinkCutKey));
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    if (reports[i]->end > offset_at(cut, i) || !reports[i]->replicas_agree) return {};
+  }
+  Change change = topic.step_to(config::LinkState::kMirror);
+  set(change, config::kLinkCutKey, std::nullopt);
+  set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
+  change.new_leader_epochs = true;
+  return {std::move(change)};
+}
+
+}  // namespace
+
+bool is_in_transition(config::LinkState state) {
+  using enum config::LinkState;
+  return state == kSealing || state == kClosing || state == kSaving || state == kRewinding;
+}
+
+std::string side_topic_name(const LocalTopic& topic) {
+  return topic.name().substr(0, kSideTopicStemMax) + ".diverged-" + std::to_string(topic.step());
+}
+
+std::string tail_mark(const LocalTopic& topic) {
+  return topic.name() + ";" + topic.id().to_string();
+}
+
+Change derived_topic(const LocalTopic& topic, std::string name) {
+  Change change;
+  change.name = std::move(name);
+  change.partitions = static_cast<std::int32_t>(topic.partitions());
+  const metadata::Partition& model = (*topic.topic().partitions.begin()).value;
+  change.replication_factor =
+      static_cast<std::int16_t>(model.replicas.size() - model.removing_replicas.size());
+  const config::Residency rule = config::Residency::of_topic(topic.settings());
+  if (rule.restricts()) set(change, config::kResidencyKey, rule.list());
+  return change;
+}
+
+std::vector<Change> plan_transition(const Situation& situation, const LocalTopic& topic,
+                                    bool compacted) {
+  const LeaderReports reports = situation.reports->all_of(topic);
+  if (reports.empty() || !all_committed(reports)) return {};
+  switch (topic.state()) {
+    case config::LinkState::kSealing:
+      return {note_boundary(topic, reports)};
+    case config::LinkState::kClosing:
+      if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};
+      return {begin_term(topic)};
+    case config::LinkState::kSaving:
+      return save_tail(situation, topic, reports, compacted);
+    case config::LinkState::kRewinding:
+      return mirror_again(situation, topic, reports);
+    default:
+      return {};
+  }
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,129 @@
+// A source's side of a link: it notes who copies a topic, and fences the topic for a switchover.
+#include <algorithm>
+#include <utility>
+
+#include "links/plan.h"
+
+namespace moldau::links {
+namespace {
+
+using VisitPlanned = std::expected<std::optional<Change>, std::string>;
+
+VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor& visitor) {
+  const config::LinkReader& reader = visitor.reader;
+  if (!topic.settings().contains(reader.key()) &&
+      config::link_readers_of(topic.settings()).size() >= kReadersMax) {
+    return std::unexpected(std::to_string(kReadersMax) +
+                           " clusters copy the topic, and no more may. At the source, moldau link "
+                           "forget removes those that are gone.");
+  }
+  if (!reader.merges) {
+    Change change = topic.change();
+    set(change, reader.key(), reader.value());
+    return change;
+  }
+  if (topic.state() != config::LinkState::kOpen) {
+    return std::unexpected("The topic is a mirror at the source, or fenced. Merge with its writer.");
+  }
+  // A table that is merged refuses transactions and keeps its tombstones: Read is not enough.
+  if (compacted && !topic.merged() && !visitor.may_alter) {
+    return std::unexpected(
+        "The source does not merge this table yet, and the link's principal lacks AlterConfigs on "
+        "it there. Create the link in the other direction too.");
+  }
+  Change change = topic.step_to(config::LinkState::kOpen);
+  set(change, reader.key(), reader.value());
+  if (compacted) set(change, config::kLinkMergedKey, "true");
+  set(change, config::kLinkSettledKey, std::nullopt);
+  return change;
+}
+
+Change lift_fence(const LocalTopic& topic) {
+  Change change = topic.step_to(config::LinkState::kOpen);
+  set(change, config::kLinkFenceKey, std::nullopt);
+  return change;
+}
+
+// Attempts are numbered, so a request that comes late cannot lift the fence of a later one.
+VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
+                        const wire::VisitSourceRequest::Topic& asked) {
+  const Fence now = Fence::of(topic.settings());
+  const bool fenced = topic.state() == config::LinkState::kFenced;
+  const bool own = fenced && now.cluster_id == visitor.reader.cluster_id &&
+                   now.copy_id == asked.copy_id;
+  if (asked.fence < 0) {
+    if (!own || !visitor.may_alter || asked.fence > -now.attempt) return std::nullopt;
+    return lift_fence(topic);
+  }
+  if (own && now.attempt >= asked.fence) return std::nullopt;
+  if (!visitor.may_alter) {
+    return std::unexpected(
+        "The source cannot be fenced: the link's principal lacks AlterConfigs on the topic there.");
+  }
+  if (fenced && !own) {
+    return std::unexpected("The source is fenced for another mirror, of cluster " + now.cluster_id +
+                           ". If that is gone, run there: moldau link forget " + now.cluster_id);
+  }
+  if ((!fenced && topic.state() != config::LinkState::kOpen) ||
+      !peers_of(topic.settings()).empty()) {
+    return std::unexpected(
+        "The source cannot be fenced, because a link writes the topic there. Use moldau link "
+        "failover.");
+  }
+  Change change = topic.step_to(config::LinkState::kFenced);
+  set(change, config::kLinkFenceKey,
+      Fence{visitor.reader.cluster_id, asked.copy_id, asked.fence}.value());
+  return change;
+}
+
+}  // namespace
+
+VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
+                        const wire::VisitSourceRequest::Topic& asked) {
+  const config::LinkReader& reader = visitor.reader;
+  if (!asked.copies) return std::nullopt;
+  if (topic.get(reader.key()) != reader.value() ||
+      (reader.merges && compacted && !topic.merged())) {
+    return note_reader(topic, compacted, visitor);
+  }
+  if (asked.fence == 0) return std::nullopt;
+  return move_fence(topic, visitor, asked);
+}
+
+bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
+  return merges ? compacted && topic.merged() : topic.state() == config::LinkState::kFenced;
+}
+
+void answer_visit(const LocalTopic& topic, const Reports& reports,
+                  wire::VisitSourceResponse::Topic& answer) {
+  for (const auto& [key, value] : topic.settings()) {
+    if (!config::is_link_key(key) && key != config::kResidencyKey) continue;
+    auto& setting = answer.settings.emplace_back();
+    setting.name = key;
+    setting.value = value;
+  }
+  const bool fenced = topic.state() == config::LinkState::kFenced;
+  for (const PartitionReport* report : reports.all_of(topic)) {
+    if (fenced && (report->high_watermark != report->end || report->open_transactions > 0)) {
+      answer.ends.clear();
+      return;
+    }
+    answer.ends.push_back(report->end);
+  }
+}
+
+std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
+  const bool fenced = topic.state() == config::LinkState::kFenced &&
+                      Fence::of(topic.settings()).cluster_id == cluster_id;
+  Change change = fenced ? lift_fence(topic) : topic.change();
+  for (const config::LinkReader& reader : config::link_readers_of(topic.settings())) {
+    if (reader.cluster_id == cluster_id) set(change, reader.key(), std::nullopt);
+  }
+  for (const Peer& peer : peers_of(topic.settings())) {
+    if (peer.cluster_id == cluster_id) set(change, peer.key(), std::nullopt);
+  }
+  if (change.settings.empty()) return std::nullopt;
+  return change;
+}
+
+}  // namespace moldau::links

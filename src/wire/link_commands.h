@@ -1,0 +1,59 @@
+// The words of ManageLink and DescribeLinks that both a broker and its client know (frozen).
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace moldau::wire {
+
+enum class LinkCommand : std::int8_t {
+  kCreate = 0,
+  kDelete = 1,
+  kPause = 2,
+  kResume = 3,
+  kSwitchover = 4,
+  kCancelSwitchover = 5,
+  kFailover = 6,
+  kForget = 7,  // its name is the id of a cluster
+};
+
+// A link's settings. Those of its login begin with "sasl." and are those of a Kafka client.
+namespace link_setting {
+inline constexpr std::string_view kMode = "mode";
+inline constexpr std::string_view kSource = "source";
+inline constexpr std::string_view kTopics = "topics";
+inline constexpr std::string_view kGroups = "groups";
+inline constexpr std::string_view kRegion = "region";
+inline constexpr std::string_view kOwnSettings = "own.settings";
+inline constexpr std::string_view kConflicts = "conflicts";
+inline constexpr std::string_view kSkipLost = "skip.lost";
+inline constexpr std::string_view kTls = "tls";
+inline constexpr std::string_view kTlsAnyHost = "tls.any.host";
+// The content of a store in base64; with kPassword behind the name, its password.
+inline constexpr std::string_view kTlsTrust = "tls.trust";
+inline constexpr std::string_view kTlsIdentity = "tls.identity";
+inline constexpr std::string_view kTlsKey = "tls.key";
+inline constexpr std::string_view kPassword = ".password";
+inline constexpr std::string_view kTlsKeySecret = "tls.key.secret";
+}  // namespace link_setting
+
+// What a link does with a topic.
+namespace link_word {
+inline constexpr std::string_view kStarting = "starting";
+inline constexpr std::string_view kMirroring = "mirroring";
+inline constexpr std::string_view kMerging = "merging";
+inline constexpr std::string_view kDraining = "draining";
+inline constexpr std::string_view kPromoting = "promoting";
+inline constexpr std::string_view kPromoted = "promoted";
+inline constexpr std::string_view kFailingBack = "failing-back";
+inline constexpr std::string_view kStandby = "standby";
+inline constexpr std::string_view kRefused = "refused";
+inline constexpr std::string_view kStopped = "stopped";
+// And of a link as a whole, beside kStarting and kStopped.
+inline constexpr std::string_view kRunning = "running";
+inline constexpr std::string_view kRetrying = "retrying";
+inline constexpr std::string_view kPaused = "paused";
+inline constexpr std::string_view kDeleted = "deleted";
+}  // namespace link_word
+
+}  // namespace moldau::wire
