@@ -18,6 +18,9 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/replication/replica_fetcher_partitions.cc ${src}/storage/log.cc
           ${src}/txn/internal/transitions.cc ${src}/txn/transaction_coordinator.cc
           ${src}/coordinator/marker_sender.cc ${src}/replication/partition_data.cc
+          ${src}/replication/partition_links.cc ${src}/controller/internal/residency_rules.cc
+          ${src}/links/promotion_plan.cc ${src}/links/versions.cc ${src}/apis/residency_gate.cc
+          ${src}/linker/puller_merge.cc ${src}/linker/puller_mirror.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

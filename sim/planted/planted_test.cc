@@ -106,6 +106,17 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kDamagedReplicaStays, "damaged-replica"},
                       Plant{PlantedBug::kSnapshotNotChecked, "damaged-snapshot"}));
 
+INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
+                         ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},
+                                           Plant{PlantedBug::kFenceIgnored, "mirror"},
+                                           Plant{PlantedBug::kTailKept, "mirror"},
+                                           Plant{PlantedBug::kImportedTwice, "merge"},
+                                           Plant{PlantedBug::kLastArrivalWins, "merge"},
+                                           Plant{PlantedBug::kVersionByClockAlone, "merge"},
+                                           Plant{PlantedBug::kTombstonesNotHeld, "merge"},
+                                           Plant{PlantedBug::kReplicasAnywhere, "residency"},
+                                           Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
+
 INSTANTIATE_TEST_SUITE_P(
     OfTransactions, PlantedBugs,
     ::testing::Values(

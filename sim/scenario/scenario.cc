@@ -16,6 +16,7 @@
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
 #include "sim/scenario/transfers.h"
+#include "sim/scenario/linked_regions.h"
 
 namespace moldau::sim {
 namespace {
@@ -128,7 +129,16 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 28> kScenarios = {{
+constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const WorldOptions&),
+                              std::span<const std::string_view> marks) {
+  Scenario scenario = of_cluster(name, run, marks);
+  scenario.unit = "records";
+  scenario.acknowledged_min = kLinkedRecordsMin;
+  scenario.crashes_min = 0;
+  return scenario;
+}
+
+constexpr std::array<Scenario, 31> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -197,6 +207,9 @@ constexpr std::array<Scenario, 28> kScenarios = {{
     of_cluster("aborted-read", run_aborted_read, kLeaderMarks, 5),
     of_cluster("aborted-codecs", run_aborted_codecs, kLeaderMarks, 5),
     of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
+    of_regions("mirror", run_mirror, kMirrorMarks),
+    of_regions("merge", run_merge, kMergeMarks),
+    of_regions("residency", run_residency, kResidencyMarks),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     {.name = "one-address-groups",
      .unit = "commits",

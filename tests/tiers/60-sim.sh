@@ -51,7 +51,7 @@ for scenario in late-produce late-end late-commit moved-coordinator aborted-read
 done
 for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
   moving-replicas moved-leader power-loss damaged-replica damaged-snapshot one-address \
-  one-address-groups; do
+  one-address-groups mirror merge residency; do
   start "$scenario" worlds "$scenario" 10
 done
 for scenario in produce-consume groups consumer-protocol topics compaction full-disk; do

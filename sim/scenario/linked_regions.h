@@ -1,0 +1,35 @@
+// The scenarios of links between three clusters.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+#include "sim/scenario/scenario.h"
+
+namespace moldau::sim {
+
+inline constexpr std::uint64_t kLinkedRecordsMin = 50;
+
+// A mirror is a prefix of its source at every look. A switchover under faults loses nothing, and its
+// groups go on where they were. After a failover, what the old writer alone had is in its side
+// topic, and both are the same again on every replica.
+[[nodiscard]] WorldReport run_mirror(const WorldOptions& options);
+inline constexpr std::array<std::string_view, 4> kMirrorMarks = {
+    "mirror verified", "mirror begun above offset 0", "transaction aborted by a promotion",
+    "divergent tail cut"};
+
+// All regions write a log and a compacted table. Each record of the log comes to each region once,
+// in the order of its producer. The tables converge, and a write wins over all that its region had
+// seen, whatever the clocks say.
+[[nodiscard]] WorldReport run_merge(const WorldOptions& options);
+inline constexpr std::array<std::string_view, 3> kMergeMarks = {"conflict kept", "segments replaced",
+                                                                "tombstones removed everywhere"};
+
+// A topic for two regions, and links, replicas and readers that would take it to the third: no byte
+// of it comes to a disk or a reader there.
+[[nodiscard]] WorldReport run_residency(const WorldOptions& options);
+inline constexpr std::array<std::string_view, 2> kResidencyMarks = {"reassignment refused",
+                                                                    "link refused"};
+
+}  // namespace moldau::sim
