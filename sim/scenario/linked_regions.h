@@ -11,8 +11,8 @@ namespace moldau::sim {
 
 inline constexpr std::uint64_t kLinkedRecordsMin = 50;
 
-// A mirror is a prefix of its source at every look. A switchover under faults loses nothing, and its
-// groups go on where they were. After a failover, what the old writer alone had is in its side
+// A mirror is a prefix of its source at every look. A switchover under faults loses nothing, and
+// its groups go on where they were. After a failover, what the old writer alone had is in its side
 // topic, and both are the same again on every replica.
 [[nodiscard]] WorldReport run_mirror(const WorldOptions& options);
 inline constexpr std::array<std::string_view, 4> kMirrorMarks = {
@@ -23,8 +23,8 @@ inline constexpr std::array<std::string_view, 4> kMirrorMarks = {
 // in the order of its producer. The tables converge, and a write wins over all that its region had
 // seen, whatever the clocks say.
 [[nodiscard]] WorldReport run_merge(const WorldOptions& options);
-inline constexpr std::array<std::string_view, 3> kMergeMarks = {"conflict kept", "segments replaced",
-                                                                "tombstones removed everywhere"};
+inline constexpr std::array<std::string_view, 3> kMergeMarks = {
+    "conflict kept", "segments replaced", "tombstones removed everywhere"};
 
 // A topic for two regions, and links, replicas and readers that would take it to the third: no byte
 // of it comes to a disk or a reader there.

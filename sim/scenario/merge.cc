@@ -1,7 +1,7 @@
 // The scenario "merge": three regions write the same two topics.
-#include <fmt/core.h>
-
 #include <algorithm>
+
+#include <fmt/core.h>
 
 #include "client/producer.h"
 #include "config/link_settings.h"
@@ -133,7 +133,8 @@ class MergeWorld {
       for (std::int32_t partition = 0; partition < kMergedPartitions; ++partition) {
         std::map<std::string, std::int64_t> last;  // by producer
         const std::vector<ReplicaLog> logs = world_.logs(region, "chat", partition);
-        for (const LoggedRecord& one : logs.empty() ? std::vector<LoggedRecord>() : logs[0].records) {
+        for (const LoggedRecord& one :
+             logs.empty() ? std::vector<LoggedRecord>() : logs[0].records) {
           const std::string value = one.value.value_or("");
           const std::size_t colon = value.rfind(':');
           const std::int64_t number = config::whole_number_of(value.substr(colon + 1)).value_or(-1);
@@ -177,7 +178,8 @@ class MergeWorld {
     MergedWrites filler;
     for (int i = 0; i < 12; ++i) filler["filler" + std::to_string(i)] = std::string(200, 'x');
     const auto missing = [&]() -> std::string {
-      static_cast<void>(world_.run(write_to_table(world_.client_options(0), &world_.loop(), filler)));
+      static_cast<void>(
+          world_.run(write_to_table(world_.client_options(0), &world_.loop(), filler)));
       static_cast<void>(world_.run_for(std::chrono::seconds(2)));
       std::string why = difference();
       return why.empty() && has_tombstones_ ? "some are left" : why;

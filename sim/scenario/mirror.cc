@@ -1,7 +1,7 @@
 // The scenario "mirror": eu writes; uk takes over by a switchover, and eu again by a failover.
-#include <fmt/core.h>
-
 #include <algorithm>
+
+#include <fmt/core.h>
 
 #include "client/group_admin.h"
 #include "client/transactional_producer.h"
@@ -23,7 +23,8 @@ rt::Task<bool> leave_transaction_open(client::ClusterOptions options, rt::Loop* 
   client::TransactionalProducer producer(
       cluster, {.id = base::TransactionalId("left-open"), .timeout = std::chrono::minutes(10)});
   const record::NewRecord one{.timestamp = loop->wall_now(), .value = base::as_bytes("open")};
-  const bool done = co_await producer.init() && co_await producer.send(base::TopicName("orders"), one) &&
+  const bool done = co_await producer.init() &&
+                    co_await producer.send(base::TopicName("orders"), one) &&
                     co_await producer.flush();
   co_await producer.close();
   co_await cluster.close();
@@ -86,8 +87,8 @@ class MirrorWorld {
         const base::Offset upto = std::min(copy.end, originals.front().end);
         if (batches_of(copy, originals.front().start, upto) !=
             batches_of(originals.front(), copy.start, upto)) {
-          return world_.fail(fmt::format("{}-{} in {} is no prefix of its source", topic_, partition,
-                                         kRegionNames.at(mirror)));
+          return world_.fail(fmt::format("{}-{} in {} is no prefix of its source", topic_,
+                                         partition, kRegionNames.at(mirror)));
         }
       }
     }
@@ -155,14 +156,16 @@ class MirrorWorld {
     if (!world_.run(before.commit(group, committed))) return world_.fail("a group cannot commit");
     // The producers go on, and find the topic fenced at some point.
     if (!world_.command(kSecondWriter, kFirstWriter, wire::LinkCommand::kSwitchover) ||
-        !world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(200))) || !world_.disturb(2) ||
+        !world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(200))) ||
+        !world_.disturb(2) ||
         !world_.await_state(kSecondWriter, kFirstWriter, topic_, wire::link_word::kPromoted) ||
         !world_.run_for(std::chrono::seconds(1)) || !world_.stop_writers() ||
         !has_all({{kSecondWriter, topic_}}, "switchover")) {
       return false;
     }
     client::GroupAdmin after(world_.cluster(kSecondWriter));
-    if (world_.run(after.committed(group)).value_or(std::vector<client::CommittedOffset>()) != committed) {
+    if (world_.run(after.committed(group)).value_or(std::vector<client::CommittedOffset>()) !=
+        committed) {
       return world_.fail("the switchover has not brought a group's offsets");
     }
     world_.start_writer(kSecondWriter, topic_);
@@ -180,7 +183,8 @@ class MirrorWorld {
     world_.cut(kFirstWriter, kSecondWriter);
     if (!world_.run_for(std::chrono::seconds(2)) ||
         !world_.command(kFirstWriter, kSecondWriter, wire::LinkCommand::kFailover) ||
-        !world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(300))) || !world_.disturb(1) ||
+        !world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(300))) ||
+        !world_.disturb(1) ||
         !world_.await_state(kFirstWriter, kSecondWriter, topic_, wire::link_word::kPromoted)) {
       return false;
     }

@@ -1,10 +1,10 @@
 // Builds the three clusters, harms them, and acts as their operator and their producers.
 #include "sim/scenario/regions.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <utility>
+
+#include <fmt/core.h>
 
 #include "client/producer.h"
 #include "record/reader.h"
@@ -56,7 +56,8 @@ config::Properties region_properties(std::size_t region, std::size_t nodes, base
   return properties;
 }
 
-rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard, base::TopicIdPartition id) {
+rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
+                                                     base::TopicIdPartition id) {
   broker::Partition* partition = shard->partitions().find_awake(id);
   if (partition == nullptr) co_return std::nullopt;
   const broker::Partition::Use use(*partition);
@@ -121,7 +122,8 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
     properties.set("node.id", std::to_string(i + 1));
     properties.set("advertised.listeners",
                    fmt::format("PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093", host));
-    properties.set("broker.rack", fmt::format("{}/{}", kRegionNames.at(stray && i == 2 ? 2 : region), i));
+    properties.set("broker.rack",
+                   fmt::format("{}/{}", kRegionNames.at(stray && i == 2 ? 2 : region), i));
     made.machines.push_back(&machine);
     made.processes.push_back(
         std::make_unique<BrokerProcess>(world_, machine, valid_config(properties)));
@@ -157,7 +159,8 @@ WorldReport Regions::report() {
 // --- Harm
 
 void Regions::cut(std::size_t a, std::size_t b) {
-  note(fmt::format("{} and {} are cut off from each other", kRegionNames.at(a), kRegionNames.at(b)));
+  note(
+      fmt::format("{} and {} are cut off from each other", kRegionNames.at(a), kRegionNames.at(b)));
   for (const Node* one : machines(a)) {
     for (const Node* other : machines(b)) world_.cut(*one, *other);
   }
@@ -269,25 +272,28 @@ bool Regions::create_topic(std::size_t region, const std::string& name, std::int
   const client::NewTopic topic{
       .name = base::TopicName(name),
       .partitions = partitions,
-      .replication_factor = replicas > 0 ? replicas : static_cast<std::int16_t>(machines(region).size()),
+      .replication_factor =
+          replicas > 0 ? replicas : static_cast<std::int16_t>(machines(region).size()),
       .configs = std::move(settings)};
   client::Admin admin(cluster(region));
   const auto made = run(admin.create_topics({topic}));
   if (made && made->front().result) return true;
-  return fail(name + " cannot be created: " +
-              (made ? made->front().result.error() : made.error()).message);
+  return fail(
+      name + " cannot be created: " + (made ? made->front().result.error() : made.error()).message);
 }
 
 bool Regions::link(std::size_t into, std::size_t from, const std::string& mode,
                    const Settings& more) {
-  auto request = client::link_request(wire::LinkCommand::kCreate, std::string(kRegionNames.at(from)));
+  auto request =
+      client::link_request(wire::LinkCommand::kCreate, std::string(kRegionNames.at(from)));
   std::string source;
   for (const Node* machine : machines(from)) {
     source += (source.empty() ? "" : ",") + machine->name() + ":9092";
   }
   Settings settings{{"mode", mode}, {"source", source}, {"topics", "[a-z]+"}};
   settings.insert(settings.end(), more.begin(), more.end());
-  for (const auto& [name, value] : settings) request.settings.push_back({.name = name, .value = value});
+  for (const auto& [name, value] : settings)
+    request.settings.push_back({.name = name, .value = value});
   const auto made = run(client::manage_link(&cluster(into), std::move(request)));
   return made.has_value() || fail("a link cannot be created: " + made.error().message);
 }
@@ -321,7 +327,8 @@ bool Regions::await_state(std::size_t into, std::size_t from, const std::string&
       [&] {
         const auto now = status(into, from, topic);
         if (now.state == state && now.lag_records == 0) return std::string();
-        return fmt::format("it is {} with a lag of {}. {}", now.state, now.lag_records, now.problem);
+        return fmt::format("it is {} with a lag of {}. {}", now.state, now.lag_records,
+                           now.problem);
       },
       fmt::format("{} from {} into {} does not become {}", topic, kRegionNames.at(from),
                   kRegionNames.at(into), state));
@@ -330,7 +337,8 @@ bool Regions::await_state(std::size_t into, std::size_t from, const std::string&
 // --- Clients
 
 RegionWriter& Regions::start_writer(std::size_t region, std::string topic, std::size_t keys) {
-  writers_.push_back(std::make_unique<RegionWriter>(RegionWriter{.topic = std::move(topic), .keys = keys}));
+  writers_.push_back(
+      std::make_unique<RegionWriter>(RegionWriter{.topic = std::move(topic), .keys = keys}));
   scope_->spawn(write(writers_.back().get(), region, writers_.size(), rng_.fork()));
   return *writers_.back();
 }
@@ -346,7 +354,8 @@ rt::Task<> Regions::write(RegionWriter* writer, std::size_t region, std::size_t 
        .request_timeout = std::chrono::seconds(1)},
       [&](const client::Delivery& delivery) {
         if (!delivery.base_offset) return;
-        for (const client::DeliveryTag tag : delivery.tags) writer->acknowledged.insert(values[tag]);
+        for (const client::DeliveryTag tag : delivery.tags)
+          writer->acknowledged.insert(values[tag]);
       });
   const base::TopicName topic(writer->topic);
   while (!writer->stopping) {
@@ -371,8 +380,9 @@ bool Regions::stop_writers() {
   for (const auto& writer : writers_) writer->stopping = true;
   return await(
       [this] {
-        return std::ranges::any_of(writers_, [](const auto& one) { return one->running; }) ? "one waits"
-                                                                                         : "";
+        return std::ranges::any_of(writers_, [](const auto& one) { return one->running; })
+                   ? "one waits"
+                   : "";
       },
       "the producers do not come to their end");
 }

@@ -1,6 +1,6 @@
 // Regions is a world of three clusters that links connect, with the machine of their clients. It
-// harms them: nodes crash or stop, regions are cut off from each other, clocks disagree. What yields
-// false has found a problem, and the world is at its end. Called from outside the loops.
+// harms them: nodes crash or stop, regions are cut off from each other, clocks disagree. What
+// yields false has found a problem, and the world is at its end. Called from outside the loops.
 #pragma once
 
 #include <array>
@@ -34,7 +34,7 @@ struct LoggedRecord {
 
 // What a replica has up to its high watermark.
 struct ReplicaLog {
-  std::vector<LoggedRecord> records;  // those of aborted and open transactions too
+  std::vector<LoggedRecord> records;                // those of aborted and open transactions too
   std::map<base::Offset, std::uint32_t> checksums;  // of its batches
   base::Offset start{0};
   base::Offset end{0};

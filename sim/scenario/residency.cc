@@ -87,7 +87,8 @@ class ResidencyWorld {
 
   bool holds_secret(Node* machine) {
     for (const std::string& path : machine->files(kDataDirectory)) {
-      const auto content = run_task(world_.world(), machine->loop(0), rt::read_file(machine->disk(), path));
+      const auto content =
+          run_task(world_.world(), machine->loop(0), rt::read_file(machine->disk(), path));
       if (content && content->text().contains(kSecretBytes)) return true;
     }
     return false;
@@ -110,8 +111,10 @@ class ResidencyWorld {
       if (world_.run(fetch_from_outside(world_.client_options(region), &world_.loop())) > 0) {
         return world_.fail("a link has fetched forbidden bytes");
       }
-      if (!world_.await_state(kForbidden, region, "patients", wire::link_word::kRefused)) return false;
-      if (!world_.status(kForbidden, region, "patients").problem.contains("moldau.residency=eu,uk")) {
+      if (!world_.await_state(kForbidden, region, "patients", wire::link_word::kRefused))
+        return false;
+      if (!world_.status(kForbidden, region, "patients")
+               .problem.contains("moldau.residency=eu,uk")) {
         return world_.fail("a refusal does not name the rule");
       }
       world_.loop().mark("link refused");

@@ -12,11 +12,11 @@
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/linked_regions.h"
 #include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
 #include "sim/scenario/transfers.h"
-#include "sim/scenario/linked_regions.h"
 
 namespace moldau::sim {
 namespace {

@@ -9,6 +9,7 @@
 #include "apis/credentials.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "apis/link_requests.h"
 #include "apis/transactions.h"
 #include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
@@ -17,7 +18,6 @@
 #include "wire/produce_request.h"
 #include "wire/sasl_authenticate_request.h"
 #include "wire/sasl_handshake_request.h"
-#include "apis/link_requests.h"
 
 namespace moldau::broker {
 namespace {

@@ -13,13 +13,13 @@
 #include "apis/follower_fetch.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
+#include "apis/residency_gate.h"
+#include "record/filter.h"
+#include "record/linked.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/scope.h"
-#include "apis/residency_gate.h"
-#include "record/filter.h"
-#include "record/linked.h"
 
 namespace moldau::broker {
 namespace {
@@ -129,8 +129,8 @@ class FetchOperation {
 
  private:
   // False when the item's answer is an error already.
-  bool resolve(const metadata::Image& image, const RequestContext& context, const ResidencyGate& gate,
-               const FetchTarget& target) {
+  bool resolve(const metadata::Image& image, const RequestContext& context,
+               const ResidencyGate& gate, const FetchTarget& target) {
     FetchAnswer& item = items_.emplace_back();
     item.topic = target.topic;
     item.topic_id = target.topic_id;

@@ -37,10 +37,14 @@ rt::Task<wire::ChangeLinksResponse> decide_link_changes(BrokerServices* broker,
 
 std::string link_change_text(const wire::ManageLinkRequest& request) {
   // By the number of the command.
-  constexpr std::array<std::string_view, 8> kDone = {
-      "created link ", "deleted link ",  "paused link ",
-      "resumed link ", "began a switchover of link ", "cancelled the switchover of link ",
-      "began a failover of link ", "forgot the copies in cluster "};
+  constexpr std::array<std::string_view, 8> kDone = {"created link ",
+                                                     "deleted link ",
+                                                     "paused link ",
+                                                     "resumed link ",
+                                                     "began a switchover of link ",
+                                                     "cancelled the switchover of link ",
+                                                     "began a failover of link ",
+                                                     "forgot the copies in cluster "};
   const auto command = static_cast<std::size_t>(request.command);
   std::string text = std::string(command < kDone.size() ? kDone.at(command) : "") + request.name;
   for (const auto& setting : request.settings) {

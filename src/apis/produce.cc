@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
+#include "apis/residency_gate.h"
 #include "apis/txn_verifier.h"
 #include "base/endian.h"
 #include "record/batch.h"
@@ -19,7 +20,6 @@
 #include "rt/scope.h"
 #include "wire/produce_request.h"
 #include "wire/produce_response.h"
-#include "apis/residency_gate.h"
 
 namespace moldau::broker {
 namespace {

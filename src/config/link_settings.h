@@ -1,5 +1,6 @@
 // What links between clusters keep about a topic. It is stored as topic settings under the prefix
-// moldau.link., so that it comes and goes with the topic; only brokers change them. Values; any loop.
+// moldau.link., so that it comes and goes with the topic; only brokers change them. Values; any
+// loop.
 #pragma once
 
 #include <cstddef>

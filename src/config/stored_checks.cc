@@ -12,8 +12,8 @@
 #include "config/internal/java_pattern.h"
 #include "config/internal/known_values.h"
 #include "config/properties.h"
-#include "config/table.h"
 #include "config/residency.h"
+#include "config/table.h"
 
 namespace moldau::config {
 namespace {

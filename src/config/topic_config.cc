@@ -8,8 +8,8 @@
 #include "base/assert.h"
 #include "config/internal/known_values.h"
 #include "config/layers.h"
-#include "config/table.h"
 #include "config/residency.h"
+#include "config/table.h"
 
 namespace moldau::config {
 namespace {

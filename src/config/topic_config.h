@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "config/value.h"
 #include "config/link_settings.h"
+#include "config/value.h"
 
 namespace moldau::config {
 

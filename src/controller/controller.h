@@ -53,6 +53,8 @@
 #include "wire/broker_heartbeat_response.h"
 #include "wire/broker_registration_request.h"
 #include "wire/broker_registration_response.h"
+#include "wire/change_links_request.h"
+#include "wire/change_links_response.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
 #include "wire/create_acls_request.h"
@@ -77,8 +79,6 @@
 #include "wire/unregister_controller_response.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
-#include "wire/change_links_request.h"
-#include "wire/change_links_response.h"
 
 namespace moldau::controller {
 

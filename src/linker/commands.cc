@@ -175,7 +175,8 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
   return intent;
 }
 
-rt::Task<Planned<links::LinkSpec>> checked_link(Home* home, const wire::ManageLinkRequest* request) {
+rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
+                                                const wire::ManageLinkRequest* request) {
   links::LinkSpec link{.name = request->name};
   for (const auto& setting : request->settings) link.settings[setting.name] = setting.value;
   if (auto valid = link.check(); !valid) co_return refuse_command(std::move(valid.error()));
@@ -225,7 +226,8 @@ rt::Task<Planned<links::EndsByTopic>> probe_source(Home* home,
   }
   if (names.empty()) co_return links::EndsByTopic();
   if (link.paused()) {
-    co_return refuse_command("The link is paused. Resume it first: moldau link resume " + link.name);
+    co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
+                             link.name);
   }
   auto options = co_await source_options(&home->loop(), link, home->caller(link));
   if (!options) co_return refuse_command(options.error());

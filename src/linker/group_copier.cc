@@ -117,7 +117,8 @@ rt::Task<ClientResult<base::BrokerId>> coordinator_of(client::Cluster* own, base
   request.coordinator_keys.push_back(group.value());
   const auto response = CO_TRY(co_await own->call_any<wire::FindCoordinatorResponse>(
       std::move(request), own->default_deadline()));
-  if (response.coordinators.empty()) co_return group_refusal(group, wire::ErrorCode::kNotCoordinator);
+  if (response.coordinators.empty())
+    co_return group_refusal(group, wire::ErrorCode::kNotCoordinator);
   const auto& told = response.coordinators.front();
   if (told.error_code != wire::ErrorCode::kNone) co_return group_refusal(group, told.error_code);
   if (!co_await own->channel(told.node_id)) {
@@ -164,9 +165,8 @@ rt::Task<ClientResult<bool>> commit_news(client::Cluster* own, base::GroupId gro
   const GroupOffsets& known = here[group];
   std::erase_if(news, [&](const auto& one) {
     const auto at = known.find(one.first);
-    return at != known.end() &&
-           (at->second == one.second ||
-            (at->second.has_epoch && at->second.offset >= one.second.offset));
+    return at != known.end() && (at->second == one.second ||
+                                 (at->second.has_epoch && at->second.offset >= one.second.offset));
   });
   co_return co_await commit_for(own, coordinator, std::move(group), std::move(news));
 }

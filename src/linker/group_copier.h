@@ -23,8 +23,8 @@ using GroupOffsets = std::map<base::TopicPartition, GroupOffset>;
 
 class GroupCopier {
  public:
-  // `ends`: of the mirrors; -1 for a partition that is left out. Yields what went wrong first, or an
-  // empty text when every group has its offsets.
+  // `ends`: of the mirrors; -1 for a partition that is left out. Yields what went wrong first, or
+  // an empty text when every group has its offsets.
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, links::Pattern groups,
                              links::EndsByTopic ends);
   // The next copy looks at every offset again, also those that have not changed at the source.

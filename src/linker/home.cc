@@ -23,11 +23,13 @@ bool Home::is_compacted(const links::LocalTopic& topic) const {
   return broker_->publisher().topic_config(topic.topic())->cleanup_compact;
 }
 
-links::Situation Home::situation(const metadata::Image& image, const links::Reports& reports) const {
-  return {.image = &image,
-          .reports = &reports,
-          .now = loop().wall_now(),
-          .default_replicas = static_cast<std::int16_t>(broker_->config().topics.replication_factor)};
+links::Situation Home::situation(const metadata::Image& image,
+                                 const links::Reports& reports) const {
+  return {
+      .image = &image,
+      .reports = &reports,
+      .now = loop().wall_now(),
+      .default_replicas = static_cast<std::int16_t>(broker_->config().topics.replication_factor)};
 }
 
 config::LinkCaller Home::caller(const links::LinkSpec& link) const {
@@ -69,8 +71,9 @@ rt::Task<std::vector<Home::Result>> Home::store(std::vector<links::Change> chang
     failed.error_code = response ? response->error_code : wire::ErrorCode::kNotController;
     if (failed.error_code != wire::ErrorCode::kNotController || !broker_->serving() ||
         loop().now() >= deadline) {
-      failed.error_message = "The controller has not taken the change: " +
-                             (response ? wire::to_string(failed.error_code) : response.error().message);
+      failed.error_message =
+          "The controller has not taken the change: " +
+          (response ? wire::to_string(failed.error_code) : response.error().message);
       co_return std::vector<Result>(request.changes.size(), failed);
     }
     co_await channel.pause(kStorePause);

@@ -34,7 +34,8 @@ class Home {
   rt::Task<std::vector<Result>> store(std::vector<links::Change> changes);
 
  private:
-  rt::Task<wire::ReportLinksResponse> report_of(base::BrokerId id, wire::ReportLinksRequest request);
+  rt::Task<wire::ReportLinksResponse> report_of(base::BrokerId id,
+                                                wire::ReportLinksRequest request);
 
   broker::BrokerServices* broker_;
   OwnCluster own_;

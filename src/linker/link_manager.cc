@@ -24,7 +24,8 @@ links::Pattern pattern_in(const links::LinkSpec& link, std::string_view key) {
 }
 
 bool is_derived(const config::Values& settings) {
-  return settings.contains(config::kLinkConflictsOfKey) || settings.contains(config::kLinkTailOfKey);
+  return settings.contains(config::kLinkConflictsOfKey) ||
+         settings.contains(config::kLinkTailOfKey);
 }
 
 }  // namespace
@@ -85,8 +86,8 @@ rt::Task<> LinkManager::run() {
     if (hurried_) continue;
     const auto of_size = kPeriodPerPartition * static_cast<std::int64_t>(round.source_partitions);
     const base::Duration period = round.changed || round.draining ? kBusyRoundPeriod : kRoundPeriod;
-    rt::TimedEvent pause(*loop_,
-                         loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax));
+    rt::TimedEvent pause(
+        *loop_, loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax));
     pause_ = &pause;
     co_await pause.wait(scope_.token());
     pause_ = nullptr;
@@ -202,7 +203,8 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
   note.source_cluster_id = source_ == nullptr ? "" : source_->cluster_id();
   note.problem = std::move(problem);
   if (!note.problem.empty() && before.problem.empty()) {
-    log_.write(base::LogLevel::kWarn, "link {link} tries again: {error}", {link_.name, note.problem});
+    log_.write(base::LogLevel::kWarn, "link {link} tries again: {error}",
+               {link_.name, note.problem});
   }
   std::map<base::TopicName, std::string> states;
   for (const links::TopicNote& topic : before.topics) states[topic.name] = topic.state;

@@ -1,6 +1,7 @@
 // LinkManager compares the topics of one link with their source, round after round, and has the
 // controller make the changes that links/plan.h decides on. It runs on one broker of the cluster,
-// and knows nothing that another could not find out again. Loop 0; stop() is awaited before its end.
+// and knows nothing that another could not find out again. Loop 0; stop() is awaited before its
+// end.
 #pragma once
 
 #include <map>

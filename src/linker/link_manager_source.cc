@@ -63,8 +63,8 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
     const bool internal = topic.is_internal || name.view().starts_with("__");
     if (!is_ours && (internal || !topics_.matches(name.view()))) continue;
     if (topic.error_code != wire::ErrorCode::kNone || topic.partitions.empty()) {
-      round->plans[name] = postponed_plan("The source responds with " +
-                                          wire::to_string(topic.error_code) + ".");
+      round->plans[name] =
+          postponed_plan("The source responds with " + wire::to_string(topic.error_code) + ".");
       continue;
     }
     round->topics.push_back({.name = name,
@@ -129,8 +129,8 @@ void LinkManager::refuse_unfit_merges(Round& round) const {
     if (why.empty() && source_->cluster_id() == home_->broker().cluster_id()) {
       why = "The source has the id of this cluster. Regions need ids of their own to be merged.";
     }
-    for (const links::Peer& peer : local ? links::peers_of(local->settings())
-                                         : std::vector<links::Peer>()) {
+    for (const links::Peer& peer :
+         local ? links::peers_of(local->settings()) : std::vector<links::Peer>()) {
       if (peer.link != link_.name && peer.topic_id == topic.id && !local->peer(link_.name) &&
           links::find_link(*round.image, peer.link)) {
         why = "The link " + peer.link + " merges it with that source already.";

@@ -5,10 +5,10 @@
 #include <chrono>
 #include <utility>
 
+#include "config/tls_settings.h"
 #include "linker/commands.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
-#include "config/tls_settings.h"
 
 namespace moldau::linker {
 namespace {
@@ -46,7 +46,8 @@ bool takes_anonymous(const config::Layers& layers, const config::Listener& liste
 }
 
 // Those that are about to be mirrors again, with the offsets at which their own history ends.
-links::EndsByTopic rewound_by(const metadata::Image& image, const std::vector<links::Change>& changes) {
+links::EndsByTopic rewound_by(const metadata::Image& image,
+                              const std::vector<links::Change>& changes) {
   links::EndsByTopic ends;
   for (const links::Change& change : changes) {
     if (!change.new_leader_epochs) continue;
@@ -126,7 +127,8 @@ void LinkNode::keep_managers(const metadata::Image& image) {
     const std::string commanded = commands_in(image, link);
     if (std::exchange(commanded_[link.name], commanded) != commanded) manager->hurry();
   }
-  std::erase_if(memories_, [&](const auto& memory) { return image.topic(memory.first) == nullptr; });
+  std::erase_if(memories_,
+                [&](const auto& memory) { return image.topic(memory.first) == nullptr; });
 }
 
 rt::Task<> LinkNode::retire(LinkManager* manager) {
@@ -209,8 +211,10 @@ rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_
   wire::DescribeResidencyResponse response;
   response.cluster_id = broker.cluster_id();
   response.topics = links::describe_copies(*broker.image(), all_topics);
-  response.links_declare_regions =
-      std::ranges::any_of(broker.config().network.broker_listeners, [&](const config::Listener& listener) { return takes_anonymous(broker.config().layers, listener); });
+  response.links_declare_regions = std::ranges::any_of(
+      broker.config().network.broker_listeners, [&](const config::Listener& listener) {
+        return takes_anonymous(broker.config().layers, listener);
+      });
   co_return response;
 }
 

@@ -41,8 +41,8 @@ struct LoopLinks::Wanted {
     if (link == specs.end() || link->merges() == (kind == PullKind::kMirror)) return;
     const auto [region, is_new] = regions.try_emplace(link->name);
     if (is_new) region->second = links::declared_region(*link, *image);
-    Work& work = by_key[{link->name, std::string(link->get(links::kLinkIdSetting)), region->second,
-                         kind}];
+    Work& work =
+        by_key[{link->name, std::string(link->get(links::kLinkIdSetting)), region->second, kind}];
     if (work.targets.empty()) work.link = *link;
     work.targets.push_back(std::move(target));
   }
@@ -193,11 +193,12 @@ void LoopLinks::end_transactions(broker::Partition& partition) {
   std::vector<record::StoredBatch> batches;
   for (const auto& [first, id] : producers.open_transactions()) {
     const logstate::ProducerEntry& entry = *producers.find(id);
-    batches.push_back(record::end_txn_batch({.committed = false,
-                                             .coordinator_epoch = std::max(entry.coordinator_epoch, 0),
-                                             .producer_id = id,
-                                             .producer_epoch = entry.epoch,
-                                             .timestamp = now}));
+    batches.push_back(
+        record::end_txn_batch({.committed = false,
+                               .coordinator_epoch = std::max(entry.coordinator_epoch, 0),
+                               .producer_id = id,
+                               .producer_epoch = entry.epoch,
+                               .timestamp = now}));
     batches.back().header.base_offset = std::exchange(offset, offset + 1);
     loop().mark("transaction aborted by a promotion");
   }

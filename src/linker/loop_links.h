@@ -1,5 +1,5 @@
-// LoopLinks is what links do with the partitions that one loop leads: it keeps their pullers, does a
-// leader's part of a promotion and of failing back, and reports how they stand. One loop.
+// LoopLinks is what links do with the partitions that one loop leads: it keeps their pullers, does
+// a leader's part of a promotion and of failing back, and reports how they stand. One loop.
 #pragma once
 
 #include <map>

@@ -141,7 +141,8 @@ rt::Task<> Puller::prepare(PullRef pull) {
     co_return retry(*pull, loaded.error().message);
   }
   pull->tails_lost = partition->tails_lost();
-  if (writable(*pull) != partition || partition->log()->failure() != nullptr) co_return retry(*pull);
+  if (writable(*pull) != partition || partition->log()->failure() != nullptr)
+    co_return retry(*pull);
   pull->leader = base::kNoBroker;
   pull->fetched_epoch = base::kNoLeaderEpoch;
   if (kind_ == PullKind::kMirror) {
@@ -156,7 +157,8 @@ rt::Task<> Puller::find_leaders() {
   std::vector<PullRef> lost;
   std::set<base::TopicName> names;
   for (const auto& [id, pull] : pulls_) {
-    if (!pull->prepared || pull->leader != base::kNoBroker || pull->retry_at > loop_->now()) continue;
+    if (!pull->prepared || pull->leader != base::kNoBroker || pull->retry_at > loop_->now())
+      continue;
     lost.push_back(pull);
     names.insert(pull->target.source_name);
   }
@@ -238,7 +240,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
       pulls, [](const PullRef& pull) { return pull->target.source_id.is_zero(); });
   const std::int16_t newest = has_ids ? wire::FetchRequest::kStableVersion : kFetchEpochVersion;
   const std::int16_t version =
-      (*channel)->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
+      (*channel)
+          ->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
           .value_or(newest);
   auto response =
       co_await (*channel)->call<wire::FetchResponse>(request_for(pulls, version), version);
@@ -384,7 +387,8 @@ rt::Task<bool> Puller::wait_for_room(PullRef pull) {
 broker::Partition* Puller::writable(const Pull& pull) const {
   broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
   if (pull.dropped || partition == nullptr || !partition->is_leader() ||
-      partition->replica()->leader_epoch() != pull.target.epoch || !partition->log()->prepared() || partition->tails_lost() != pull.tails_lost) {
+      partition->replica()->leader_epoch() != pull.target.epoch || !partition->log()->prepared() ||
+      partition->tails_lost() != pull.tails_lost) {
     return nullptr;
   }
   const config::TopicLink& link = partition->config().link;
@@ -395,9 +399,9 @@ broker::Partition* Puller::writable(const Pull& pull) const {
   }
   // A partition that has just been opened may lead by newer metadata than its settings are of.
   const broker::ImagePtr image = replicas_->image();
-  const std::string_view step = config::text_at(
-      image->configs(metadata::ResourceType::kTopic, partition->topic().view()),
-      config::kLinkStepKey);
+  const std::string_view step =
+      config::text_at(image->configs(metadata::ResourceType::kTopic, partition->topic().view()),
+                      config::kLinkStepKey);
   const bool current = config::whole_number_of(step).value_or(0) == link.step;
   return current && config::is_copying(link.state) ? partition : nullptr;
 }
@@ -426,7 +430,8 @@ void Puller::retry(Pull& pull, std::string problem) {
 void Puller::halt(Pull& pull, std::string problem) {
   if (!std::exchange(pull.stopped, true) && !link_.settings.empty()) {
     loop_->mark("link stopped");
-    log_.write(base::LogLevel::kWarn, "link {link} has stopped copying {topic}-{partition}: {error}",
+    log_.write(base::LogLevel::kWarn,
+               "link {link} has stopped copying {topic}-{partition}: {error}",
                {link_.name, pull.target.source_name, pull.target.id.partition, problem});
   }
   pull.problem = std::move(problem);

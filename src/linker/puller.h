@@ -1,8 +1,8 @@
 // Puller copies the partitions that one loop leads from the source of one link: one fetch at a time
 // from each of the source's leaders, appended here without being unpacked. It stores nothing of its
-// own. A mirror goes on at the end of its log, and a merged topic at its checkpoint, so a new leader
-// needs nothing of the old one. A partition that must stop keeps trying, and so finds its reason
-// again after a restart. One loop; stop() is awaited before its end.
+// own. A mirror goes on at the end of its log, and a merged topic at its checkpoint, so a new
+// leader needs nothing of the old one. A partition that must stop keeps trying, and so finds its
+// reason again after a restart. One loop; stop() is awaited before its end.
 #pragma once
 
 #include <cstddef>
@@ -79,7 +79,7 @@ class Puller {
     PullTarget target;
     bool prepared = false;
     std::uint32_t tails_lost = 0;  // of its partition, when it was prepared
-    bool dropped = false;  // the puller has another one for the partition, or none
+    bool dropped = false;          // the puller has another one for the partition, or none
 
     base::BrokerId leader{-1};  // at the source; -1: to be looked up
     base::LeaderEpoch leader_epoch{-1};
@@ -90,7 +90,7 @@ class Puller {
     base::LeaderEpoch fetched_epoch{-1};  // of the last batch, for the source to check
     // A mirror's last batch, until the source has shown that it has the same.
     std::optional<record::BatchHeader> unverified;
-    base::Offset new_start{-1};     // of a mirror that has begun above offset 0
+    base::Offset new_start{-1};      // of a mirror that has begun above offset 0
     base::Timestamp complete_at{0};  // when a mirror last had all of its source
     Progress pending;
     base::Offset committed{-1};

@@ -172,11 +172,10 @@ rt::Task<std::expected<links::Judged, std::string>> Puller::judge_in_turn(
   std::expected<links::Judged, std::string> judged = std::unexpected(std::move(problem));
   if (judged.error().empty()) {
     const base::Offset end = pull->target.table->window->scanned_to();
-    judged = co_await unpacking(loop_, batches,
-                                [window = pull->target.table->window, imports = *batches,
-                                 terms = terms_for(*pull, *partition)] {
-                                  return window->judge(imports, terms);
-                                });
+    judged = co_await unpacking(
+        loop_, batches,
+        [window = pull->target.table->window, imports = *batches,
+         terms = terms_for(*pull, *partition)] { return window->judge(imports, terms); });
     // A marker takes no turn.
     if (writable(*pull) != partition || log->end_offset() != end) {
       judged = std::unexpected(std::string(kLeaderChanged));
@@ -195,7 +194,8 @@ rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
   const std::shared_ptr<links::VersionWindow> window = pull->target.table->window;
   const base::Offset end = log->end_offset();
   while (window->scanned_to() < end) {
-    if (writable(*pull) == nullptr || scope_.stop_requested()) co_return std::string(kLeaderChanged);
+    if (writable(*pull) == nullptr || scope_.stop_requested())
+      co_return std::string(kLeaderChanged);
     const base::Offset from = std::max(window->scanned_to(), log->log_start_offset());
     const auto read =
         co_await log->read_committed({.from = from, .upto = end, .bytes_max = kScanBytes});
@@ -214,8 +214,8 @@ rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
         });
     if (scanned && !window->narrowed() && window->size() > pull->target.table->keys_max) {
       loop_->mark("version window narrowed");
-      scanned = co_await unpacking(loop_, imports,
-                                   [window, wanted = *imports] { return window->narrow_to(wanted); });
+      scanned = co_await unpacking(
+          loop_, imports, [window, wanted = *imports] { return window->narrow_to(wanted); });
     }
     if (!scanned) co_return scanned.error();
   }

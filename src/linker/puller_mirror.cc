@@ -1,5 +1,5 @@
-// The part of Puller that writes a mirror: the same batches at the same offsets, and only as long as
-// the mirror stays a prefix of its source.
+// The part of Puller that writes a mirror: the same batches at the same offsets, and only as long
+// as the mirror stays a prefix of its source.
 #include <algorithm>
 #include <utility>
 
@@ -50,8 +50,8 @@ bool Puller::verify(Pull& pull, links::Batches& batches) {
   return true;
 }
 
-// A tombstone stays for delete.retention.ms. If the mirror has been behind for longer, a hole may be
-// one for a key whose old value the mirror would keep for ever.
+// A tombstone stays for delete.retention.ms. If the mirror has been behind for longer, a hole may
+// be one for a key whose old value the mirror would keep for ever.
 bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& partition,
                                         const links::Batches& batches) const {
   const base::Timestamp now = loop_->wall_now();
@@ -106,8 +106,8 @@ rt::Task<> Puller::move_start(PullRef pull) {
   broker::Partition* partition = writable(*pull);
   if (partition == nullptr || partition->log()->high_watermark() < pull->new_start) co_return;
   const broker::Partition::Use use(*partition);
-  static_cast<void>(
-      co_await partition->log()->delete_records_to(std::exchange(pull->new_start, base::kNoOffset)));
+  static_cast<void>(co_await partition->log()->delete_records_to(
+      std::exchange(pull->new_start, base::kNoOffset)));
 }
 
 }  // namespace moldau::linker

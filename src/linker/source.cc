@@ -61,10 +61,10 @@ std::expected<std::shared_ptr<const client::Login>, std::string> login_of(
       security::sasl_login_of([&](std::string_view key) { return optional_setting(link, key); }));
   if (const auto& provider = login.token_request) {
     // Else whoever may create a link could have any file of a broker sent to an address of theirs.
-    const bool reads_files =
-        provider->url.scheme == security::ProviderUrl::Scheme::kFile ||
-        std::ranges::any_of(provider->tls,
-                            [](const auto& option) { return option.first.ends_with(".location"); });
+    const bool reads_files = provider->url.scheme == security::ProviderUrl::Scheme::kFile ||
+                             std::ranges::any_of(provider->tls, [](const auto& option) {
+                               return option.first.ends_with(".location");
+                             });
     if (reads_files) {
       return std::unexpected(
           "A link reads no files on the brokers. Give it the token itself, or an https: endpoint.");

@@ -173,7 +173,8 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
     told.state = stopped && copied == 0 ? word::kStopped : word::kRunning;
   }
   if (told.problem.empty() && halted != nullptr) {
-    told.problem = "Topic " + halted->name.value() + " is " + halted->state + ". " + halted->problem;
+    told.problem =
+        "Topic " + halted->name.value() + " is " + halted->state + ". " + halted->problem;
   }
 }
 

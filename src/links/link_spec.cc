@@ -1,11 +1,11 @@
 // Reads and checks the settings of a link.
 #include "links/link_spec.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 #include <set>
+
+#include <re2/re2.h>
 
 #include "base/result.h"
 #include "config/link_settings.h"
@@ -22,11 +22,11 @@ constexpr auto kStoredLink = static_cast<metadata::ResourceType>(config::kLinkRe
 constexpr std::size_t kSettingBytesMax = 32'767;  // of a ConfigRecord's value
 
 bool is_known_setting(std::string_view key) {
-  constexpr std::array kKnown = {setting::kMode,        setting::kSource,    setting::kTopics,
-                                 setting::kGroups,      setting::kRegion,    setting::kOwnSettings,
-                                 setting::kConflicts,   setting::kSkipLost,  setting::kTls,
-                                 setting::kTlsAnyHost,  setting::kTlsTrust,  setting::kTlsIdentity,
-                                 setting::kTlsKey,      setting::kTlsKeySecret};
+  constexpr std::array kKnown = {setting::kMode,       setting::kSource,      setting::kTopics,
+                                 setting::kGroups,     setting::kRegion,      setting::kOwnSettings,
+                                 setting::kConflicts,  setting::kSkipLost,    setting::kTls,
+                                 setting::kTlsAnyHost, setting::kTlsTrust,    setting::kTlsIdentity,
+                                 setting::kTlsKey,     setting::kTlsKeySecret};
   if (key.starts_with("sasl.")) return config::is_plain_name(key);
   if (key.starts_with("tls.") && key.ends_with(setting::kPassword)) {
     key.remove_suffix(setting::kPassword.size());

@@ -97,7 +97,8 @@ std::vector<LocalTopic> linked_topics(const metadata::Image& image) {
     if (resource.type != metadata::ResourceType::kTopic) continue;
     const auto first = values->lower_bound(config::kLinkKeyPrefix);
     if (first == values->end() || !config::is_link_key(first->first)) continue;
-    if (const metadata::Topic* topic = image.topic(resource.name)) topics.emplace_back(image, *topic);
+    if (const metadata::Topic* topic = image.topic(resource.name))
+      topics.emplace_back(image, *topic);
   }
   return topics;
 }

@@ -195,8 +195,8 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   if (peer && peer->topic_id == source.id) {
     return note_progress(situation, local, source, std::move(*peer), memory);
   }
-  return merge_goes_on(meet_peer(
-      local, {.link = link.name, .cluster_id = peer_cluster_id, .topic_id = source.id}));
+  return merge_goes_on(
+      meet_peer(local, {.link = link.name, .cluster_id = peer_cluster_id, .topic_id = source.id}));
 }
 
 }  // namespace moldau::links

@@ -128,7 +128,8 @@ void note_synced(Change& change, const Situation& situation, const LocalTopic& l
                  const SourceTopic& source) {
   const std::int64_t retention =
       config::whole_number_of(text_at(source.settings, "delete.retention.ms")).value_or(0);
-  const std::int64_t synced = config::whole_number_of(local.get(config::kLinkSyncedKey)).value_or(0);
+  const std::int64_t synced =
+      config::whole_number_of(local.get(config::kLinkSyncedKey)).value_or(0);
   const std::int64_t then = situation.now.value() - kSyncedWithinMs;
   if (!source.compacted() || then - synced < std::max(retention, kTombstoneWindowMin.count()) / 4) {
     return;

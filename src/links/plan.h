@@ -4,12 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
-#include <map>
-#include <expected>
 
 #include "base/time.h"
 #include "config/residency.h"
@@ -35,7 +35,8 @@ struct SourceTopic {
   // Only Moldau tells these: moldau.link.* and moldau.residency.
   config::Values linked;
   bool is_moldau = false;
-  // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else empty.
+  // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
+  // empty.
   Offsets ends;
 
   [[nodiscard]] bool compacted() const;

@@ -73,7 +73,8 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
     if (base::planted(base::PlantedBug::kTailKept)) cut.back() = reports[i]->end;
   }
   if (!with_tail.empty()) {
-    const std::optional<LocalTopic> side = LocalTopic::find(*situation.image, side_topic_name(topic));
+    const std::optional<LocalTopic> side =
+        LocalTopic::find(*situation.image, side_topic_name(topic));
     // When somebody else's topic has the name, the controller's refusal tells the operator.
     if (!side || side->get(config::kLinkTailOfKey) != tail_mark(topic)) {
       return {create_side_topic(topic)};

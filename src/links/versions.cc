@@ -66,7 +66,8 @@ class LoserBatches {
       ++wanted;
       const std::string offset = std::to_string(record.offset.value());
       std::vector<record::NewHeader> headers;
-      for (const record::HeaderView& own : record.headers()) headers.push_back({own.key, own.value});
+      for (const record::HeaderView& own : record.headers())
+        headers.push_back({own.key, own.value});
       headers.push_back({"moldau.origin", base::as_bytes(terms_->peer_cluster_id)});
       headers.push_back({"moldau.origin.offset", base::as_bytes(offset)});
       if (!builder_.add({record.timestamp, record.key, record.value, headers})) {

@@ -8,12 +8,13 @@
 // which are those written while the import was on its way. Pure; one owner at a time.
 #pragma once
 
-#include <boost/unordered/unordered_flat_map.hpp>
 #include <compare>
 #include <cstddef>
 #include <expected>
 #include <string>
 #include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/sip_hash.h"
 #include "base/time.h"

@@ -23,7 +23,8 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
     return change;
   }
   if (topic.state() != config::LinkState::kOpen) {
-    return std::unexpected("The topic is a mirror at the source, or fenced. Merge with its writer.");
+    return std::unexpected(
+        "The topic is a mirror at the source, or fenced. Merge with its writer.");
   }
   // A table that is merged refuses transactions and keeps its tombstones: Read is not enough.
   if (compacted && !topic.merged() && !visitor.may_alter) {
@@ -49,8 +50,8 @@ VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
   const Fence now = Fence::of(topic.settings());
   const bool fenced = topic.state() == config::LinkState::kFenced;
-  const bool own = fenced && now.cluster_id == visitor.reader.cluster_id &&
-                   now.copy_id == asked.copy_id;
+  const bool own =
+      fenced && now.cluster_id == visitor.reader.cluster_id && now.copy_id == asked.copy_id;
   if (asked.fence < 0) {
     if (!own || !visitor.may_alter || asked.fence > -now.attempt) return std::nullopt;
     return lift_fence(topic);

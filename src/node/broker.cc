@@ -7,6 +7,7 @@
 #include "client/login.h"
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
+#include "linker/link_node.h"
 #include "metadata/metadata_version.h"
 #include "node/activity_recorder.h"
 #include "node/load_acls.h"
@@ -17,7 +18,6 @@
 #include "rt/sleep.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
-#include "linker/link_node.h"
 
 namespace moldau::broker {
 namespace {

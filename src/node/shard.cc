@@ -15,9 +15,10 @@ relay::Links::Options link_options(const BrokerServices& broker, const BrokerCha
     options.client_id = "broker-" + std::to_string(broker.node_id().value()) + "-link";
     return options;
   };
-  return {.locate = channels.locator(), .channel = channel, .cluster_id = [&broker] {
-            return broker.cluster_id();
-          }, .self = broker.node_id()};
+  return {.locate = channels.locator(),
+          .channel = channel,
+          .cluster_id = [&broker] { return broker.cluster_id(); },
+          .self = broker.node_id()};
 }
 
 }  // namespace

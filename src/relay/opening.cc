@@ -116,8 +116,8 @@ std::optional<Opening> opening_of(base::SharedBytes bytes) {
                   .software_version = take_text(in),
                   .hops = take_byte(in),
                   .purpose = static_cast<Purpose>(take_byte(in)),
-.entry = base::BrokerId(in.i32()),
-.edge = take_text(in)};
+                  .entry = base::BrokerId(in.i32()),
+                  .edge = take_text(in)};
   if (!in.ok() || opening.protocol >= kSecurityProtocols ||
       opening.purpose > Purpose::kScramAccount) {
     return std::nullopt;

@@ -413,7 +413,8 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
-    if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor()) return false;
+    if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor())
+      return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =

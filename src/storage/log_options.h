@@ -9,7 +9,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
-#include "base/ids.h"
 
 namespace moldau::storage {
 
@@ -33,7 +32,7 @@ struct LogOptions {
   base::Milliseconds64 min_compaction_lag{0};
   base::Milliseconds64 max_compaction_lag{INT64_MAX};
   base::Milliseconds64 delete_retention{86'400'000};  // of tombstones
-  base::Offset tombstones_kept_from{INT64_MAX};  // other regions may still need those
+  base::Offset tombstones_kept_from{INT64_MAX};       // other regions may still need those
   std::int64_t retention_bytes = -1;
   base::Milliseconds64 retention_time{604'800'000};
   base::Milliseconds64 file_delete_delay{60'000};

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <string>
 
+#include "client/link_admin.h"
 #include "client/settings_admin.h"
 #include "config/describe.h"
 #include "config/layers.h"
 #include "survey/first_unread.h"
 #include "wire/describe_log_dirs_request.h"
-#include "client/link_admin.h"
 
 namespace moldau::survey {
 namespace {

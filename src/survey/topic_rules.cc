@@ -214,12 +214,13 @@ void links_in_trouble(const CheckFacts& facts, Findings& found) {
                                             &wire::DescribeLinksResponse::Topic::state) > 0;
     const bool paused = link.state == wire::link_word::kPaused;
     if (link.problem.empty() && !paused) continue;
-    found.push_back({.gravity = stopped ? Gravity::kDanger : Gravity::kWarning,
-                     .rule = "link-not-copying",
-                     .where = "link " + link.name,
-                     .what = paused ? "the link is paused" : link.problem,
-                     .why = "What it does not copy is lost here when its source is.",
-                     .fix = (paused ? "moldau link resume " : "moldau link describe ") + link.name});
+    found.push_back(
+        {.gravity = stopped ? Gravity::kDanger : Gravity::kWarning,
+         .rule = "link-not-copying",
+         .where = "link " + link.name,
+         .what = paused ? "the link is paused" : link.problem,
+         .why = "What it does not copy is lost here when its source is.",
+         .fix = (paused ? "moldau link resume " : "moldau link describe ") + link.name});
   }
 }
 
@@ -229,12 +230,13 @@ void residency_in_doubt(const CheckFacts& facts, Findings& found) {
     ruled.push_back(topic.name.value());
     for (const auto& copy : topic.copies) {
       if (copy.allowed) continue;
-      found.push_back({.gravity = Gravity::kDanger,
-                       .rule = "copy-outside-regions",
-                       .where = "topic " + topic.name.value(),
-                       .what = copy.place + " has a copy outside of moldau.residency=" + topic.regions,
-                       .why = "The topic's bytes lie where its rule does not allow them.",
-                       .fix = "moldau residency report"});
+      found.push_back(
+          {.gravity = Gravity::kDanger,
+           .rule = "copy-outside-regions",
+           .where = "topic " + topic.name.value(),
+           .what = copy.place + " has a copy outside of moldau.residency=" + topic.regions,
+           .why = "The topic's bytes lie where its rule does not allow them.",
+           .fix = "moldau residency report"});
     }
   }
   if (ruled.empty() || !facts.residency.links_declare_regions) return;
@@ -248,8 +250,13 @@ void residency_in_doubt(const CheckFacts& facts, Findings& found) {
 }
 
 using TopicRule = void (*)(const CheckFacts&, Findings&);
-constexpr TopicRule kTopicRules[] = {partitions_without_leader, partitions_short_of_replicas,
-                                     copies_of_topics, odd_topics, leaders_astray, links_in_trouble, residency_in_doubt};
+constexpr TopicRule kTopicRules[] = {partitions_without_leader,
+                                     partitions_short_of_replicas,
+                                     copies_of_topics,
+                                     odd_topics,
+                                     leaders_astray,
+                                     links_in_trouble,
+                                     residency_in_doubt};
 
 }  // namespace
 

@@ -93,7 +93,8 @@ std::expected<void, std::string> apply_login_flags(config::Properties& settings,
   return {};
 }
 
-std::expected<rt::TlsSettings, std::string> client_tls_settings(config::Properties settings, const SecurityFlags& flags) {
+std::expected<rt::TlsSettings, std::string> client_tls_settings(config::Properties settings,
+                                                                const SecurityFlags& flags) {
   constexpr std::string_view kHostCheck = "ssl.endpoint.identification.algorithm";
   if (setting_in_capitals(settings, kHostCheck) == "NONE") settings.set(kHostCheck, "");
   const auto lookup = [&settings](std::string_view key) -> std::optional<client::TlsKey> {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <expected>
-#include <string>
 #include <optional>
+#include <string>
 
 #include "client/channel.h"
 #include "config/properties.h"

@@ -51,14 +51,13 @@ std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOpti
   if (!options.source_config.empty()) file = TRY(read_client_properties(options.source_config));
   wire::ManageLinkRequest request = options.request(wire::LinkCommand::kCreate);
   const bool merges = options.mode == "merge";
-  for (const auto& [name, value] :
-       {std::pair{link_setting::kMode, options.mode},
-        {link_setting::kSource, options.source},
-        {link_setting::kTopics, options.pattern},
-        {link_setting::kGroups, merges ? "" : options.groups},
-        {link_setting::kRegion, options.region},
-        {link_setting::kOwnSettings, options.own_settings},
-        {link_setting::kConflicts, options.flag ? "true" : ""}}) {
+  for (const auto& [name, value] : {std::pair{link_setting::kMode, options.mode},
+                                    {link_setting::kSource, options.source},
+                                    {link_setting::kTopics, options.pattern},
+                                    {link_setting::kGroups, merges ? "" : options.groups},
+                                    {link_setting::kRegion, options.region},
+                                    {link_setting::kOwnSettings, options.own_settings},
+                                    {link_setting::kConflicts, options.flag ? "true" : ""}}) {
     if (!value.empty()) add_link_setting(request, name, value);
   }
   const auto wanted = wanted_security(std::move(file), options.source_security);
@@ -199,8 +198,8 @@ void add_source_security(CLI::App& command, LinkOptions& options) {
   add("--source-tls-key", flags.key, "FILE", "Its key, if that is in another file")
       ->needs(certificate);
   CLI::Option* user = add("--source-sasl-user", flags.user, "NAME", "Log in as this user");
-  user->needs(add("--source-sasl-password-file", flags.password_file, "FILE", "Its password")
-                  ->needs(user));
+  user->needs(
+      add("--source-sasl-password-file", flags.password_file, "FILE", "Its password")->needs(user));
   add("--source-sasl-mechanism", flags.mechanism, "NAME",
       "SCRAM-SHA-512 (default), SCRAM-SHA-256, PLAIN");
   add("--source-sasl-token-file", flags.token_file, "FILE", "Log in with this OAUTHBEARER token")
@@ -229,8 +228,9 @@ void add_link_create(CLI::App& link, Action& action) {
       .add_option("--groups", options.groups,
                   "The same for the groups whose offsets a mirror copies; '' for none")
       ->capture_default_str();
-  command.add_option("--region", options.region,
-                     "Where this cluster is, for a source without logins (default: by broker.rack)");
+  command.add_option(
+      "--region", options.region,
+      "Where this cluster is, for a source without logins (default: by broker.rack)");
   command.add_option("--own-settings", options.own_settings,
                      "Topic settings that a mirror does not take over, with commas between");
   command.add_flag("--conflicts", options.flag,
@@ -283,8 +283,9 @@ void add_link(CLI::App& app, Action& action) {
       "  moldau link describe from-kafka\n"
       "  moldau link switchover from-kafka");
   add_link_create(link, action);
-  const LinkSubcommand list = add_link_command<&list_links>(
-      link, action, "list", "List the links with their lag", "Example:\n  moldau link list --watch");
+  const LinkSubcommand list =
+      add_link_command<&list_links>(link, action, "list", "List the links with their lag",
+                                    "Example:\n  moldau link list --watch");
   list.options->client.add_watch_to(*list.command);
   const LinkSubcommand describe = add_link_command<&show_link>(
       link, action, "describe", "Show a link's topics, their lag, and why one has stopped",

@@ -1,9 +1,10 @@
 // What the files of `moldau link` share.
 #pragma once
 
-#include <boost/json.hpp>
 #include <string>
 #include <vector>
+
+#include <boost/json.hpp>
 
 #include "client/link_admin.h"
 #include "cmd/moldau/common/client_options.h"

@@ -68,8 +68,8 @@ rt::Task<client::ClientResult<Awaited>> await_promotion(client::Cluster* cluster
 }
 
 int promotion_goes_on(const LinkOptions& options, const std::string& trouble) {
-  print_error("not done yet: " + trouble + " The brokers go on with it; see: moldau link describe " +
-              options.name);
+  print_error("not done yet: " + trouble +
+              " The brokers go on with it; see: moldau link describe " + options.name);
   return kExitFailed;
 }
 
@@ -179,10 +179,11 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
   }
   const auto cancelled = co_await client::manage_link(cluster, cancel);
   if (!cancelled) co_return failed(cancelled.error());
-  const bool reverted = std::ranges::count(awaited->link.topics, wire::link_word::kMirroring,
-                                           &LinkTopic::state) > 0;
+  const bool reverted =
+      std::ranges::count(awaited->link.topics, wire::link_word::kMirroring, &LinkTopic::state) > 0;
   if (cancelled->empty() && !reverted) co_return promotion_goes_on(*options, awaited->trouble);
-  print_error("the switchover is cancelled, and the source takes writes again: " + awaited->trouble);
+  print_error("the switchover is cancelled, and the source takes writes again: " +
+              awaited->trouble);
   co_return kExitFailed;
 }
 

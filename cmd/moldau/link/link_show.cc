@@ -53,7 +53,8 @@ void print_link_partitions(const DescribedLink& link) {
 rt::Task<client::ClientResult<DescribedLink>> describe_one_link(client::Cluster* cluster,
                                                                 std::string name, bool ask_source) {
   auto told = CO_TRY(co_await client::describe_links(cluster, std::move(name), ask_source));
-  if (told.links.size() != 1) co_return client::fail(client::ClientErrorKind::kUsage, "name a link");
+  if (told.links.size() != 1)
+    co_return client::fail(client::ClientErrorKind::kUsage, "name a link");
   co_return std::move(told.links.front());
 }
 
@@ -150,7 +151,8 @@ rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options) {
     std::cout << ", " << escaped(link->mode) << " of '" << printable(link->pattern) << "' from "
               << printable(link->source) << " (" << printable(link->security) << ")";
   }
-  if (!link->source_cluster_id.empty()) std::cout << ", cluster " << escaped(link->source_cluster_id);
+  if (!link->source_cluster_id.empty())
+    std::cout << ", cluster " << escaped(link->source_cluster_id);
   if (!link->region.empty()) std::cout << ", into region " << escaped(link->region);
   std::cout << "\n";
   print_link_topics(*link);

@@ -22,11 +22,14 @@ boost::json::object residency_document(const wire::DescribeResidencyResponse& re
   boost::json::array topics;
   for (const auto& topic : report.topics) {
     boost::json::array regions;
-    for (const std::string& region : config::split_list(topic.regions)) regions.emplace_back(region);
+    for (const std::string& region : config::split_list(topic.regions))
+      regions.emplace_back(region);
     boost::json::array copies;
     for (const auto& copy : topic.copies) {
-      boost::json::object entry{{"kind", copy.kind},       {"place", copy.place},
-                                {"region", nullptr},       {"partitions", copy.partitions},
+      boost::json::object entry{{"kind", copy.kind},
+                                {"place", copy.place},
+                                {"region", nullptr},
+                                {"partitions", copy.partitions},
                                 {"allowed", copy.allowed}};
       if (!copy.region.empty()) entry["region"] = copy.region;
       if (!copy.link.empty()) entry["link"] = copy.link;

@@ -4,9 +4,9 @@
 
 #include "base/result.h"
 #include "client/admin.h"
-#include "rt/call_all.h"
 #include "client/link_admin.h"
 #include "config/residency.h"
+#include "rt/call_all.h"
 
 namespace moldau::cmd {
 namespace {

@@ -268,8 +268,9 @@ std::expected<MovePlan, std::string> drain_part(const Placement& placement,
   return planner.moves();
 }
 
-std::expected<MovePlan, std::string> replicate_part(
-    const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor) {
+std::expected<MovePlan, std::string> replicate_part(const Placement& placement,
+                                                    const std::set<base::TopicName>& topics,
+                                                    std::size_t factor) {
   Planner planner(placement);
   for (std::size_t i = 0; i < placement.partitions.size(); ++i) {
     const PlacedPartition& partition = placement.partitions[i];
@@ -319,13 +320,14 @@ MovePlan plan_rebalance(const Placement& placement) {
 
 std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
                                                 const std::set<BrokerId>& leaving) {
-  return within_regions(placement, [&](const Placement& part) { return drain_part(part, leaving); });
+  return within_regions(placement,
+                        [&](const Placement& part) { return drain_part(part, leaving); });
 }
 
 std::expected<MovePlan, std::string> plan_replication_factor(
     const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor) {
-  return within_regions(placement,
-                        [&](const Placement& part) { return replicate_part(part, topics, factor); });
+  return within_regions(
+      placement, [&](const Placement& part) { return replicate_part(part, topics, factor); });
 }
 
 std::string broker_list(const BrokerIds& ids) {

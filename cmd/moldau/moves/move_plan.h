@@ -5,10 +5,10 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
-#include <map>
 
 #include "base/ids.h"
 

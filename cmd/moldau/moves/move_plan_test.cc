@@ -212,5 +212,16 @@ TEST(MovePlan, AnyRebalanceIsValidEvenAndFinal) {
   }
 }
 
+TEST(MovePlan, NoReplicaGoesWhereItsResidencyForbids) {
+  Placement placement = with_brokers({"eu/a", "eu/b", "us/a"});
+  for (int i = 0; i < 6; ++i) place(&placement, "patients", {1});
+  placement.barred[base::TopicName("patients")] = {BrokerId(3)};
+  EXPECT_EQ(replica_counts(after(placement, plan_rebalance(placement))), std::vector({3, 3, 0}));
+  EXPECT_EQ(replica_counts(after(placement, *plan_drain(placement, {BrokerId(1)}))),
+            std::vector({0, 6, 0}));
+  EXPECT_FALSE(plan_drain(placement, {BrokerId(1), BrokerId(2)}));
+  EXPECT_FALSE(plan_replication_factor(placement, {base::TopicName("patients")}, 3));
+}
+
 }  // namespace
 }  // namespace moldau::cmd

@@ -1,7 +1,6 @@
 #include <algorithm>
 
 #include "config/internal/values_reader.h"
-
 #include "config/residency.h"
 
 namespace moldau::config::internal {

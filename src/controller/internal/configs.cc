@@ -4,12 +4,12 @@
 #include <system_error>
 #include <utility>
 
+#include "config/link_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/topic_name.h"
-#include "config/link_settings.h"
 
 namespace moldau::controller {
 namespace {

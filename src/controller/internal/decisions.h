@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "config/residency.h"
 #include "controller/internal/partition_change.h"
 #include "controller/internal/view.h"
-#include "config/residency.h"
 
 namespace moldau::controller {
 
@@ -53,7 +53,8 @@ ApiError check_partition_count(const View& view, std::size_t more);
 // Places replicas; the error is one of Kafka's for this case.
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
-                                                       base::Rng& chance, const config::Residency& rule);
+                                                       base::Rng& chance,
+                                                       const config::Residency& rule);
 // Checks brokers that a client named. Those that hold the replica already may be cordoned.
 ApiError check_replicas(const View& view, const std::vector<base::BrokerId>& brokers,
                         const metadata::Replicas& holders = {});

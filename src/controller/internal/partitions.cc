@@ -71,7 +71,8 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   const auto replication_factor = model.replicas.size() - model.removing_replicas.size();
   const config::Residency rule = residency_of(view, *topic);
   if (!wanted.assignments) {
-    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance, rule);
+    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance,
+                 rule);
   }
   std::vector<Assignment> assignments;
   std::int32_t index = now;
@@ -131,7 +132,8 @@ ApiError check_partition_count(const View& view, std::size_t more) {
 
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
-                                                       base::Rng& chance, const config::Residency& rule) {
+                                                       base::Rng& chance,
+                                                       const config::Residency& rule) {
   std::vector<UsableBroker> brokers;
   for (const auto& [id, broker] : view.image().brokers()) {
     const bool leaving = broker.in_controlled_shutdown && !broker.fenced;

@@ -109,7 +109,8 @@ std::expected<std::vector<Assignment>, ApiError> manual_assignments(const View& 
 
 std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view,
                                                                 const Context& context,
-                                                                const Creatable& topic, const config::Residency& rule) {
+                                                                const Creatable& topic,
+                                                                const config::Residency& rule) {
   if (!topic.assignments.empty()) return manual_assignments(view, topic);
   if (topic.replication_factor < -1 || topic.replication_factor == 0) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
@@ -221,7 +222,8 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   auto assignments = assignments_of(view, context, topic, rule);
   if (!assignments) return std::unexpected(assignments.error());
   for (const auto& manual : topic.assignments) {
-    if (auto error = check_residency(view, topic.name.view(), rule, manual.broker_ids); error.failed()) {
+    if (auto error = check_residency(view, topic.name.view(), rule, manual.broker_ids);
+        error.failed()) {
       return std::unexpected(std::move(error));
     }
   }

@@ -6,8 +6,8 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "record/filter.h"
-#include "record/outline_reader.h"
 #include "record/linked.h"
+#include "record/outline_reader.h"
 
 namespace moldau::storage::internal {
 
@@ -137,7 +137,8 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
   const bool spent = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
   const auto horizon = header.delete_horizon();
   const bool no_records = spent && (!control || (horizon.has_value() && *horizon <= rules_.now));
-  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark || record::is_producer_reset(header);
+  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark ||
+                          record::is_producer_reset(header);
   if (no_records && !keep_empty) {
     cleaned.records_read += static_cast<std::uint64_t>(header.record_count);
     return {};

@@ -1,0 +1,56 @@
+// Feeds arbitrary bytes to what links read from another cluster and from an operator: batches,
+// client ids, and the values of settings. What is accepted must read the same when it is written.
+#include <cstddef>
+#include <cstdint>
+
+#include "base/assert.h"
+#include "config/residency.h"
+#include "links/link_spec.h"
+#include "links/linked_topic.h"
+#include "links/versions.h"
+
+using namespace moldau;
+
+namespace {
+
+void read_as_settings(const std::string& text) {
+  const config::Values values{{std::string(config::kLinkPeerPrefix) + "l", text},
+                              {std::string(config::kLinkReaderPrefix) + "c", text},
+                              {std::string(config::kLinkFenceKey), text},
+                              {std::string(config::kLinkStateKey), text},
+                              {std::string(config::kLinkSettledKey), text}};
+  ASSERT(links::peers_of(values).size() == 1 && config::link_readers_of(values).size() == 1);
+  const links::Fence fence = links::Fence::of(values);
+  ASSERT(links::Fence::of({{std::string(config::kLinkFenceKey), fence.value()}}) == fence);
+  const links::Offsets settled = config::topic_link_of(values).settled;
+  if (const auto written = config::offsets_text(settled)) {
+    ASSERT(config::offsets_of(*written) == settled);
+  }
+  if (const auto caller = config::LinkCaller::of(text)) {
+    ASSERT(config::LinkCaller::of(caller->client_id()).value_or(config::LinkCaller()).region ==
+           caller->region);
+  }
+  static_cast<void>(config::Residency(text).check());
+  static_cast<void>(config::check_region_bindings(text));
+  static_cast<void>(config::bound_region(text, "User:a"));
+  static_cast<void>(links::LinkSpec{.settings = {{"source", text}}}.source());
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const base::Bytes bytes = std::as_bytes(std::span(data, size));
+  read_as_settings(std::string(base::as_text(bytes)));
+  base::ByteChain chain;
+  chain.append(base::SharedBytes::copy_of(bytes));
+  auto batches = links::whole_batches(chain);
+  if (!batches) return 0;
+  links::keep_committed(*batches, {});
+  links::VersionWindow window({});
+  const auto judged = window.judge(*batches, {.peer_origin = links::origin_id("peer", {})});
+  if (!judged) return 0;
+  for (const record::StoredBatch& winner : judged->winners) {
+    ASSERT(record::BatchView::parse(winner.flatten())->check_crc().has_value());
+  }
+  return 0;
+}

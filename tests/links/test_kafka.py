@@ -1,0 +1,72 @@
+"""Apache Kafka as the source of a mirror: the way to migrate."""
+
+import contextlib
+import pathlib
+import sys
+import types
+
+from regions import ROOT, Region
+
+from balancers import moldau
+from harness import expect, kafka_tool, thorough
+import ports
+import verifiable
+
+sys.path.append(str(ROOT / "tests" / "kafka"))
+
+import pair  # noqa: E402
+
+
+@thorough
+def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
+    port = ports.free_ports(2)[0]
+    source = types.SimpleNamespace(name="kafka", folder=folder, bootstrap=f"127.0.0.1:{port}")
+    with Region(folder, "new") as new, contextlib.ExitStack() as ending:
+        kafka = pair.Kafka(pathlib.Path(kafka_tool("topics")).parents[1], folder / "kafka", port, [])
+        ending.callback(kafka.stop)
+        kafka.wait()
+
+        def start(cluster, name, label, settings, *arguments):
+            tool = verifiable.Tool(cluster, name, label, settings, "--topic", "orders", *arguments)
+            ending.callback(tool.destroy)
+            return tool
+
+        def consumer_at(cluster):
+            return start(cluster, "verifiable-consumer", f"consumer-at-{cluster.name}", "",
+                         "--group-id", "billing", "--verbose")
+
+        def places(tool, event="record_data"):
+            return verifiable.places_of(tool.events(event))
+
+        moldau("topic", "create", "orders", "-p", 3, "--config", "retention.ms=9876543210", "-b",
+               source.bootstrap)
+        producer = start(source, "verifiable-producer", "producer", verifiable.PRODUCER_SETTINGS,
+                         "--acks", -1, "--throughput", 100, "--repeating-keys", 30)
+        before = consumer_at(source)
+        new.wait("the group reads", lambda: len(places(before)) > 100)
+        new.link_from(source, ".*")
+        new.wait_for_state("kafka", "orders", "mirroring")
+        new.run("link", "create", "merging", "--source", source.bootstrap, "--mode", "merge",
+                "--topics", "orders")
+        new.wait("no merge", lambda: "only Moldau" in (new.link("merging")["problem"] or ""))
+        before.stop()
+        new.refuses("stop its producers", "link", "switchover", "kafka")
+        producer.stop()
+        new.run("link", "switchover", "kafka")
+        kafka.stop()
+
+        acknowledged = places(producer, "producer_send_success")
+        new.write("orders", range(1_000_000, 1_000_010))
+        after = consumer_at(new)
+        new.wait("the group reads on", lambda: len(places(before) + places(after)) >=
+                 len(acknowledged) + 10)
+        after.stop()
+        read = places(before) + places(after)
+        stored = [(each["partition"], each["offset"], int(each["value"]))
+                  for each in new.records("orders")]
+        expect(sorted(read) == stored, f"{len(read)} records were read, of {len(stored)}")
+        expect(set(acknowledged) <= set(stored), "acknowledged records are not at their offsets")
+        expect(len(places(after)) > 100, "the group had nothing left to read from Apache Kafka")
+        expect("9876543210" in new.run("topic", "describe", "orders", "--json").stdout, "setting")
+        print(f"      {len(places(before))} records were read from Apache Kafka, and "
+              f"{len(places(after))} from Moldau", flush=True)

@@ -1,0 +1,94 @@
+"""Topics that are written in every region."""
+
+import collections
+
+from regions import Region, merge_all, numbered, wait_until_merged
+
+from harness import expect, thorough
+
+KEYED = ("-K", ":", "--null")
+TABLE = ("--config", "cleanup.policy=compact")
+
+
+def set_links(command, *regions):
+    for region in regions:
+        for link in region.query("link", "list"):
+            region.run("link", command, link["name"])
+
+
+def test_each_record_arrives_once_in_every_region(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        regions = (eu, us, asia)
+        for region in (eu, us):
+            region.create_topic("chat", 2)
+            region.write("chat", numbered(region.name, 0, 20), *KEYED)
+        merge_all(regions, "chat")
+        asia.wait_for_state("eu", "chat", "refused", "moldau topic create chat --partitions 2")
+        asia.create_topic("chat", 1)
+        asia.wait_for_state("eu", "chat", "refused", "1 partition(s) here and 2 at the source")
+        asia.run("topic", "alter", "chat", "--partitions", 2)
+        asia.write("chat", numbered("asia", 0, 20), *KEYED)
+        wait_until_merged(regions, "chat")
+        us[1].kill()
+        us.start()
+        for region in regions:
+            region.write("chat", numbered(region.name, 20, 40), *KEYED, "--transactional-id", "t")
+        wanted = sorted(f"{region.name}{n}" for region in regions for n in range(40))
+        for region in regions:
+            region.wait("all records", lambda region=region: len(region.values("chat")) >= 120)
+        wait_until_merged(regions, "chat")
+        for region in regions:
+            expect(sorted(region.values("chat")) == wanted, region.values("chat"))
+
+
+def test_tables_converge_and_keep_the_writes_that_lose(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        regions = (eu, us)
+        for region in regions:
+            region.create_topic("scores", 2, *TABLE)
+        eu.write("scores", ["ann:0", "bob:0", "cem:0"], *KEYED)
+        merge_all(regions, "scores", "--conflicts")
+        wait_until_merged(regions, "scores")
+        set_links("pause", *regions)
+        eu.write("scores", ["ann:eu", "bob:eu", "dan:eu"], *KEYED)
+        us.write("scores", ["ann:us", "bob:", "cem:us"], *KEYED)
+        eu.write("scores", ["cem:eu"], *KEYED)
+        set_links("resume", *regions)
+        wait_until_merged(regions, "scores")
+        for region in regions:
+            expect(region.table("scores") == {"ann": "us", "cem": "eu", "dan": "eu"},
+                   region.records("scores"))
+        expect(us.table("scores.conflicts") == {"ann": "eu", "bob": "eu"}, "eu's writes are gone")
+        (lost,) = eu.records("scores.conflicts")
+        expect(lost["key"] == "cem" and us.id in str(lost["headers"]), lost)
+        eu.refuses("takes no transactions", "produce", "scores", "--transactional-id", "t", *KEYED,
+                   text="ann:1\n")
+        eu.refuses("merges", "link", "switchover", "us")
+
+
+@thorough
+def test_a_deleted_key_does_not_return_and_its_tombstone_goes(folder):
+    eager = {"log.cleaner.backoff.ms": 100}
+    with Region(folder, "eu", settings=eager) as eu, Region(folder, "us", settings=eager) as us:
+        regions = (eu, us)
+        for region in regions:
+            region.create_topic("scores", 1, *TABLE, "delete.retention.ms=1", "segment.ms=1",
+                                "min.cleanable.dirty.ratio=0")
+        merge_all(regions, "scores")
+        wait_until_merged(regions, "scores")
+        set_links("pause", *regions)
+        us.write("scores", ["ann:old"], *KEYED)
+        eu.write("scores", ["ann:"], *KEYED)
+
+        def compacted():
+            eu.write("scores", ["filler:x"], *KEYED)
+            return collections.Counter(each["key"] for each in eu.records("scores"))
+
+        for _ in range(4):
+            eu.wait("three fillers", lambda: compacted()["filler"] >= 3)
+            eu.wait("compaction", lambda: eu.values("scores").count("x") <= 2)
+        expect(compacted()["ann"] == 1, "the tombstone is gone before us has it")
+        set_links("resume", *regions)
+        wait_until_merged(regions, "scores")
+        eu.wait("the tombstone goes", lambda: compacted()["ann"] == 0)
+        expect("ann" not in us.table("scores") | eu.table("scores"), "the key has returned")

@@ -1,0 +1,104 @@
+"""moldau.residency: where replicas, links, entry nodes and edges may be."""
+
+import json
+
+from regions import Region
+
+from balancers import Edge, add_listener, make_certificates, moldau, stores
+from harness import expect
+
+IN_EU = ("--config", "moldau.residency=eu,uk")
+RULE = "moldau.residency=eu,uk of topic patients"
+
+
+def test_replicas_entry_nodes_and_edges_obey(folder):
+    with Region(folder, "world", 3, start=False, racks=["eu/a", "uk/a", "us/a"]) as world:
+        entries = add_listener(world, "FRONT", settings={"moldau.routing": "any"})
+        for_edges = add_listener(world, "EDGES", settings={
+            "moldau.edge.principals": "User:ANONYMOUS"})
+        world.format()
+        world.start()
+        world.refuses("moldau.residency", "topic", "create", "patients", "-r", 3, *IN_EU)
+        world.create_topic("patients", 6, "-r", 2, *IN_EU)
+        world.run("topic", "alter", "patients", "--partitions", 9)
+        world.run("cluster", "rebalance", "--execute")
+        world.run("topic", "alter", "patients", "--replication-factor", 3, status=1)
+        expect({node for each in world.partitions("patients") for node in each["replicas"]} ==
+               {1, 2}, world.partitions("patients"))
+        world.create_topic("anywhere", 1)
+        world.refuses("has a replica on broker 3 in region us", "config", "set", "topic",
+                      "anywhere", "moldau.residency=eu,uk")
+
+        def produce(topic, address, status):
+            return moldau("produce", topic, "-b", address, text="a\n", status=status).stderr
+
+        produce("patients", f"127.0.0.1:{entries[2]}", 0)
+        abroad = f"127.0.0.1:{entries[3]}"
+        produce("anywhere", abroad, 0)
+        said = produce("patients", abroad, 1)
+        expect(RULE in said and "broker 3" in said, said)
+        read = moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e", status=1)
+        expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
+        with Edge(folder, [for_edges[1]]).start() as edge:
+            said = produce("patients", edge.bootstrap, 1)
+            expect(RULE in said and "moldau.residency.principals" in said, said)
+            world.run("config", "set", "broker", "all",
+                      "moldau.residency.principals=User:ANONYMOUS=uk")
+            world.wait("the edge is in uk", lambda: moldau(
+                "produce", "patients", "-b", edge.bootstrap, text="b\n", status=None).returncode == 0)
+
+        world[2].stop()
+        world[2].settings["broker.rack"] = "us/b"
+        world[2].launch()
+        world[2].process.wait()
+        world[2].process = None
+        expect("moldau.residency" in world[2].log.read_text(), "it has moved abroad with its data")
+
+
+def test_a_source_refuses_links_topic_by_topic(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        eu.create_topic("patients", 1, *IN_EU)
+        eu.create_topic("prices", 1)
+        for topic in ("patients", "prices"):
+            eu.write(topic, [f"secret-of-{topic}"])
+        for region in (uk, us):
+            region.link_from(eu, ".*")
+        uk.wait_for_no_lag("eu", "patients", "prices")
+        us.wait_for_no_lag("eu", "prices")
+        us.wait_for_state("eu", "patients", "refused", RULE)
+        # The rule travels with the mirror.
+        us.link_from(uk, "patients")
+        us.wait_for_state("uk", "patients", "refused", RULE)
+        expect(not any(b"secret-of-patients" in path.read_bytes()
+                       for path in us[1].data.rglob("*.log")), "a record has reached us")
+
+        (topic,) = eu.query("residency", "report")["topics"]
+        copies = [(each["kind"], each["place"], each["region"]) for each in topic["copies"]]
+        expect(copies == [("replica", "broker 1", "eu"), ("mirror", f"cluster {uk.id}", "uk")], topic)
+        findings = json.dumps(json.loads(eu.run("check", "--json", status=1).stdout))
+        expect("regions-declared" in findings, findings)
+        tighten = ("config", "set", "topic", "patients", "moldau.residency=eu")
+        eu.refuses(f"moldau link forget {uk.id}", *tighten)
+        uk.run("link", "delete", "eu")
+        uk.run("topic", "delete", "patients", "--yes")
+        eu.run("link", "forget", uk.id, "--topic", "patients")
+        eu.run(*tighten)
+
+
+def test_the_region_of_a_link_is_bound_to_its_principal(folder):
+    make_certificates(folder, "broker", "london")
+    with Region(folder, "eu", start=False) as eu, Region(folder, "uk") as uk:
+        (port,) = add_listener(eu, "WAN", "SSL", settings={
+            "ssl.client.auth": "required", **stores(folder, "broker")}).values()
+        eu.format()
+        eu.start()
+        eu.create_topic("patients", 1, *IN_EU)
+        eu.write("patients", ["a"])
+        uk.link_from(eu, "patients", "--region", "uk", "--source-tls-ca", folder / "ca.pem",
+                     "--source-tls-cert", folder / "london.pem", address=f"127.0.0.1:{port}")
+        uk.wait_for_state("eu", "patients", "refused", "User:CN=london, which is in an unknown")
+        for region, state in (("us", "refused"), ("uk", "mirroring")):
+            eu.run("config", "set", "broker", "all",
+                   f"moldau.residency.principals=User:CN=london={region}")
+            uk.wait_for_state("eu", "patients", state, "region us" if region == "us" else "")
+        uk.wait("the record", lambda: uk.values("patients") == ["a"])
