@@ -20,7 +20,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 # The Debian packages whose code is in the binary (cmake/dependencies.cmake).
 LINKED = ["libboost1.81-dev", "libcli11-dev", "libfmt-dev", "libgoogle-perftools-dev", "liblz4-dev",
           "libre2-dev", "libsnappy-dev", "libssl-dev", "libstdc++-12-dev", "liburing-dev",
-          "libzstd-dev", "zlib1g-dev"]
+          "libsqlite3-dev", "libzstd-dev", "zlib1g-dev"]
 COMMON_LICENCES = pathlib.Path("/usr/share/common-licenses")
 COMPLETIONS = {"bash": "bash-completion/completions/moldau",
                "zsh": "zsh/vendor-completions/_moldau",

@@ -33,6 +33,7 @@ BUILD_PACKAGES=(
   libstdc++-12-dev libboost1.81-dev libcli11-dev libfmt-dev libgtest-dev
   libgoogle-perftools-dev liblz4-dev libsnappy-dev liburing-dev libzstd-dev zlib1g-dev
   libre2-dev libssl-dev
+  libsqlite3-dev
 )
 CHECK_PACKAGES=(clang-format-19 libclang-rt-19-dev llvm-19)
 # With their dependencies: a linter of another version has other findings.

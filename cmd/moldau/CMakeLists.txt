@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group link log moves node records txn usage)
+glob_parts(sources ".cc" admin bench check cluster common group link log moves node records sql txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node console edge io sim)
+  survey web node console edge sql io sim)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
@@ -35,6 +35,7 @@ add_test_binary(moldau_test TIER unit
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
+    sql/result_text_test.cc sql/result_text.cc
     group/offsets_file_test.cc group/offsets_file.cc
   DEPS client survey sim_runtime)
 

@@ -224,17 +224,18 @@ rt::Task<bool> Admin::find_leaders_again(TopicInfo* topic, Backoff* delays,
 }
 
 rt::Task<std::vector<ClientResult<std::optional<base::Offset>>>> Admin::offsets_at(
-    TopicInfo topic, base::Timestamp timestamp) {
+    TopicInfo topic, base::Timestamp timestamp, bool read_committed) {
   const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
   Backoff delays = cluster_->backoff();
   for (;;) {
-    Offsets offsets = co_await offsets_once(topic, timestamp);
+    Offsets offsets = co_await offsets_once(topic, timestamp, read_committed);
     const bool again = std::ranges::any_of(offsets, &leader_moved<std::optional<base::Offset>>);
     if (!again || !co_await find_leaders_again(&topic, &delays, deadline)) co_return offsets;
   }
 }
 
-rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp timestamp) {
+rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp timestamp,
+                                             bool read_committed) {
   using Result = ClientResult<std::optional<base::Offset>>;
   std::vector<Result> offsets(
       topic.partitions.size(),
@@ -250,6 +251,7 @@ rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp ti
     }
     wire::ListOffsetsRequest& request = requests[leader];
     request.replica_id = base::kNoBroker;
+    request.isolation_level = read_committed ? 1 : 0;
     if (request.topics.empty()) request.topics.push_back({.name = topic.name});
     request.topics[0].partitions.push_back(
         {.partition_index = id.partition, .timestamp = timestamp});

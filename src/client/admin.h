@@ -87,9 +87,10 @@ class Admin {
   rt::Task<bool> await_metadata(std::vector<base::TopicName> names, MetadataTest test);
   // One result a partition, by its index: some may have no leader that could tell.
   rt::Task<std::vector<ClientResult<OffsetRange>>> offsets(TopicInfo topic);
-  // For each partition the first offset whose record is not older; none when all are.
+  // For each partition the first offset whose record is not older; none when all are. With
+  // `read_committed` a partition ends where its first open transaction begins.
   rt::Task<std::vector<ClientResult<std::optional<base::Offset>>>> offsets_at(
-      TopicInfo topic, base::Timestamp timestamp);
+      TopicInfo topic, base::Timestamp timestamp, bool read_committed = false);
   // Deletes the records below these offsets, of partitions that the topic has; yields where each
   // log begins then.
   rt::Task<LogStarts> delete_records(TopicInfo topic,
@@ -105,7 +106,7 @@ class Admin {
 
  private:
   using Offsets = std::vector<ClientResult<std::optional<base::Offset>>>;
-  rt::Task<Offsets> offsets_once(TopicInfo topic, base::Timestamp timestamp);
+  rt::Task<Offsets> offsets_once(TopicInfo topic, base::Timestamp timestamp, bool read_committed);
   rt::Task<LogStarts> delete_records_once(TopicInfo topic,
                                           std::map<base::PartitionIndex, base::Offset> before);
   // Pauses, and then reads the topic's leaders anew. False when the deadline is over.

@@ -119,6 +119,15 @@ rt::Task<ClientResult<void>> Consumer::assign(base::TopicName topic,
   co_return {};
 }
 
+void Consumer::read_range(const base::TopicPartition& partition, base::Offset from,
+                          std::optional<base::Offset> end) {
+  partitions_[partition] = {.fetch_from = from,
+                            .position = from,
+                            .end = end.value_or(from),
+                            .ends_there = end.has_value(),
+                            .high_watermark = end.value_or(from)};
+}
+
 rt::Task<ClientResult<void>> Consumer::read_until(StartAt end) {
   for (const base::TopicPartition& id : assignment()) {
     const base::Offset latest = CO_TRY(co_await offset_at(id, internal::kLatestTimestamp));

@@ -95,6 +95,10 @@ class Consumer {
   // Adds partitions of a topic (all when the list is empty), each from its start.
   rt::Task<ClientResult<void>> assign(base::TopicName topic,
                                       std::vector<base::PartitionIndex> partitions, StartAt start);
+  // Adds a partition whose offsets the caller knows: nothing is asked. Without `end` it is read on
+  // and on, and counts as having reached its end.
+  void read_range(const base::TopicPartition& partition, base::Offset from,
+                  std::optional<base::Offset> end);
   // Ends the reading of all assigned partitions there: nothing from these offsets on is given or
   // asked for.
   rt::Task<ClientResult<void>> read_until(StartAt end);

@@ -1,0 +1,38 @@
+// The Source that is a Kafka cluster. It needs Describe and Read on the topics, and nothing else.
+#pragma once
+
+#include <map>
+
+#include "sql/blocking_client.h"
+#include "sql/source.h"
+
+namespace moldau::sql {
+
+class ClusterSource final : public Source {
+ public:
+  // Both outlive it, and it outlives its readers.
+  ClusterSource(BlockingClient& client, Observer& observer)
+      : client_(&client), observer_(&observer) {}
+
+  Result<std::vector<base::TopicName>> topics() override;
+  Result<Offsets> starts(const base::TopicName& topic) override;
+  Result<Offsets> ends(const base::TopicName& topic) override;
+  Result<Offsets> offsets_at(const base::TopicName& topic, base::Timestamp time) override;
+  std::unique_ptr<Reader> read(const base::TopicName& topic, std::vector<Range> ranges) override;
+  Result<std::optional<std::vector<Versions>>> look_up(const base::TopicName& topic,
+                                                       const std::vector<std::string>& keys,
+                                                       const Offsets& below) override;
+
+ private:
+  class RangeReader;
+
+  // Fails when the name has come to mean another topic, whose offsets mean other records.
+  rt::Task<client::ClientResult<client::TopicInfo>> same_topic(base::TopicName topic);
+  rt::Task<client::ClientResult<Offsets>> list_offsets(base::TopicName topic, base::Timestamp time);
+
+  BlockingClient* client_;
+  Observer* observer_;
+  std::map<base::TopicName, base::TopicId> ids_;
+};
+
+}  // namespace moldau::sql

@@ -1,0 +1,235 @@
+// The loops of a continuous query: chunk by chunk, record by record.
+#include "sql/continuous.h"
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "sql/internal/transactor.h"
+
+namespace moldau::sql {
+namespace {
+
+using internal::Transactor;
+using StartKind = client::StartAt::Kind;
+
+// Rows are handed to the producer at this size, or when a tick has passed.
+constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
+// While the stream is quiet, tables are brought up to date after so many empty chunks.
+constexpr int kQuietChunks = 100;
+constexpr base::Duration kRetryPause = std::chrono::milliseconds(500);
+
+Result<Offsets> offsets_of(Source& source, const base::TopicName& topic, client::StartAt from) {
+  Offsets offsets = TRY(source.starts(topic));
+  if (from.kind == StartKind::kEarliest) return offsets;
+  const Offsets ends = TRY(source.ends(topic));
+  Offsets at_time;
+  if (from.kind == StartKind::kTimestamp) {
+    at_time = TRY(source.offsets_at(topic, base::Timestamp(from.value)));
+  }
+  offsets.resize(ends.size());
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    base::Offset wanted = ends[i];
+    if (from.kind == StartKind::kOffset) wanted = base::Offset(from.value);
+    if (from.kind == StartKind::kBeforeEnd) wanted = ends[i] - from.value;
+    if (i < at_time.size() && at_time[i] != base::kNoOffset) wanted = at_time[i];
+    offsets[i] = std::max(offsets[i], std::min(wanted, ends[i]));
+  }
+  return offsets;
+}
+
+Result<void> prepare_if_due(Query& query, const Chunk& chunk, int& quiet) {
+  if (chunk.rows.empty() && ++quiet < kQuietChunks) return {};
+  quiet = 0;
+  return query.prepare_for(chunk);
+}
+
+class Enrichment {
+ public:
+  Enrichment(BlockingClient& client, Source& source, Observer& observer, Query& query,
+             const EnrichmentOptions& options, EnrichmentCounts& committed)
+      : client_(&client),
+        source_(&source),
+        observer_(&observer),
+        query_(&query),
+        options_(&options),
+        transactor_(*client.cluster(), options, query.stream(), committed) {}
+  Enrichment(const Enrichment&) = delete;
+  Enrichment& operator=(const Enrichment&) = delete;
+  ~Enrichment() { client_->run(transactor_.leave()); }
+
+  Result<void> run() {
+    const internal::Target target = TRY(client_->call(transactor_.describe(options_->into)));
+    internal::Output output = TRY(internal::Output::create(*query_, target));
+    output_ = &output;
+    if (options_->dead_letter) {
+      const internal::Target dead =
+          TRY(client_->call(transactor_.describe(*options_->dead_letter)));
+      if (dead.compacted) {
+        return fail(ErrorKind::kQuery, "the dead-letter topic " + dead.topic.value() +
+                                           " is compacted, and would drop records; name another");
+      }
+    }
+    first_offsets_ = TRY(offsets_of(*source_, query_->stream(), options_->from));
+    ends_ = TRY(source_->ends(query_->stream()));
+    std::string said;
+    for (;;) {
+      const Result<bool> finished = term();
+      output.clear();
+      client_->run(transactor_.end_term());
+      if (finished && *finished) return {};
+      if (!finished && finished.error().kind != ErrorKind::kTransient) {
+        return std::unexpected(finished.error());
+      }
+      if (client_->cancel_requested()) return cancelled();
+      if (finished) continue;
+      const std::string& why = finished.error().message;
+      if (std::exchange(said, why) != why)
+        observer_->notice(why + "; going on from the last commit");
+      client_->pause(kRetryPause);
+    }
+  }
+
+ private:
+  Result<std::vector<Range>> ranges_from(const Transactor::Positions& committed) {
+    std::vector<Range> ranges;
+    for (const auto& [partition, offset] : committed) {
+      const auto index = static_cast<std::size_t>(partition.value());
+      // All of a partition that was added since is newer than whatever --from means.
+      const bool added = index >= first_offsets_.size() || index >= ends_.size();
+      Range range{.partition = partition, .from = offset};
+      if (offset < base::Offset(0)) range.from = added ? base::Offset(0) : first_offsets_[index];
+      if (!options_->follow) range.end = added ? range.from : ends_[index];
+      ranges.push_back(range);
+    }
+    // A reader that has nothing to fetch would not notice.
+    const Offsets ends = options_->follow ? Offsets() : TRY(source_->ends(query_->stream()));
+    for (const Range& range : ranges) {
+      const auto index = static_cast<std::size_t>(range.partition.value());
+      if (index >= ends.size() || range.from <= ends[index]) continue;
+      return fail(ErrorKind::kFailed,
+                  fmt::format("group {} is at offset {} in partition {} of {}, which ends at {}; "
+                              "`moldau group reset` moves a group's offsets",
+                              options_->group.view(), range.from.value(), index,
+                              query_->stream().view(), ends[index].value()));
+    }
+    return ranges;
+  }
+
+  // True at the end of the stream, false when the partitions are to be dealt anew.
+  Result<bool> term() {
+    const auto committed = TRY(client_->call(transactor_.begin_term(client_->cancel_token())));
+    const std::vector<Range> ranges = TRY(ranges_from(committed));
+    piece_ = {.output = output_};
+    // At once: with --from end, a successor would otherwise begin at a later end.
+    for (const Range& range : ranges) piece_.positions[range.partition] = range.from;
+    if (!TRY(hand_on(true))) return false;
+    const std::unique_ptr<Reader> reader =
+        ranges.empty() ? nullptr : source_->read(query_->stream(), ranges);
+    int quiet = 0;
+    for (;;) {
+      if (reader == nullptr && options_->follow) client_->pause(BlockingClient::kTick);
+      const Chunk chunk =
+          reader != nullptr ? TRY(reader->next()) : Chunk{.last = !options_->follow};
+      Result<void> prepared = prepare_if_due(*query_, chunk, quiet);
+      if (prepared && !observer_->carry_on(query_->progress())) prepared = cancelled();
+      Result<bool> stays = prepared ? process(chunk) : std::unexpected(prepared.error());
+      if (!stays && stays.error().kind != ErrorKind::kTransient && !write_failed_) {
+        // What was done before a record that fails, or a cancellation, is kept.
+        TRY(hand_on(true));
+      }
+      if (!TRY(stays)) return false;
+      if (chunk.last) return true;
+    }
+  }
+
+  Result<bool> process(const Chunk& chunk) {
+    std::uint64_t tick = client_->ticks();
+    for (const Row& row : chunk.rows) {
+      const std::size_t before = output_->records().size();
+      if (Result<void> made = output_->add_rows_of(row); made) {
+        piece_.counts.written += output_->records().size() - before;
+      } else if (made.error().kind == ErrorKind::kRecord && options_->dead_letter) {
+        output_->add_dead_letter(row, made.error().message);
+        ++piece_.counts.dead;
+        if (!std::exchange(told_of_dead_, true)) {
+          observer_->notice(made.error().message + "; such records go to " +
+                            options_->dead_letter->value());
+        }
+      } else {
+        if (made.error().kind == ErrorKind::kRecord) {
+          made.error().message += "; --dead-letter TOPIC sets such records aside and goes on";
+        }
+        return std::unexpected(std::move(made).error());
+      }
+      ++piece_.counts.read;
+      piece_.positions[row.partition] = row.record.offset + 1;
+      if (output_->bytes() < kPieceBytes && client_->ticks() == tick) continue;
+      if (!TRY(hand_on(false))) return false;
+      tick = client_->ticks();
+    }
+    for (const Range& range : chunk.rest) piece_.positions[range.partition] = range.from;
+    return hand_on(chunk.last);
+  }
+
+  Result<bool> hand_on(bool commit_now) {
+    piece_.commit_now = commit_now;
+    Result<bool> stays = client_->call(transactor_.write(&piece_));
+    // Some of its records may have been sent: nothing more may be committed in this term.
+    write_failed_ = !stays.has_value();
+    output_->clear();
+    piece_ = {.output = output_};
+    return stays;
+  }
+
+  BlockingClient* client_;
+  Source* source_;
+  Observer* observer_;
+  Query* query_;
+  const EnrichmentOptions* options_;
+  Transactor transactor_;
+  internal::Output* output_ = nullptr;
+  Transactor::Piece piece_;
+  Offsets first_offsets_;
+  Offsets ends_;
+  bool write_failed_ = false;
+  bool told_of_dead_ = false;
+};
+
+}  // namespace
+
+Result<void> follow(Source& source, Observer& observer, Query& query, client::StartAt from,
+                    const std::function<void()>& on_row) {
+  std::vector<Range> ranges;
+  for (const base::Offset offset : TRY(offsets_of(source, query.stream(), from))) {
+    const base::PartitionIndex partition(static_cast<std::int32_t>(ranges.size()));
+    ranges.push_back({.partition = partition, .from = offset});
+  }
+  const std::unique_ptr<Reader> reader = source.read(query.stream(), std::move(ranges));
+  for (int quiet = 0; observer.carry_on(query.progress());) {
+    const Chunk chunk = TRY(reader->next());
+    TRY(prepare_if_due(query, chunk, quiet));
+    for (const Row& row : chunk.rows) {
+      query.begin(row);
+      while (TRY(query.step())) on_row();
+    }
+  }
+  return cancelled();
+}
+
+Result<void> check_enrichment(Query& query, const EnrichmentOptions& options) {
+  if (options.into == query.stream() || options.dead_letter == query.stream()) {
+    return fail(ErrorKind::kQuery, "the query would read what it writes to " +
+                                       query.stream().value() + "; write to another topic");
+  }
+  TRY(internal::Output::create(query, {}));
+  return {};
+}
+
+Result<void> enrich(BlockingClient& client, Source& source, Observer& observer, Query& query,
+                    const EnrichmentOptions& options, EnrichmentCounts& committed) {
+  return Enrichment(client, source, observer, query, options, committed).run();
+}
+
+}  // namespace moldau::sql

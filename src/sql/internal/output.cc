@@ -1,0 +1,207 @@
+// From the columns of a row to a record, and what is checked on the way.
+#include "sql/internal/output.h"
+
+#include <charconv>
+#include <limits>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+constexpr std::size_t kBlockBytes = std::size_t{64} << 10;
+// At most, of a batch with one record; and of a header beside its name and value.
+constexpr std::size_t kFramingBytes = 96;
+constexpr std::size_t kHeaderFramingBytes = 10;
+constexpr std::size_t kReasonBytesMax = 1000;
+
+std::optional<std::string> from_hex(std::string_view digits) {
+  if (digits.size() % 2 != 0) return std::nullopt;
+  std::string bytes;
+  for (const char* at = digits.data(); at != digits.data() + digits.size(); at += 2) {
+    unsigned char byte = 0;
+    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+Result<Output> Output::create(Query& query, Target target) {
+  Output output(query, std::move(target));
+  Columns& columns = output.columns_;
+  std::optional<std::size_t> offset;  // of SELECT *; the broker gives a new one
+  const std::initializer_list<std::pair<const char*, std::optional<std::size_t>*>> known{
+      {"key", &columns.key},
+      {"value", &columns.value},
+      {"headers", &columns.headers},
+      {"timestamp", &columns.timestamp},
+      {"partition", &columns.partition},
+      {"offset", &offset}};
+  for (std::size_t i = 0; i < query.columns().size(); ++i) {
+    const std::string& name = query.columns()[i];
+    const auto* found = std::ranges::find_if(
+        known, [&](const auto& one) { return sqlite3_stricmp(one.first, name.c_str()) == 0; });
+    if (found == known.end()) {
+      return fail(ErrorKind::kQuery,
+                  "the column " + name +
+                      " is no part of a record: name the columns key, value, headers, timestamp or "
+                      "partition, and gather fields with json_object('a', a, 'b', b) AS value");
+    }
+    if (found->second->has_value()) return fail(ErrorKind::kQuery, "two columns are named " + name);
+    *found->second = i;
+  }
+  if (!columns.value)
+    return fail(ErrorKind::kQuery, "--into needs a column named value: ... AS value");
+  if (!columns.headers) return output;
+  output.json_ = TRY(open_database());
+  output.members_ =
+      TRY(prepare(output.json_.get(),
+                  "SELECT key, type, CASE WHEN type = 'object' THEN value ->> '$.hex' "
+                  "WHEN type IN ('true', 'false') THEN type ELSE value END "
+                  "FROM json_each(CAST(? AS TEXT))"));
+  return output;
+}
+
+base::Bytes Output::keep(base::Bytes bytes) {
+  if (blocks_.empty() || blocks_.back().capacity() - blocks_.back().size() < bytes.size()) {
+    blocks_.emplace_back().reserve(std::max(kBlockBytes, bytes.size()));
+  }
+  std::string& block = blocks_.back();
+  block += base::as_text(bytes);
+  bytes_ += bytes.size();
+  return std::as_bytes(std::span(block)).last(bytes.size());
+}
+
+std::optional<base::Bytes> Output::keep_column(std::optional<std::size_t> column) {
+  const std::optional<base::Bytes> bytes = column ? query_->bytes(*column) : std::nullopt;
+  return bytes ? std::optional(keep(*bytes)) : std::nullopt;
+}
+
+Result<std::optional<std::int64_t>> Output::number_in(std::optional<std::size_t> column,
+                                                      std::int64_t most) const {
+  if (!column) return std::nullopt;
+  const Value value = query_->value(*column);
+  if (value.type == Value::Type::kNull) return std::nullopt;
+  if (value.type == Value::Type::kInteger && value.integer >= 0 && value.integer <= most) {
+    return value.integer;
+  }
+  return fail(ErrorKind::kRecord, fmt::format("the column {} is no whole number from 0 to {}",
+                                              query_->columns()[*column], most));
+}
+
+Result<void> Output::read_headers(base::Bytes json, std::vector<record::NewHeader>& into) {
+  sqlite3_stmt* members = members_.get();
+  bind_bytes(members, 1, json);
+  bool valid = true;
+  while (valid && sqlite3_step(members) == SQLITE_ROW) {
+    valid = sqlite3_column_type(members, 0) == SQLITE_TEXT;
+    const base::Bytes name = keep(column_bytes(members, 0).value_or(base::Bytes()));
+    std::optional<base::Bytes> value = column_bytes(members, 2);
+    std::optional<std::string> decoded;
+    if (column_text(members, 1) == "object") {
+      decoded = value ? from_hex(base::as_text(*value)) : std::nullopt;
+      valid = valid && decoded.has_value();
+      if (decoded) value = base::as_bytes(*decoded);
+    }
+    into.push_back(
+        {.key = base::as_text(name), .value = value ? std::optional(keep(*value)) : std::nullopt});
+    bytes_ += kHeaderFramingBytes;
+  }
+  if (const int code = sqlite3_reset(members); code != SQLITE_OK && code != SQLITE_ERROR) {
+    return last_error(json_.get(), ErrorKind::kFailed);
+  } else if (valid && code == SQLITE_OK) {
+    return {};
+  }
+  return fail(ErrorKind::kRecord,
+              R"(the column headers is no JSON object like {"a":"text","b":{"hex":"00ff"}})");
+}
+
+Result<void> Output::add_row(const Row& source) {
+  const std::size_t bytes_before = bytes_;
+  bytes_ += kFramingBytes;
+  const auto time = TRY(number_in(columns_.timestamp, std::numeric_limits<std::int64_t>::max()));
+  OutputRecord made{.record = {.timestamp = time ? base::Timestamp(*time) : source.record.timestamp,
+                               .key = keep_column(columns_.key),
+                               .value = keep_column(columns_.value)}};
+  if (const auto partition = TRY(number_in(columns_.partition, target_.partitions - 1))) {
+    made.partition = base::PartitionIndex(static_cast<std::int32_t>(*partition));
+  } else if (!made.record.key) {
+    // So that the records of a partition stay in order.
+    made.partition = base::PartitionIndex(source.partition.value() % target_.partitions);
+  }
+  if (const auto json = columns_.headers ? query_->bytes(*columns_.headers) : std::nullopt) {
+    TRY(read_headers(*json, headers_.emplace_back()));
+    made.record.headers = headers_.back();
+  }
+  if (bytes_ - bytes_before > target_.batch_bytes_max) {
+    return fail(ErrorKind::kRecord,
+                fmt::format("a row of {} bytes is over the {} that max.message.bytes allows for {}",
+                            bytes_ - bytes_before, target_.batch_bytes_max, target_.topic.view()));
+  }
+  if (target_.compacted && !made.record.key) {
+    return fail(ErrorKind::kRecord,
+                "a row has no key, which the compacted topic " + target_.topic.value() + " needs");
+  }
+  records_.push_back(made);
+  return {};
+}
+
+Result<void> Output::add_rows_of(const Row& source) {
+  const std::size_t records_before = records_.size();
+  const std::size_t bytes_before = bytes_;
+  query_->begin(source);
+  for (;;) {
+    Result<bool> stepped = query_->step();
+    if (stepped && !*stepped) return {};
+    if (!stepped) {
+      records_.resize(records_before);
+      return std::unexpected(std::move(stepped).error());
+    }
+    Result<void> added = add_row(source);
+    if (added && bytes_ - bytes_before > kOutputBytesMax) {
+      added = fail(ErrorKind::kRecord,
+                   fmt::format("the rows of one record are over {} bytes", kOutputBytesMax));
+    }
+    if (added) continue;
+    records_.resize(records_before);
+    added.error().message += ", at " + place_of(query_->stream(), source);
+    return added;
+  }
+}
+
+void Output::add_dead_letter(const Row& source, const std::string& reason) {
+  const auto kept = [this](const std::optional<base::Bytes>& bytes) {
+    return bytes ? std::optional(keep(*bytes)) : std::nullopt;
+  };
+  std::vector<record::NewHeader>& headers = headers_.emplace_back();
+  for (const record::HeaderView& header : source.record.headers()) {
+    headers.push_back(
+        {.key = base::as_text(keep(base::as_bytes(header.key))), .value = kept(header.value)});
+  }
+  const std::initializer_list<std::pair<std::string_view, std::string>> about{
+      {"moldau.error", reason.substr(0, kReasonBytesMax)},
+      {"moldau.topic", query_->stream().value()},
+      {"moldau.partition", std::to_string(source.partition.value())},
+      {"moldau.offset", std::to_string(source.record.offset.value())}};
+  for (const auto& [name, text] : about) {
+    headers.push_back({.key = name, .value = keep(base::as_bytes(text))});
+  }
+  records_.push_back({.dead = true,
+                      .record = {.timestamp = source.record.timestamp,
+                                 .key = kept(source.record.key),
+                                 .value = kept(source.record.value),
+                                 .headers = headers}});
+}
+
+void Output::clear() {
+  records_.clear();
+  blocks_.clear();
+  headers_.clear();
+  bytes_ = 0;
+}
+
+}  // namespace moldau::sql::internal

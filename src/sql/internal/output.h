@@ -1,0 +1,71 @@
+// The records that a continuous query makes of the records of its stream.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sql/internal/database.h"
+#include "sql/query.h"
+
+namespace moldau::sql::internal {
+
+// Of all the rows that one record of the stream makes.
+inline constexpr std::size_t kOutputBytesMax = std::size_t{64} << 20;
+
+// What a topic would refuse. A broker refuses a whole batch, and could not say for which record.
+struct Target {
+  base::TopicName topic;
+  std::int32_t partitions = 1;
+  std::size_t batch_bytes_max = std::size_t{1} << 20;
+  bool compacted = false;
+};
+
+struct OutputRecord {
+  bool dead = false;  // for the dead-letter topic
+  std::optional<base::PartitionIndex> partition;
+  record::NewRecord record;
+};
+
+class Output {
+ public:
+  // Fails unless the query's columns are those of a record.
+  [[nodiscard]] static Result<Output> create(Query& query, Target target);
+
+  // Runs the query for this record, and adds all of its rows or none.
+  [[nodiscard]] Result<void> add_rows_of(const Row& source);
+  // The record itself, with its place and the reason in further headers.
+  void add_dead_letter(const Row& source, const std::string& reason);
+
+  [[nodiscard]] const std::vector<OutputRecord>& records() const { return records_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  void clear();
+
+ private:
+  struct Columns {
+    std::optional<std::size_t> key, value, headers, timestamp, partition;
+  };
+
+  Output(Query& query, Target target) : query_(&query), target_(std::move(target)) {}
+  [[nodiscard]] Result<void> add_row(const Row& source);
+  [[nodiscard]] Result<std::optional<std::int64_t>> number_in(std::optional<std::size_t> column,
+                                                              std::int64_t most) const;
+  [[nodiscard]] Result<void> read_headers(base::Bytes json, std::vector<record::NewHeader>& into);
+  [[nodiscard]] base::Bytes keep(base::Bytes bytes);
+  [[nodiscard]] std::optional<base::Bytes> keep_column(std::optional<std::size_t> column);
+
+  Query* query_;
+  Target target_;
+  Columns columns_;
+  Database json_;  // reads headers
+  Statement members_;
+  std::vector<OutputRecord> records_;
+  // What the records point to.
+  std::deque<std::string> blocks_;
+  std::deque<std::vector<record::NewHeader>> headers_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace moldau::sql::internal

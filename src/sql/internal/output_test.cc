@@ -1,0 +1,85 @@
+// The records that the rows of a continuous query become.
+#include "sql/internal/output.h"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include "sql/testing/memory_source.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+std::string described(const Output& output) {
+  const auto text = [](const std::optional<base::Bytes>& bytes) {
+    return bytes ? base::as_text(*bytes) : "NULL";
+  };
+  std::string all;
+  for (const OutputRecord& one : output.records()) {
+    all += fmt::format("[{} {} {} {}", one.partition.value_or(base::PartitionIndex(-1)).value(),
+                       one.record.timestamp.value(), text(one.record.key), text(one.record.value));
+    for (const record::NewHeader& header : one.record.headers) {
+      all += fmt::format(" {}={}", header.key, text(header.value));
+    }
+    all += ']';
+  }
+  return all;
+}
+
+// For one record with the value [1,2] in partition 3, into a topic of two partitions.
+std::string made_by(const std::string& sql, bool compacted = false) {
+  testing::MemorySource source;
+  source.add_topic("s", 4);
+  const Row row = source.add("s", 3, "k", "[1,2]", 50,
+                             {{.key = "a", .value = base::as_bytes("\xff")},
+                              {.key = "a", .value = base::as_bytes("")},
+                              {.key = "b"}});
+  const auto query = Query::prepare(source, source, sql, Query::Mode::kContinuous);
+  if (!query) return query.error().message;
+  auto output = Output::create(**query, {.topic = base::TopicName("out"),
+                                         .partitions = 2,
+                                         .batch_bytes_max = 1000,
+                                         .compacted = compacted});
+  if (!output) return output.error().message;
+  const Result<void> added = output->add_rows_of(row);
+  if (added) return described(*output);
+  EXPECT_EQ(added.error().kind, ErrorKind::kRecord);
+  EXPECT_EQ(described(*output), "") << "a record that fails leaves no rows";
+  output->add_dead_letter(row, added.error().message);
+  return described(*output);
+}
+
+TEST(Output, TakesEachPartOfARecordFromItsColumn) {
+  EXPECT_EQ(made_by("SELECT key, value, headers FROM s"), "[-1 50 k [1,2] a=\xff a= b=NULL]");
+  EXPECT_EQ(made_by("SELECT 7 AS KEY, NULL AS value, 0 AS partition, 9 AS timestamp, "
+                    "json_object('n', 1.5, 't', json('true')) AS headers FROM s"),
+            "[0 9 7 NULL n=1.5 t=true]");
+  EXPECT_EQ(made_by("SELECT j.value FROM s, json_each(s.value) j"), "[1 50 NULL 1][1 50 NULL 2]");
+  EXPECT_EQ(made_by("SELECT value FROM s WHERE key = 'other'"), "");
+}
+
+TEST(Output, RefusesOtherColumns) {
+  EXPECT_TRUE(
+      made_by("SELECT value, 1 AS stake FROM s").starts_with("the column stake is no part"));
+  EXPECT_TRUE(made_by("SELECT key FROM s").contains("a column named value"));
+  EXPECT_EQ(made_by("SELECT value, key AS value FROM s"), "two columns are named value");
+}
+
+TEST(Output, SetsAsideARecordWhoseRowsATopicWouldRefuse) {
+  EXPECT_EQ(made_by("SELECT j.value, j.value AS partition FROM s, json_each(s.value) j"),
+            "[-1 50 k [1,2] a=\xff a= b=NULL moldau.error=the column partition is no whole number "
+            "from 0 to 1, at topic s, partition 3, offset 0 moldau.topic=s moldau.partition=3 "
+            "moldau.offset=0]");
+  EXPECT_TRUE(made_by("SELECT zeroblob(1000) AS value FROM s").contains("max.message.bytes"));
+  EXPECT_TRUE(made_by("SELECT value FROM s", true).contains("has no key"));
+  EXPECT_TRUE(made_by("SELECT value, 'now' AS timestamp FROM s").contains("no whole number"));
+  EXPECT_TRUE(made_by("SELECT key ->> 'a' AS value FROM s").contains("malformed JSON, at topic s"));
+  for (const char* headers :
+       {"'oops'", "'[1]'", "'5'", R"('{"a":{"hex":"f"}}')", R"('{"a":{}}')"}) {
+    EXPECT_TRUE(made_by(fmt::format("SELECT value, {} AS headers FROM s", headers))
+                    .contains("no JSON object"))
+        << headers;
+  }
+}
+
+}  // namespace
+}  // namespace moldau::sql::internal

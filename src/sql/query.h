@@ -1,0 +1,64 @@
+// Query is one SELECT of SQLite in which each topic is a table with the columns partition, offset,
+// timestamp, key, value and headers. `latest.TOPIC` has only the newest record of each key. One
+// thread; the Source and the Observer outlive it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/source.h"
+
+namespace moldau::sql {
+
+struct Value {
+  enum class Type : std::uint8_t { kNull, kInteger, kReal, kText, kBlob };
+  Type type = Type::kNull;
+  std::int64_t integer = 0;
+  double real = 0;
+  std::string_view bytes;  // of text, which need not be UTF-8, or of a blob
+};
+
+// Takes the first statement, with its semicolon, from the text; nothing while it is incomplete.
+[[nodiscard]] std::optional<std::string> take_statement(std::string& text);
+
+class Query {
+ public:
+  enum class Mode : std::uint8_t {
+    kOnce,  // over the records that the topics have when it is prepared
+    // For one record of the first table, the stream, at a time. Other tables are `latest`.
+    kContinuous,
+  };
+
+  // Null for a text that has only comments.
+  [[nodiscard]] static Result<std::unique_ptr<Query>> prepare(Source& source, Observer& observer,
+                                                              std::string_view sql, Mode mode);
+  ~Query();
+
+  [[nodiscard]] const std::vector<std::string>& columns() const;
+  [[nodiscard]] const Progress& progress() const;
+  // False after the last row. The error names the records that the query was at.
+  [[nodiscard]] Result<bool> step();
+  // Both are valid until the next step(). bytes() gives a number as its digits.
+  [[nodiscard]] Value value(std::size_t column) const;
+  [[nodiscard]] std::optional<base::Bytes> bytes(std::size_t column) const;
+
+  // Of a continuous query.
+  [[nodiscard]] const base::TopicName& stream() const;
+  // Before the rows of a chunk: tables then hold all that was committed before those were fetched.
+  // To be called with an empty chunk too, now and then.
+  [[nodiscard]] Result<void> prepare_for(const Chunk& chunk);
+  // The next steps give the rows that this record makes.
+  void begin(const Row& row);
+
+ private:
+  struct State;
+  explicit Query(std::unique_ptr<State> state);
+
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace moldau::sql
