@@ -1,0 +1,70 @@
+// The join of enrich.sql in Kafka Streams, exactly once. It runs until it is stopped.
+//
+// usage: Enrich BOOTSTRAP OUTPUT_TOPIC STATE_FOLDER
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.KeyValue;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.kstream.GlobalKTable;
+import org.apache.kafka.streams.kstream.KStream;
+
+public final class Enrich {
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  private Enrich() {}
+
+  // Null for what is no JSON object.
+  private static ObjectNode parse(String text) {
+    try {
+      return JSON.readTree(text) instanceof ObjectNode object ? object : null;
+    } catch (JsonProcessingException malformed) {
+      return null;
+    }
+  }
+
+  private static KStream<String, ObjectNode> withAirport(
+      KStream<String, ObjectNode> flights, GlobalKTable<String, String> airports, String end) {
+    String name = end + "_name";
+    String state = end + "_state";
+    return flights.join(
+        airports,
+        (key, flight) -> flight.path(end).asText(),
+        (flight, text) -> {
+          JsonNode airport = parse(text);
+          flight.set(name, airport.get("name"));
+          flight.set(state, airport.get("state"));
+          return flight;
+        });
+  }
+
+  public static void main(String[] arguments) {
+    Properties settings = new Properties();
+    settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
+    settings.put(StreamsConfig.APPLICATION_ID_CONFIG, arguments[1]);
+    settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[2]);
+    settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
+    settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+    settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+
+    StreamsBuilder builder = new StreamsBuilder();
+    GlobalKTable<String, String> airports = builder.globalTable("airports");
+    KStream<String, ObjectNode> flights =
+        builder.<String, String>stream("flights")
+            .mapValues(Enrich::parse)
+            .filter((key, flight) -> flight != null);
+    withAirport(withAirport(flights, airports, "origin"), airports, "destination")
+        .map((key, flight) -> KeyValue.pair(flight.get("origin").asText(), flight.toString()))
+        .to(arguments[1]);
+
+    KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+    Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
+    streams.start();
+  }
+}
