@@ -9,7 +9,7 @@
 #   kcat      kcat                           go     a Go toolchain (Debian 12 ships 1.19, too old)
 #   python    Python with venv               rust   cargo 1.85 or newer, and what builds librdkafka
 #   shells    fish and zsh                   disks  libfuse, for disks that lose power
-#   suites    what builds librdkafka's tests
+#   suites    what builds librdkafka's tests jq     jq
 #   balancers HAProxy, and the openssl and curl commands
 #   service   systemd and what watches the packaged service
 #   lint      clang-tidy, ruff, mypy and shellcheck
@@ -191,6 +191,7 @@ missing_of() {
       ;;
     node) missing_commands node=nodejs npm=npm ;;
     kcat) missing_commands kcat=kcat ;;
+    jq) missing_commands jq=jq ;;
     balancers)
       PATH=$PATH:/usr/sbin missing_commands haproxy=haproxy openssl=openssl curl=curl \
         unshare=util-linux

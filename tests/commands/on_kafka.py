@@ -19,10 +19,11 @@ import admin
 import data
 import ports
 import run
+import sql
 from client import end_on_sigterm, KafkaClient, run_checks
 
 CHECKS = (run.first_steps, run.topics, run.keys_headers_partitions, run.where_to_begin, run.groups,
-          run.codecs, run.acks, *data.CHECKS, *admin.KAFKA_TOO)
+          run.codecs, run.acks, *data.CHECKS, *admin.KAFKA_TOO, *sql.KAFKA_TOO)
 # Groups begin at once, as in the nodes of the other checks; records with old dates stay.
 PROPERTIES = ("group.initial.rebalance.delay.ms=0", "log.initial.task.delay.ms=3600000")
 

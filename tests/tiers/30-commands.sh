@@ -8,6 +8,7 @@ group linkage tests/tiers/linkage.sh "$MOLDAU"
 group command_docs tools/command_docs.py --check
 start commands tests/commands/run.py "$LOGS"
 start admin tests/commands/admin.py "$LOGS"
+start sql tests/commands/sql.py "$LOGS"
 start local_cluster tests/commands/cluster.py "$LOGS"
 collect
 finish

@@ -1,0 +1,378 @@
+#!/usr/bin/env python3
+"""`moldau sql` against a live node: results, the prompt, and enrichment while processes die.
+
+usage: tests/commands/sql.py LOG_FOLDER [NAME...]     with NAMEs, only the checks that contain one
+"""
+
+import codecs
+import collections
+import contextlib
+import csv
+import io
+import json
+import os
+import pathlib
+import select
+import signal
+import subprocess
+import sys
+import time
+import urllib.request
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.dont_write_bytecode = True
+sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
+
+import acls  # noqa: E402
+from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks  # noqa: E402
+from node import Node  # noqa: E402
+
+WAIT_SECONDS_MAX = 90
+ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+
+
+def rows(client, query):
+    return [tuple(row.values()) for row in client.lines("sql", query)]
+
+
+def put(client, topic, records, *options):
+    """Each record has the members of `consume --json`."""
+    client.run("produce", topic, "--json-lines", *options,
+               text="".join(json.dumps(record) + "\n" for record in records).encode())
+
+
+def committed(client, topic):
+    """By another command than the one that is tested."""
+    return client.lines("consume", topic, "--from", "beginning", "--exit", "--isolation",
+                        "read_committed")
+
+
+def until(what, condition):
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while not condition():
+        expect(time.monotonic() < deadline, f"in vain: {what}")
+        time.sleep(0.1)
+
+
+def until_count(client, topic, count):
+    until(f"{count} records in {topic}",
+          lambda: rows(client, f'SELECT count(*) FROM "{topic}"')[0][0] >= count)
+
+
+def stop(process):
+    process.send_signal(signal.SIGTERM)
+    _, said = process.communicate(timeout=COMMAND_SECONDS_MAX)
+    expect(process.returncode == 0, f"exit {process.returncode}: {said}")
+    return said
+
+
+def sql_queries(client):
+    client.run("topic", "create", "bets", "-p", "3")
+    bets = [{"partition": i % 3, "timestamp": 1000 * i + 1, "key": f"p{i % 7}",
+             "value": json.dumps({"stake": i}), "headers": {"n": str(i)}} for i in range(9000)]
+    put(client, "bets", bets[:5000], "-z", "zstd")
+    put(client, "bets", bets[5000:])
+    sums = collections.Counter()
+    for i in range(9000):
+        sums[f"p{i % 7}"] += i
+    found = rows(client, "SELECT key, sum(value ->> '$.stake') FROM bets GROUP BY key")
+    expect(found == sorted(sums.items()), f"{found}")
+    found = rows(client, "SELECT * FROM bets WHERE partition = 2 AND offset = 100")
+    expect(found == [(2, 100, 302001, "p1", '{"stake": 302}', '{"n":"302"}')], f"{found}")
+    found = rows(client, "SELECT count(*) FROM bets WHERE timestamp BETWEEN 4000000 AND 4010000")
+    expect(found == [(10,)], f"{found}")
+    client.run("topic", "trim", "bets", "--before", "1000")
+    expect(rows(client, "SELECT min(offset), count(*) FROM bets") == [(1000, 6000)], "trimmed")
+
+    put(client, "bets", [{"partition": 1, "key": "=cmd()", "value": "a,\"b\"\n\x1b[2J"}])
+    failed = client.run("sql", "SELECT sum(value ->> 'stake') FROM bets", status=1)
+    expect(b"topic bets, partition 1, offset 3000 is not JSON" in failed.stderr, f"{failed}")
+    odd = "SELECT key, value, -1 AS n FROM bets WHERE offset = 3000"
+    cells = list(csv.reader(io.StringIO(client.output("sql", "--csv", odd).decode())))
+    expect(cells == [["key", "value", "n"], ["'=cmd()", "a,\"b\"\n\x1b[2J", "-1"]], f"{cells}")
+    for form in ((), ("--csv",), ("--json",)):
+        expect(b"\x1b[2J" not in client.shown("sql", *form, odd), f"{form}: a terminal obeys it")
+    script = codecs.BOM_UTF8 + b"-- two\r\nSELECT 1 AS a;\r\nSELECT ';' AS b\r\n"
+    expect(client.output("sql", "--csv", text=script) == b'a\n1\nb\n";"\n', "a saved file")
+
+
+def sql_reads_only_what_is_committed(client):
+    client.run("topic", "create", "paid", "-p", "1")
+    count = "SELECT group_concat(value) FROM paid"
+    client.run("produce", "paid", "--transactional-id", "payer", text=b"a\n")
+    until("the commit shows", lambda: rows(client, count) == [("a",)])
+    with client.start("produce", "paid", "--transactional-id", "payer",
+                      stdin=subprocess.PIPE) as producer:
+        producer.stdin.write(b"aborted\n")
+        producer.stdin.flush()
+        until("the open record is in the log",
+              lambda: b"aborted" in client.output("consume", "paid", "-f", "beginning", "-e"))
+        client.run("produce", "paid", text=b"b\n")
+        expect(rows(client, count) == [("a",)], "it reads beyond an open transaction")
+    client.run("produce", "paid", "--transactional-id", "payer", text=b"c\n")
+    until("all but the aborted record shows", lambda: rows(client, count) == [("a,b,c",)])
+
+
+def fetched_bytes(client):
+    with urllib.request.urlopen(f"http://127.0.0.1:{client.node.http}/metrics") as page:
+        return sum(float(line.split()[-1]) for line in page
+                   if line.startswith(b"moldau_fetched_bytes_total"))
+
+
+def sql_fetches_no_more_than_it_must(client):
+    client.run("topic", "create", "wide", "-p", "2", "-c", "moldau.lookup=true")
+    put(client, "wide", ({"partition": i % 2, "timestamp": i + 1, "key": f"k{i % 3999}",
+                          "value": f"{i:2000}"} for i in range(8000)))
+
+    def cost(query, expected):
+        before = fetched_bytes(client)
+        found = rows(client, query)
+        expect(found == expected, f"{query}: {found}")
+        return fetched_bytes(client) - before
+
+    whole = cost("SELECT count(*) FROM wide", [(8000,)])
+    expect(whole > 16e6, f"{whole} bytes for all")
+    for condition, count, share in (("partition = 1", 4000, 0.6), ("offset >= 3900", 200, 0.1),
+                                    ("offset < 10", 20, 0.2), ("timestamp > 7900", 100, 0.1)):
+        some = cost(f"SELECT count(*) FROM wide WHERE {condition}", [(count,)])
+        expect(some < share * whole, f"{condition}: {some} bytes of {whole}")
+    versions = "SELECT value + 0 FROM {} WHERE key{} = 'k1' ORDER BY 1"
+    for table, expected in (("wide", [(1,), (4000,), (7999,)]), ("latest.wide", [(7999,)])):
+        expect(cost(versions.format(table, ""), expected) == 0, f"{table}: the index is not used")
+        expect(cost(versions.format(table, " || ''"), expected) > 0, f"{table}: no scan")
+
+
+def sql_mistakes(client):
+    client.run("topic", "create", "in", "source", "-p", "1")
+    into = ("--into", "never", "--group", "g")
+    for arguments, told in (
+            (("SELECT * FROM sorce",), "did you mean source?"),
+            (("SELECT * FROM in",), 'in quotes: "in"'),
+            (("DROP TABLE source",), "only queries"),
+            (("--from", "end", "SELECT 1"), "--from is for"),
+            (("--into", "never", "SELECT value FROM source"), "--group"),
+            (("--follow", *into, "SELECT count(*) AS value FROM source"), "docs/patterns.md"),
+            ((*into, "SELECT value AS stake FROM source"), "json_object"),
+            (("--into", "source", "--group", "g", "SELECT value FROM source"), "another topic"),
+            ((), "there is no query")):
+        done = client.run("sql", *arguments, status=2)
+        expect(told in done.stderr.decode() and not done.stdout, f"{arguments}: {done}")
+    client.run("topic", "describe", "never", status=1)
+    with open("/dev/full", "wb") as full, client.start("sql", "SELECT 1", stdout=full) as query:
+        expect(b"No space" in query.stderr.read() and query.wait() == 1, "a full disk is not told")
+    with client.start("sql", "--csv", ENDLESS + "SELECT i FROM n") as query:
+        query.stdout.readline()
+        query.stdout.close()
+        expect(query.stderr.read() == b"" and query.wait() == 1, "it outlives its reader")
+
+
+def sql_prompt(client):
+    client.run("topic", "create", "listed", "-p", "1")
+    screen, terminal = os.openpty()
+
+    def sees(text):
+        seen = b""
+        while text not in seen:
+            expect(select.select([screen], [], [], WAIT_SECONDS_MAX)[0], f"no {text} in {seen}")
+            seen += os.read(screen, 1)
+
+    with client.start("sql", stdin=terminal, stdout=terminal, stderr=terminal) as prompt:
+        sees(b"sql> ")
+        for typed, told in ((b".tables", b"listed"), (b"SELECT 6 *", b"...> "), (b"7;", b"42"),
+                            (b"SELEKT;", b"syntax error")):
+            os.write(screen, typed + b"\n")
+            sees(told)
+        for _ in range(2):
+            os.write(screen, ENDLESS.encode() + b"SELECT count(*) FROM n;\n")
+            sees(b" records, ")
+            prompt.send_signal(signal.SIGINT)
+            sees(b"cancelled")
+            sees(b"sql> ")
+        os.write(screen, b"SELECT count(*) + 99 AS n FROM listed;\n")
+        sees(b"99\r\nsql> ")
+        os.write(screen, b"\x04")
+        expect(prompt.wait(WAIT_SECONDS_MAX) == 0, "Ctrl-D")
+    os.close(screen)
+    os.close(terminal)
+
+
+def sql_follows(client):
+    client.run("topic", "create", "ticks", "-p", "1")
+    client.run("produce", "ticks", text=b"1\n2\n3\n")
+    with client.start("sql", "--follow", "--from", "-1", "--csv",
+                      "SELECT value * 10 AS n FROM ticks WHERE value <> 4") as query:
+        expect([query.stdout.readline() for _ in range(2)] == [b"n\n", b"30\n"], "the last one")
+        client.run("produce", "ticks", text=b"4\n5\n")
+        expect(query.stdout.readline() == b"50\n", "the new one")
+        stop(query)
+
+
+def enrich_with(client, name, *table_options):
+    """A table that changes, a record that fails, and runs that each go on after the one before."""
+    orders, users, out, dead = (f"{name}_{part}" for part in ("orders", "users", "out", "dead"))
+    client.run("topic", "create", users, "-p", "2", *table_options)
+    for topic in orders, out, dead:
+        client.run("topic", "create", topic, "-p", "1")
+    command = ("sql", "--into", out, "--group", name,
+               f"SELECT u.key, json_array(o.value ->> 'n', u.value) AS value, o.headers "
+               f"FROM {orders} o JOIN {users} u ON u.key = o.value ->> 'user'")
+
+    def order(*numbers):
+        put(client, orders, ({"value": json.dumps({"n": n, "user": n % 50}), "timestamp": n + 1,
+                              "headers": {"h": "x"}} for n in numbers))
+
+    def results():
+        return [json.loads(record["value"]) for record in committed(client, out)]
+
+    put(client, users, ({"key": str(n), "value": age} for age in ("old", "a") for n in range(50)))
+    order(*range(5000))
+    client.run("produce", orders, "-k", "bad", text=b"oops\n")
+    order(5000)
+    expected = [[n, "a"] for n in range(5000)]
+    for _ in range(2):
+        said = client.run(*command, status=1).stderr
+        expect(b"offset 5000 is not JSON; --dead-letter" in said, f"{said}")
+        until("what came before the record is committed", lambda: results() == expected)
+    first = committed(client, out)[0]
+    expect((first["key"], first["timestamp"], first["headers"])
+           == ("0", 1, [{"name": "h", "value": "x"}]), f"{first}")
+    with client.start(*command, "--dead-letter", dead, "--follow") as process:
+        until_count(client, out, 5001)
+        put(client, users, [{"key": "1", "value": "b"}, {"key": "2", "value": None}])
+        order(5001, 5002, 5003)
+        until_count(client, out, 5003)
+        said = stop(process)
+    expect(b"5 records read, 3 written, 1 set aside" in said, f"{said}")
+    expect(b"0 records read" in client.run(*command).stderr, "it began anew")
+    expect(results() == [*expected, [5000, "a"], [5001, "b"], [5003, "a"]], f"{results()[4999:]}")
+    letter, = committed(client, dead)
+    about = {header["name"]: header["value"] for header in letter["headers"]}
+    expect((letter["key"], letter["value"], about["moldau.offset"]) == ("bad", "oops", "5000"),
+           f"{letter}")
+
+
+def sql_enriches(client):
+    enrich_with(client, "copied")
+
+
+def sql_enriches_by_the_index(client):
+    enrich_with(client, "indexed", "-c", "moldau.lookup=true")
+
+
+def sql_begins_where_it_is_told(client):
+    client.run("topic", "create", "late", "later", "-p", "1", "-c", "max.message.bytes=2000")
+    command = ("sql", "--into", "later", "--group", "late", "--from", "end", "--dead-letter",
+               "too-large", "SELECT value || value AS value FROM late")
+    client.run("produce", "late", text=b"old\n")
+    client.run(*command)
+    client.run("produce", "late", text=b"deleted\nx\n" + b"y" * 1500 + b"\n")
+    client.run("topic", "trim", "late", "--before", "2")
+    said = client.run(*command).stderr
+    expect(b"offsets 1 to 1 were deleted" in said and b"max.message.bytes" in said, f"{said}")
+    until_count(client, "later", 1)
+    expect([record["value"] for record in committed(client, "later")] == ["xx"], "--from again")
+
+
+def sql_exactly_once(client):
+    """Processes are killed and frozen with transactions open, and so is the node."""
+    client.run("topic", "create", "numbers", "doubles", "-p", "4")
+    command = ("sql", "--follow", "--into", "doubles", "--group", "doubler", "--session-ms", "2000",
+               "SELECT partition, value * 2 AS value FROM numbers")
+    total = 0
+
+    def feed():
+        nonlocal total
+        put(client, "numbers", ({"partition": n % 4, "value": str(n)}
+                                for n in range(total, total + 400)))
+        total += 400
+
+    def until_sharing(count):
+        def sharing():
+            done = client.run("group", "describe", "doubler", "--json", status=None)
+            members = json.loads(done.stdout)[0]["members"] if done.returncode == 0 else []
+            return len(members) == count and all(member["partitions"] for member in members)
+        until(f"{count} members have partitions", sharing)
+
+    def with_open_transaction(process):
+        """Leaves it stopped, with records in the log that it has not committed."""
+        def caught():
+            process.send_signal(signal.SIGCONT)
+            feed()
+            time.sleep(0.2)
+            process.send_signal(signal.SIGSTOP)
+            time.sleep(0.3)  # The other process commits meanwhile.
+            return any(one["state"] == "Ongoing" for one in client.document("txn", "list"))
+        until("a transaction is open", caught)
+
+    with contextlib.ExitStack() as stack:
+        def start(*options):
+            return stack.enter_context(client.start(*command, *options))
+
+        steady, victim = start(), start("--commit-ms", "10000")
+        until_sharing(2)
+        with_open_transaction(victim)
+        victim.kill()
+        until_count(client, "doubles", total)
+        aborted = len(client.lines("consume", "doubles", "-f", "beginning", "-e")) - total
+        expect(aborted > 0, "the killed process had left nothing to abort")
+
+        zombie = start("--commit-ms", "10000")
+        until_sharing(2)
+        with_open_transaction(zombie)
+        feed()
+        until_count(client, "doubles", total)
+        zombie.send_signal(signal.SIGCONT)
+        until_sharing(2)
+
+        feed()
+        client.node.kill()
+        client.node.start()
+        feed()
+        until_sharing(2)
+        stop(zombie)
+        feed()
+        until_count(client, "doubles", total)
+        stop(steady)
+    found = collections.defaultdict(list)
+    for record in committed(client, "doubles"):
+        found[record["partition"]].append(int(record["value"]))
+    for partition in range(4):
+        expect(found[partition] == [2 * n for n in range(partition, total, 4)],
+               f"partition {partition} has {len(found[partition])} records of {total // 4}")
+
+
+def sql_obeys_acls(commands):
+    node, client = acls.guarded(commands, "acls", "group.initial.rebalance.delay.ms=0")
+    client.run("topic", "create", "open", "secret", "fixed", "-p", "1", "-c", "moldau.lookup=true")
+    for topic in "open", "secret":
+        client.run("produce", topic, "-k", "k", text=b"v\n")
+    client.run("acl", "allow", "ANONYMOUS", "describe", "topic:secret", "topic:fixed")
+    for arguments in (("SELECT value FROM secret",), ("SELECT value FROM secret WHERE key = 'k'",),
+                      ("--into", "fixed", "--group", "g", "SELECT value FROM open"),
+                      ("--into", "out", "--group", "g", "--dead-letter", "dead",
+                       "SELECT s.value FROM open JOIN secret s USING (key)")):
+        done = client.run("sql", *arguments, status=1)
+        expect(b"TOPIC_AUTHORIZATION_FAILED" in done.stderr and not done.stdout, f"{done}")
+    expect(committed(client, "dead") == [], "a refusal is taken for the record's fault")
+    node.stop()
+
+
+KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches)
+CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
+          sql_enriches_by_the_index, sql_begins_where_it_is_told, sql_exactly_once, sql_obeys_acls)
+
+
+def main():
+    end_on_sigterm()
+    folder = pathlib.Path(sys.argv[1]) / "sql"
+    # The records' times are small numbers, which retention would take for old.
+    node = Node(folder, "server", ["group.initial.rebalance.delay.ms=0", "log.retention.ms=-1",
+                                   "group.min.session.timeout.ms=1000"])
+    node.start()
+    client = Client(folder, node.bootstrap)
+    client.node = node
+    return run_checks(CHECKS, client, sys.argv[2:])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
