@@ -161,7 +161,8 @@ class JsonField {
     if (json[0] == 'n') return true;
     if (json[0] == '"') {
       if (json.contains('\\')) return false;
-      sqlite3_result_text64(result, json.data() + 1, json.size() - 2, SQLITE_TRANSIENT, SQLITE_UTF8);
+      sqlite3_result_text64(result, json.data() + 1, json.size() - 2, SQLITE_TRANSIENT,
+                            SQLITE_UTF8);
       return true;
     }
     std::int64_t number = json[0] == 't' ? 1 : 0;

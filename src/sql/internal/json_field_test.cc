@@ -15,9 +15,9 @@ TEST(JsonField, AgreesWithSqlite) {
       R"({"\u0061":1,"a":9223372036854775808,"b":{"a":-0,"c_1":"é"}})",
       R"([{"a":1}])",
       R"({"b":)" + std::string(70, '[') + std::string(70, ']') + R"(,"a":""})"};
-  const std::vector<std::string> paths{"a",    "$.a", "b",   "$.b.a", "$.b.c_1", "$.a.b", "b.a",
-                                       "$.c",  "$",   "$.",  "",      "0",       "$.b..a",
-                                       "$.b.c_1[1].a"};
+  const std::vector<std::string> paths{"a",     "$.a", "b",      "$.b.a",       "$.b.c_1",
+                                       "$.a.b", "b.a", "$.c",    "$",           "$.",
+                                       "",      "0",   "$.b..a", "$.b.c_1[1].a"};
   constexpr std::string_view kDamage("{}[]\",:\\ \n0-.eEutn\x01\0", 20);
   testing::JsonOperator ours(true);
   testing::JsonOperator sqlites(false);
