@@ -90,7 +90,12 @@ Channel::Channel(rt::Loop& loop, rt::ConnectionPtr connection, ChannelOptions op
 
 rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpoint,
                                               ChannelOptions options, rt::StopToken token) {
-  auto connection = co_await loop.net().connect(endpoint, options.connect_timeout, token);
+  rt::IoResult<rt::ConnectionPtr> connection;
+  if (options.dial != nullptr) {
+    connection = options.dial(endpoint);
+  } else {
+    connection = co_await loop.net().connect(endpoint, options.connect_timeout, token);
+  }
   if (!connection) {
     const auto kind = connection.error().code == rt::IoErrorCode::kStopped
                           ? ClientErrorKind::kStopped
@@ -123,7 +128,7 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
     }
     ClientError error = negotiated.error();
     if (error.kind == ClientErrorKind::kConnection && channel->connection_->tls() == nullptr &&
-        channel->api_versions_.api_keys.empty()) {
+        channel->options_.dial == nullptr && channel->api_versions_.api_keys.empty()) {
       error.message += " (a listener with TLS does that to a client without)";
     }
     co_return std::unexpected(std::move(error));

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,6 +45,8 @@ struct ChannelOptions {
   base::Duration connect_timeout = std::chrono::seconds(10);
   base::Duration request_timeout = std::chrono::seconds(30);
   ChannelSecurity security = {};
+  // In place of the network, for a client inside a node.
+  std::function<rt::IoResult<rt::ConnectionPtr>(const rt::Endpoint&)> dial = nullptr;
 };
 
 class Channel {

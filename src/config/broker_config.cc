@@ -85,7 +85,8 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
 
 // What is to be said about a line of the file, other than that its value is wrong.
 std::optional<Problem> judge(const std::string& name, const Property& property,
-                             const NetworkConfig& network, bool suggest) {
+                             const BrokerConfig& config, bool suggest) {
+  const NetworkConfig& network = config.network;
   const Key* key = find_broker_key(name);
   if (key == nullptr) return judge_unknown(name, property.line, suggest);
   // A reference that nothing depends on need not resolve.
@@ -108,7 +109,8 @@ std::optional<Problem> judge(const std::string& name, const Property& property,
     const std::string meant = listener_name(split->listener);
     const bool known = std::ranges::count(network.controller_listener_names, meant) > 0 ||
                        meant == network.inter_broker_listener ||
-                       (network.http_tls && is_meant(http_tls_listener()));
+                       (network.http_tls && is_meant(http_tls_listener())) ||
+                       (config.intake.syslog_tls() && is_meant(syslog_tls_listener()));
     if (known) return std::nullopt;
     return no_effect(name, "no listener has that name", property.line);
   }
@@ -355,6 +357,7 @@ LoadedConfig load(const Properties& properties) {
   read_quotas(values, config.quotas);
   internal::read_access(values, config);
   internal::read_tokens(values, config.tokens);
+  internal::read_intake(values, config);
   internal::read_tls(values, config);
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
@@ -366,7 +369,7 @@ LoadedConfig load(const Properties& properties) {
   loaded.problems = values.take_problems();
   for (const auto& [name, property] : properties.entries()) {
     if (!values.is_good(name)) continue;
-    auto problem = judge(name, property, config.network, loaded.problems.size() < kSuggestionsMax);
+    auto problem = judge(name, property, config, loaded.problems.size() < kSuggestionsMax);
     if (problem) loaded.problems.push_back(std::move(*problem));
   }
   if (auto problem = zookeeper_file(properties)) loaded.problems = {std::move(*problem)};

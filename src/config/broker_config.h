@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "config/access_settings.h"
 #include "config/consumer_group_settings.h"
+#include "config/intake_settings.h"
 #include "config/layers.h"
 #include "config/properties.h"
 #include "config/relay_settings.h"
@@ -279,6 +280,7 @@ struct BrokerConfig {
   QuotaSettings quotas;
   AccessSettings access;
   TokenSettings tokens;
+  IntakeSettings intake;
   ControllerSettings controller;
   GroupSettings groups;
   ConsumerGroupSettings consumer_groups;

@@ -70,6 +70,7 @@ void read_tls(ValuesReader& values, BrokerConfig& config) {
     }
   }
   if (network.http_tls) check_tls_listener(values, config.layers, http_tls_listener());
+  if (config.intake.syslog_tls()) check_tls_listener(values, config.layers, syslog_tls_listener());
 }
 
 }  // namespace internal

@@ -15,6 +15,11 @@ namespace moldau::config {
   return {.name = "HTTP", .protocol = SecurityProtocol::kSaslSsl, .host = {}, .port = 0};
 }
 
+// The same for the tls:// listeners of syslog, which follow ssl.client.auth as SSL listeners do.
+[[nodiscard]] inline Listener syslog_tls_listener() {
+  return {.name = "SYSLOG", .protocol = SecurityProtocol::kSsl, .host = {}, .port = 0};
+}
+
 [[nodiscard]] constexpr bool has_tls(SecurityProtocol protocol) {
   return protocol == SecurityProtocol::kSsl || protocol == SecurityProtocol::kSaslSsl;
 }

@@ -1,181 +1,55 @@
 #include "console/console.h"
 
-#include <array>
-#include <chrono>
-
-#include "console/http.h"
+#include "base/result.h"
+#include "console/internal/http_connection.h"
 #include "console/metrics.h"
-#include "rt/sleep.h"
-#include "rt/timed_event.h"
 #include "rt/work.h"
 
 namespace moldau::console {
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr base::Duration kAcceptRetryDelay = 100ms;
-constexpr std::string_view kPlain = "text/plain; charset=utf-8";
-constexpr std::string_view kNoSniffing = "\r\nX-Content-Type-Options: nosniff";
 constexpr std::string_view kMetrics = "text/plain; version=0.0.4; charset=utf-8";
 
-// Closes the connection when the time is over, or when the token stops the wait: whoever waits for
-// its peer then goes on.
-rt::Task<> close_late(rt::TimedEvent& done, rt::Connection& connection, rt::StopToken token) {
-  co_await done.wait(token);
-  if (!done.happened()) connection.close();
+// As Exchange::admit(), with refusals as plain text.
+rt::Task<Refusable<broker::Principal>> admit_plainly(Exchange* exchange, broker::HttpRoute route,
+                                                     std::vector<broker::HttpRight> rights) {
+  auto admitted = co_await exchange->admin().admit(exchange->caller(), route, std::move(rights));
+  if (admitted) co_return std::move(*admitted);
+  co_return std::unexpected(with_challenges(
+      last_words(admitted.error().status, admitted.error().text), exchange->caller().tls));
 }
 
-broker::HttpCaller caller_of(const HttpRequest& request, rt::Connection& connection,
-                             const rt::Listener& listener) {
-  const rt::TlsPeer* tls = connection.tls();
-  return {.peer = connection.peer(),
-          .listener_host = listener.local().host,
-          .tls = tls != nullptr,
-          .certificate_name = tls == nullptr ? "" : tls->principal,
-          .route = request.method + " " + std::string(target_path(request.target)),
-          .authorization = request.authorization,
-          .host = request.host,
-          .origin = request.origin};
-}
+rt::Task<Outcome> serve_health(Exchange*) { co_return last_words(200, "ok"); }
 
-// Without TLS a browser must not ask its user for a password.
-std::string refusal_response(const broker::HttpRefusal& refusal, bool tls) {
-  std::string challenges;
-  if (refusal.status == 401) {
-    if (tls) challenges = "\r\nWWW-Authenticate: Basic realm=\"Moldau\", charset=\"UTF-8\"";
-    challenges += "\r\nWWW-Authenticate: Bearer realm=\"Moldau\"";
-  }
-  return http_response(refusal.status, kPlain, refusal.text + "\n", challenges);
+rt::Task<Outcome> serve_whoami(Exchange* exchange) {
+  const auto principal = CO_TRY(co_await admit_plainly(exchange, broker::HttpRoute::kData, {}));
+  co_return last_words(200, principal.to_string());
 }
 
 }  // namespace
 
+Console::Console(broker::Admin& admin, rt::Loop& loop, ConsoleOptions options)
+    : admin_(&admin),
+      loop_(&loop),
+      options_(std::move(options)),
+      server_(admin, loop, {options_.endpoint, options_.tls, options_.name_of, options_.limits}) {
+  server_.add({"GET", "/healthz", &serve_health}, true);
+  server_.add({"GET", "/readyz", {this, &Console::readiness}}, true);
+  server_.add({"GET", "/metrics", {this, &Console::metrics}}, true);
+  server_.add({"GET", "/v1/whoami", &serve_whoami}, false);
+}
+
 rt::Task<std::expected<void, std::string>> Console::start() {
-  auto listener = co_await loop_->net().listen(options_.endpoint);
-  if (!listener) {
-    co_return std::unexpected("cannot serve HTTP on " + options_.endpoint.to_string() + ": " +
-                              listener.error().to_string() +
-                              "; set moldau.http.listener to another address, or empty for none");
-  }
-  listener_ = std::move(*listener);
+  CO_TRY(co_await server_.start());
   LOG_INFO(loop_->log(), "console", "metrics on {scheme}://{address}/metrics",
-           options_.tls == nullptr ? "http" : "https", listener_->local().to_string());
-  scope_.spawn(accept_loop());
+           options_.tls == nullptr ? "http" : "https", server_.local().to_string());
   co_return {};
 }
 
-rt::Task<> Console::stop() {
-  if (listener_ != nullptr) listener_->close();
-  co_await scope_.stop_and_join();
-}
-
-rt::Task<> Console::accept_loop() {
-  while (!scope_.stop_requested()) {
-    auto connection = co_await listener_->accept(scope_.token());
-    if (!connection) {
-      co_await rt::sleep_for(*loop_, kAcceptRetryDelay, scope_.token());
-      continue;
-    }
-    if (scope_.size() > kConnectionsMax) {
-      if (silent_.empty()) continue;  // Closed by its destructor.
-      // Its task ends on a later turn.
-      rt::Connection* oldest = silent_.front();
-      silent_.pop_front();
-      oldest->close();
-    }
-    scope_.spawn(serve(std::move(*connection)));
-  }
-}
-
-// Null when it fails. Meanwhile the connection counts as silent, and may have to give way.
-rt::Task<rt::ConnectionPtr> Console::shake_hands(rt::ConnectionPtr connection) {
-  rt::Connection* wire = connection.get();
-  const std::string peer = wire->peer().to_string();
-  silent_.push_back(wire);
-  auto secured =
-      co_await loop_->net().start_tls(std::move(connection), options_.tls,
-                                      {.host = {}, .timeout = kRequestTimeMax}, scope_.token());
-  silent_.remove(wire);
-  if (secured) {
-    rt::TlsPeer* tls = (*secured)->tls();
-    if (options_.name_of != nullptr) tls->principal = options_.name_of(tls->subject);
-    co_return std::move(*secured);
-  }
-  const rt::TlsError::Kind kind = secured.error().kind;
-  const bool told = told_of_tls_ != base::kNever && loop_->now() - told_of_tls_ < 30s;
-  if (!told && kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
-    told_of_tls_ = loop_->now();
-    LOG_WARN(loop_->log(), "console",
-             "closing the connection from {peer} on the HTTP listener, which uses TLS: {error}",
-             peer, secured.error().message);
-  }
-  co_return nullptr;
-}
-
-rt::Task<> Console::serve(rt::ConnectionPtr connection) {
-  if (options_.tls != nullptr) {
-    connection = co_await shake_hands(std::move(connection));
-    if (connection == nullptr) co_return;
-  }
-  rt::TimedEvent done(*loop_, loop_->now() + kRequestTimeMax);
-  rt::Scope closer(*loop_);
-  closer.spawn(close_late(done, *connection, scope_.token()));
-  co_await exchange(*connection);
-  done.set();
-  co_await closer.join();
-}
-
-rt::Task<> Console::exchange(rt::Connection& connection) {
-  std::string head;
-  HttpRequest request;
-  HttpParse state = HttpParse::kNeedMore;
-  silent_.push_back(&connection);
-  bool gone = false;
-  while (state == HttpParse::kNeedMore && head.size() < kRequestBytesMax) {
-    std::array<std::byte, 1024> piece;
-    const auto count = co_await connection.receive(piece);
-    gone = !count;
-    if (gone) break;
-    head += base::as_text(base::Bytes(piece).first(*count));
-    state = parse_request(head, request);
-  }
-  silent_.remove(&connection);
-  if (gone) co_return;
-  std::string response;
-  if (state != HttpParse::kDone) {
-    response = http_response(400, kPlain, "This is not a request that can be read here.\n");
-  } else if (request.method != "GET" && request.method != "HEAD") {
-    response = http_response(405, kPlain, "Only GET and HEAD are served here.\n");
-  } else {
-    response = co_await respond(request.target, caller_of(request, connection, *listener_));
-  }
-  if (request.method == "HEAD") response.resize(response.find("\r\n\r\n") + 4);
-  // A peer that has gone does not want the answer.
-  static_cast<void>(co_await connection.send(base::as_bytes(response)));
-}
-
-rt::Task<std::string> Console::respond(std::string target, broker::HttpCaller caller) {
-  const std::string_view path = target_path(target);
-  if (path == "/healthz") co_return http_response(200, kPlain, "ok\n");
-  if (path == "/readyz") co_return co_await readiness();
-  const bool tls = caller.tls;
-  if (path == "/v1/whoami") {
-    const auto admitted = co_await admin_->admit(std::move(caller), broker::HttpRoute::kData, {});
-    co_return admitted ? http_response(200, kPlain, admitted->to_string() + "\n", kNoSniffing)
-                       : refusal_response(admitted.error(), tls);
-  }
-  if (path == "/metrics") {
-    const auto admitted = co_await admin_->admit(std::move(caller), broker::HttpRoute::kMetrics,
-                                                 std::vector<broker::HttpRight>(1));
-    if (!admitted) co_return refusal_response(admitted.error(), tls);
-    co_return co_await metrics(
-        std::string(query_value(target, "names").value_or(options_.metric_names)));
-  }
-  co_return http_response(404, kPlain, "Here are /metrics, /healthz, /readyz and /v1/whoami.\n");
-}
-
-rt::Task<std::string> Console::metrics(std::string names) {
+rt::Task<Outcome> Console::metrics(Exchange* exchange) {
+  CO_TRY(co_await admit_plainly(exchange, broker::HttpRoute::kMetrics,
+                                std::vector<broker::HttpRight>(1)));
+  std::string names = exchange->query("names").value_or(options_.metric_names);
   NodeMetrics metrics{.node = co_await admin_->snapshot(),
                       .topics = co_await admin_->topics(),
                       .groups = co_await admin_->group_lags(),
@@ -183,21 +57,25 @@ rt::Task<std::string> Console::metrics(std::string names) {
                       .load = {},
                       .process = std::nullopt};
   metrics.load = recent_.look(metrics.node, loop_->now());
+  MetricsText more;
+  if (names != "kafka") {
+    for (const auto& source : sources_) source(more);
+  }
   // A node with many partitions has many MB to tell: writing them would hold the loop up.
-  co_return co_await rt::run_work(
+  auto text = co_await rt::run_work(
       *loop_, [names = std::move(names), admin = admin_, process = options_.process,
                metrics = std::move(metrics)]() mutable {
         if (process != nullptr) metrics.process = process();
-        const auto text = metrics_text(names, *admin, metrics);
-        return text ? http_response(200, kMetrics, *text)
-                    : http_response(400, kPlain, "names is one of: moldau, kafka, both\n");
+        return metrics_text(names, *admin, metrics);
       });
+  if (!text) co_return last_words(400, "names is one of: moldau, kafka, both");
+  co_return Response{
+      .content_type = std::string(kMetrics), .body = std::move(*text) + more.take(), .close = true};
 }
 
-rt::Task<std::string> Console::readiness() {
+rt::Task<Outcome> Console::readiness(Exchange*) {
   if (!admin_->ready()) {
-    co_return http_response(503, kPlain,
-                            "not ready: the node is " + std::string(admin_->stage()) + "\n");
+    co_return last_words(503, "not ready: the node is " + std::string(admin_->stage()));
   }
   // Partitions are served as each becomes ready.
   const broker::NodeSnapshot node = co_await admin_->snapshot();
@@ -232,7 +110,7 @@ rt::Task<std::string> Console::readiness() {
                              info.kind == broker::HealthKind::kDiskFull;
     if (!named_above && health.of(info.kind).count > 0) text += "; " + health.sentence(info.kind);
   }
-  co_return http_response(200, kPlain, text + "\n");
+  co_return last_words(200, text);
 }
 
 }  // namespace moldau::console

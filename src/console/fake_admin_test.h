@@ -16,12 +16,19 @@ class FakeAdmin final : public broker::Admin {
     asked = std::move(caller);
     co_return admission;
   }
+  std::optional<client::ClusterOptions> client_options(rt::Loop&,
+                                                       const broker::LocalClient& who) override {
+    clients.push_back(who);
+    return client::ClusterOptions{};
+  }
+  std::size_t batch_bytes_max(const base::TopicName&) override { return std::size_t{1} << 20; }
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] std::string_view stage() const override { return "recovering its logs"; }
   [[nodiscard]] std::string_view api_name(std::int16_t) const override { return "Produce"; }
 
   bool is_ready = false;
   broker::HttpCaller asked;
+  std::vector<broker::LocalClient> clients;
   broker::HttpAdmission admission;
   broker::NodeSnapshot node;
   broker::TopicsSnapshot seen;

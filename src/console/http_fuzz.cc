@@ -10,6 +10,19 @@
 
 using namespace moldau;
 
+// The content of a chunked body that arrives in two pieces; nothing unless it is whole.
+static std::optional<std::string> unchunked(std::string_view text, std::size_t cut) {
+  console::ChunkedBody chunks;
+  std::string body;
+  for (std::string_view piece : {text.substr(0, cut), text.substr(cut)}) {
+    const console::HttpParse state = chunks.take(piece, body);
+    if (state == console::HttpParse::kDone) return body;
+    if (state == console::HttpParse::kBad) break;
+    ASSERT(piece.empty());
+  }
+  return std::nullopt;
+}
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 1) return 0;
   const std::string_view text(reinterpret_cast<const char*>(data) + 1, size - 1);
@@ -26,8 +39,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ASSERT(early.method == whole.method);
     ASSERT(early.target == whole.target);
   }
-  static_cast<void>(moldau::console::target_path({reinterpret_cast<const char*>(data), size}));
-  static_cast<void>(
-      moldau::console::query_value({reinterpret_cast<const char*>(data), size}, "names"));
+  static_cast<void>(console::match_path("/a/{b}/{c...}", console::target_path(text)));
+  static_cast<void>(console::query_pairs(text));
+  ASSERT(unchunked(text, text.size()) == unchunked(text, text.size() * data[0] / 256));
   return 0;
 }

@@ -77,6 +77,7 @@ class Gateway::Guest final : public Session {
 Gateway::Gateway(ApiContext& shard, relay::Links::Options links)
     : shard_(&shard),
       links_(shard.loop(), std::move(links)),
+      local_clients_(shard, links_),
       left_(shard.loop()),
       scope_(shard.loop()) {}
 

@@ -11,6 +11,7 @@
 
 #include "apis/routing.h"
 #include "base/time.h"
+#include "gateway/local_clients.h"
 #include "relay/links.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -50,6 +51,7 @@ class Gateway {
   rt::Task<> stop();
 
   [[nodiscard]] const relay::LinkStats& link_stats() const { return links_.stats(); }
+  [[nodiscard]] LocalClients& local_clients() { return local_clients_; }
 
  private:
   class Guest;
@@ -59,6 +61,7 @@ class Gateway {
 
   ApiContext* shard_;
   relay::Links links_;
+  LocalClients local_clients_;
   std::list<Guest*> guests_;
   bool watching_ = false;
   bool leaving_ = false;

@@ -1,6 +1,6 @@
 // Admin is what a node shows of itself to its HTTP console: a snapshot of its state and totals,
-// taken loop by loop. It changes nothing. Called on loop 0, from before the node starts until
-// before it stops: what is not there yet is left empty.
+// taken loop by loop, and Kafka clients for all else. Called on loop 0, from before the node starts
+// until before it stops: what is not there yet is left empty.
 #pragma once
 
 #include <cstddef>
@@ -14,9 +14,11 @@
 #include "apis/tls_state.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "client/cluster.h"
 #include "node/http_caller.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
+#include "server/local_client.h"
 #include "server/request_stats.h"
 #include "storage/data_directory.h"
 #include "storage/log_store.h"
@@ -186,6 +188,12 @@ class Admin {
   // Logs the caller in and asks the ACLs: each route but the health checks begins with this.
   [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                                       std::vector<HttpRight> rights) = 0;
+  // For a Kafka client that speaks for `who` to every broker (gateway/local_clients.h). Nothing on
+  // a node without a broker. Called on the client's loop, which may be any.
+  [[nodiscard]] virtual std::optional<client::ClusterOptions> client_options(
+      rt::Loop& loop, const LocalClient& who) = 0;
+  // The topic's max.message.bytes, or what a new topic would have.
+  [[nodiscard]] virtual std::size_t batch_bytes_max(const base::TopicName& topic) = 0;
   // Clients are served; a node without a broker takes part in its quorum.
   [[nodiscard]] virtual bool ready() const = 0;
   // What the node is at until then: "opening the data directories".

@@ -110,7 +110,9 @@ rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, Ht
   context.listener = &listener;
   context.peer = caller.peer;
   context.client_id = caller.route;
-  if (!caller.authorization.empty() && broker->shard(0).logins().any()) {
+  if (caller.known) {
+    context.principal = *caller.known;
+  } else if (!caller.authorization.empty() && broker->shard(0).logins().any()) {
     context.principal = CO_TRY(co_await log_in_by_header(broker, &caller, context));
   } else if (!caller.certificate_name.empty()) {
     context.principal.name = caller.certificate_name;

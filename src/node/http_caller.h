@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct HttpCaller {
   std::string authorization;
   std::string host;
   std::string origin;
+  // It has logged in before; then `authorization` is not looked at.
+  std::optional<Principal> known = std::nullopt;
 };
 
 // By default what /metrics needs.

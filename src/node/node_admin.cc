@@ -180,6 +180,21 @@ rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
   co_return co_await admit_http(broker_, std::move(caller), route, std::move(rights));
 }
 
+std::optional<client::ClusterOptions> NodeAdmin::client_options(rt::Loop& loop,
+                                                                const LocalClient& who) {
+  if (!broker_->config().is_broker) return std::nullopt;
+  return broker_->shard(loop.index()).gateway().local_clients().options(who);
+}
+
+std::size_t NodeAdmin::batch_bytes_max(const base::TopicName& topic) {
+  const ImagePtr image = broker_->image();
+  MetadataPublisher& publisher = broker_->publisher();
+  const metadata::Topic* known = image->topic(topic.view());
+  return static_cast<std::size_t>(
+      known != nullptr ? publisher.topic_config(*known)->message_bytes_max
+                       : config::resolve_topic(publisher.layers(), {}).message_bytes_max);
+}
+
 rt::Task<GroupLags> NodeAdmin::group_lags() { co_return co_await group_lag_.read(); }
 
 std::string_view NodeAdmin::api_name(std::int16_t key) const {

@@ -19,6 +19,9 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
   [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                               std::vector<HttpRight> rights) override;
+  [[nodiscard]] std::optional<client::ClusterOptions> client_options(
+      rt::Loop& loop, const LocalClient& who) override;
+  [[nodiscard]] std::size_t batch_bytes_max(const base::TopicName& topic) override;
   [[nodiscard]] std::string_view api_name(std::int16_t key) const override;
 
  private:

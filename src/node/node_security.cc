@@ -92,6 +92,11 @@ rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::http(
   co_return co_await use(config::http_tls_listener(), rt::TlsRole::kServer);
 }
 
+rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::syslog() {
+  if (!config_->intake.syslog_tls()) co_return nullptr;
+  co_return co_await use(config::syslog_tls_listener(), rt::TlsRole::kServer);
+}
+
 rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::use(
     config::Listener listener, rt::TlsRole role) {
   const auto turn = co_await loading_.lock();

@@ -44,6 +44,8 @@ class NodeSecurity final : public ListenerSecurity {
   [[nodiscard]] rt::Task<Result<void>> secure(ListenerInfo* listener) override;
   // Null when HTTP has no TLS. Also before load().
   [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> http();
+  // The same for syslog.
+  [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> syslog();
 
   // What the cluster stores for this node has changed.
   void follow(const config::Layers& layers);

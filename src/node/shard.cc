@@ -41,6 +41,7 @@ rt::Task<> Shard::stop() {
 rt::Task<> Shard::join() {
   co_await txn_verifier().stop();
   co_await transaction_host_.join();
+  co_await gateway_.local_clients().stop();
 }
 
 rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> Shard::unused_producer_id() {

@@ -27,6 +27,10 @@ std::optional<std::string> address_text(base::Bytes raw) {
   return std::string(text.data());
 }
 
+Task<IoResult<std::unique_ptr<DatagramSocket>>> Net::bind(Endpoint) {
+  co_return std::unexpected(IoError{.code = IoErrorCode::kInvalid});
+}
+
 Task<std::expected<TlsContextRef, std::string>> Net::load_tls(TlsSettings) {
   co_return std::unexpected("this runtime has no TLS");
 }

@@ -160,6 +160,21 @@ class Listener {
   [[nodiscard]] virtual const Endpoint& local() const = 0;
 };
 
+struct Datagram {
+  std::size_t size = 0;
+  Endpoint peer;
+  std::uint32_t dropped = 0;  // by the system for lack of room, since the one before
+};
+
+class DatagramSocket {
+ public:
+  virtual ~DatagramSocket() = default;
+  // The next datagram, cut to the size of `into`. kStopped after a stop. One call at a time.
+  [[nodiscard]] virtual Task<IoResult<Datagram>> receive(base::MutableBytes into,
+                                                         StopToken token) = 0;
+  [[nodiscard]] virtual const Endpoint& local() const = 0;
+};
+
 class Net {
  public:
   virtual ~Net() = default;
@@ -167,6 +182,8 @@ class Net {
   // An empty host or "::" listens on all addresses. Several loops may listen on one endpoint (the
   // runtime spreads connections over them).
   [[nodiscard]] virtual Task<IoResult<std::unique_ptr<Listener>>> listen(Endpoint endpoint) = 0;
+  // A UDP port, for one loop. Only the real runtime has those.
+  [[nodiscard]] virtual Task<IoResult<std::unique_ptr<DatagramSocket>>> bind(Endpoint endpoint);
   // Resolves the host and tries its addresses in turn within the timeout.
   [[nodiscard]] virtual Task<IoResult<ConnectionPtr>> connect(Endpoint endpoint,
                                                               base::Duration timeout,

@@ -189,6 +189,8 @@ RequestContext ClientConnection::context() const {
   made.server_name = tls == nullptr || tls->server_name.empty() ? authority_ : tls->server_name;
   if (login_ != nullptr) {
     made.principal = login_->principal();
+  } else if (vouched_) {
+    made.principal = *vouched_;
   } else if (tls != nullptr && !tls->principal.empty()) {
     made.principal.name = tls->principal;
   }

@@ -64,6 +64,8 @@ class ClientConnection {
   void hand_back();
   // The host name from a PROXY header, which counts when TLS tells none. Before run().
   void set_authority(std::string name) { authority_ = std::move(name); }
+  // The client has logged in to another part of this node. Before run().
+  void vouch_for(Principal principal) { vouched_ = std::move(principal); }
 
   // What the Server sees when it looks, every second.
   struct Look {
@@ -126,6 +128,7 @@ class ClientConnection {
   const ListenerInfo* listener_;
   rt::ConnectionPtr connection_;
   std::string authority_;
+  std::optional<Principal> vouched_;
   relay::Stream* stream_;
   std::uint64_t stream_requests_ = 0;
   bool is_link_ = false;

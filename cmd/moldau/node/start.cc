@@ -121,6 +121,16 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
   co_return !failed;
 }
 
+console::HttpLimits http_limits(const config::IntakeSettings& intake) {
+  return {.connections_max = static_cast<std::size_t>(intake.http_connections_max),
+          .body_bytes_max = static_cast<std::size_t>(intake.http_body_bytes_max),
+          .queued_bytes_max = static_cast<std::size_t>(intake.http_queued_bytes_max)};
+}
+
+// The routes of other modules. Their handlers own what they need.
+void add_routes([[maybe_unused]] console::Console& console, [[maybe_unused]] broker::Broker& node) {
+}
+
 // The console is there first: it tells what a long start is at, and a port that is taken is told
 // before there are clients. It is gone before the node's parts are.
 rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
@@ -147,7 +157,9 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .metric_names = node.config().metric_names,
                                             .process = process,
                                             .tls = *tls == nullptr ? nullptr : (*tls)->context,
-                                            .name_of = name_of});
+                                            .name_of = name_of,
+                                            .limits = http_limits(node.config().intake)});
+    add_routes(*console, node);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.

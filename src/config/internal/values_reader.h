@@ -63,7 +63,9 @@ void read_relays(ValuesReader& values, BrokerConfig& config);
 void read_quorum(ValuesReader& values, BrokerConfig& config);
 // The authorizer and the audit trail; after the listeners.
 void read_access(ValuesReader& values, BrokerConfig& config);
-// After the listeners and the authorizer.
+// After the listeners.
+void read_intake(ValuesReader& values, BrokerConfig& config);
+// After the listeners, the intake and the authorizer.
 void read_tls(ValuesReader& values, BrokerConfig& config);
 void read_tokens(ValuesReader& values, TokenSettings& tokens);
 // What must hold between keys.

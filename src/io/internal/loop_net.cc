@@ -17,6 +17,7 @@
 #include "io/internal/tcp_connection.h"
 #include "io/internal/tls_connection.h"
 #include "io/internal/tls_context.h"
+#include "io/internal/udp_socket.h"
 #include "rt/work.h"
 
 namespace moldau::io::internal {
@@ -187,6 +188,16 @@ rt::Task<rt::IoResult<std::unique_ptr<rt::Listener>>> LoopNet::listen(rt::Endpoi
   }
   if (!acceptor) co_return std::unexpected(acceptor.error());
   co_return std::make_unique<TcpListener>(std::move(*acceptor), std::move(arrivals));
+}
+
+rt::Task<rt::IoResult<std::unique_ptr<rt::DatagramSocket>>> LoopNet::bind(rt::Endpoint endpoint) {
+  if (!endpoint.host.empty() && endpoint.host != "::") {
+    const Address address = CO_TRY(co_await listening_address(std::move(endpoint)));
+    co_return bind_udp(*loop_, address);
+  }
+  auto bound = bind_udp(*loop_, any_address(endpoint.port, true));
+  if (bound || bound.error().os_error != EAFNOSUPPORT) co_return bound;
+  co_return bind_udp(*loop_, any_address(endpoint.port, false));
 }
 
 rt::Task<rt::IoResult<rt::ConnectionPtr>> LoopNet::connect(rt::Endpoint endpoint,

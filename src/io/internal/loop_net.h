@@ -20,6 +20,8 @@ class LoopNet final : public rt::Net {
 
   [[nodiscard]] rt::Task<rt::IoResult<std::unique_ptr<rt::Listener>>> listen(
       rt::Endpoint endpoint) override;
+  [[nodiscard]] rt::Task<rt::IoResult<std::unique_ptr<rt::DatagramSocket>>> bind(
+      rt::Endpoint endpoint) override;
   [[nodiscard]] rt::Task<rt::IoResult<rt::ConnectionPtr>> connect(rt::Endpoint endpoint,
                                                                   base::Duration timeout,
                                                                   rt::StopToken token) override;

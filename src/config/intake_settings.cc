@@ -1,0 +1,94 @@
+// Reads IntakeSettings.
+#include "config/intake_settings.h"
+
+#include "config/internal/values_reader.h"
+
+namespace moldau::config::internal {
+namespace {
+
+std::optional<SyslogListener> parse_syslog_listener(const std::string& url) {
+  using Transport = SyslogListener::Transport;
+  constexpr std::size_t kSchemeBytes = std::string_view("tcp://").size();
+  Transport transport = Transport::kTcp;
+  if (url.starts_with("udp://")) {
+    transport = Transport::kUdp;
+  } else if (url.starts_with("tls://")) {
+    transport = Transport::kTls;
+  } else if (!url.starts_with("tcp://")) {
+    return std::nullopt;
+  }
+  const auto address = parse_host_port(std::string_view(url).substr(kSchemeBytes));
+  if (!address) return std::nullopt;
+  return SyslogListener{transport, address->host, address->port, url};
+}
+
+void require_topic_name(ValuesReader& values, const std::string& key, const std::string& name) {
+  constexpr std::string_view kLegal =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+  constexpr std::size_t kLengthMax = 249;
+  values.require(!name.empty() && name != "." && name != ".." && name.size() <= kLengthMax &&
+                     name.find_first_not_of(kLegal) == std::string::npos,
+                 key,
+                 "Invalid value " + name + " for configuration " + key +
+                     ": a topic's name has 1 to 249 ASCII letters, digits, '.', '_' and '-'");
+}
+
+void read_syslog_listeners(ValuesReader& values, BrokerConfig& config) {
+  constexpr std::string_view kKey = "moldau.syslog.listeners";
+  std::vector<SyslogListener>& listeners = config.intake.syslog_listeners;
+  for (const std::string& url : values.list(kKey)) {
+    const std::string invalid = "Invalid value " + url + " for configuration " + std::string(kKey);
+    const std::optional<SyslogListener> listener = parse_syslog_listener(url);
+    if (!listener) {
+      values.error(kKey, invalid + ": each is tcp://HOST:PORT, udp://HOST:PORT or tls://HOST:PORT");
+      continue;
+    }
+    // The runtime would share the port's connections between the two.
+    const auto collides = [mine = *listener](const SyslogListener& other) {
+      constexpr auto kUdp = SyslogListener::Transport::kUdp;
+      return mine.port != 0 && other.port == mine.port && other.host == mine.host &&
+             (other.transport == kUdp) == (mine.transport == kUdp);
+    };
+    bool taken = std::ranges::any_of(listeners, collides);
+    const auto as_tcp = [](const auto& other) {
+      return SyslogListener{SyslogListener::Transport::kTcp, other.host, other.port, {}};
+    };
+    const NetworkConfig& network = config.network;
+    for (const auto* kafka : {&network.broker_listeners, &network.controller_listeners}) {
+      for (const Listener& other : *kafka) taken = taken || collides(as_tcp(other));
+    }
+    if (network.http) taken = taken || collides(as_tcp(*network.http));
+    values.require(!taken, kKey, invalid + ": another listener of this node has that address");
+    listeners.push_back(*listener);
+  }
+  values.require(listeners.empty() || config.is_broker, kKey,
+                 "moldau.syslog.listeners needs a node with the role broker");
+}
+
+}  // namespace
+
+void read_intake(ValuesReader& values, BrokerConfig& config) {
+  IntakeSettings& intake = config.intake;
+  intake.http_connections_max = values.int32("moldau.http.connections.max");
+  intake.http_body_bytes_max = values.int64("moldau.http.body.bytes");
+  intake.http_queued_bytes_max = values.int64("moldau.http.queued.bytes");
+  intake.otlp_topic = values.text("moldau.otlp.topic");
+  require_topic_name(values, "moldau.otlp.topic", intake.otlp_topic);
+
+  read_syslog_listeners(values, config);
+  intake.syslog_topic = values.text("moldau.syslog.topic");
+  require_topic_name(values, "moldau.syslog.topic", intake.syslog_topic);
+  intake.syslog_user = values.text("moldau.syslog.principal");
+  constexpr std::string_view kUser = "User:";
+  values.require(intake.syslog_user.starts_with(kUser) && intake.syslog_user != kUser,
+                 "moldau.syslog.principal",
+                 "Invalid value " + intake.syslog_user +
+                     " for configuration moldau.syslog.principal: it is a principal such as "
+                     "User:syslog");
+  intake.syslog_user.erase(0, kUser.size());
+  intake.syslog_message_bytes_max = values.int32("moldau.syslog.message.bytes");
+  intake.syslog_connections_max = values.int32("moldau.syslog.connections.max");
+  intake.syslog_queued_bytes_max = values.int64("moldau.syslog.queued.bytes");
+}
+
+}  // namespace moldau::config::internal

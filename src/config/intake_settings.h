@@ -1,0 +1,42 @@
+// How records come in without a Kafka client: the limits of the HTTP listener, OTLP and syslog.
+// Values; any loop.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace moldau::config {
+
+struct SyslogListener {
+  enum class Transport : std::uint8_t { kTcp, kUdp, kTls };
+
+  Transport transport = Transport::kTcp;
+  std::string host;  // empty: all addresses
+  std::uint16_t port = 0;
+  std::string url;  // as it is written
+
+  friend bool operator==(const SyslogListener&, const SyslogListener&) = default;
+};
+
+struct IntakeSettings {
+  std::int32_t http_connections_max = 0;
+  std::int64_t http_body_bytes_max = 0;
+  std::int64_t http_queued_bytes_max = 0;
+  std::string otlp_topic;
+
+  std::vector<SyslogListener> syslog_listeners;
+  std::string syslog_topic;
+  std::string syslog_user;  // the name in moldau.syslog.principal
+  std::int32_t syslog_message_bytes_max = 0;
+  std::int32_t syslog_connections_max = 0;
+  std::int64_t syslog_queued_bytes_max = 0;
+
+  [[nodiscard]] bool syslog_tls() const {
+    return std::ranges::count(syslog_listeners, SyslogListener::Transport::kTls,
+                              &SyslogListener::transport) > 0;
+  }
+};
+
+}  // namespace moldau::config
