@@ -11,6 +11,7 @@
 #   shells    fish and zsh                   disks  libfuse, for disks that lose power
 #   suites    what builds librdkafka's tests jq     jq
 #   balancers HAProxy, and the openssl and curl commands
+#   syslog    rsyslog with its output to Kafka, and the logger and curl commands
 #   service   systemd and what watches the packaged service
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   schemas   the schemas of compose and Kubernetes files
@@ -32,7 +33,7 @@ BUILD_PACKAGES=(
   clang-19 lld-19 cmake ninja-build ccache python3
   libstdc++-12-dev libboost1.81-dev libcli11-dev libfmt-dev libgtest-dev
   libgoogle-perftools-dev liblz4-dev libsnappy-dev liburing-dev libzstd-dev zlib1g-dev
-  libre2-dev libssl-dev
+  libprotobuf-dev libre2-dev libssl-dev
   libsqlite3-dev
 )
 CHECK_PACKAGES=(clang-format-19 libclang-rt-19-dev llvm-19)
@@ -195,6 +196,10 @@ missing_of() {
     balancers)
       PATH=$PATH:/usr/sbin missing_commands haproxy=haproxy openssl=openssl curl=curl \
         unshare=util-linux
+      ;;
+    syslog)
+      missing_packages rsyslog rsyslog-kafka
+      missing_commands logger=bsdutils curl=curl openssl=openssl
       ;;
     shells) missing_commands fish=fish zsh=zsh ;;
     disks) missing_packages libfuse3-dev ;;

@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group link log moves node records sql txn usage)
+glob_parts(sources ".cc" admin bench check cluster common group link log logs moves node records sql txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -11,7 +11,8 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node console edge sql io sim)
+  survey web node console logformat intake edge sql io sim)
+target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
@@ -23,7 +24,7 @@ add_executable(moldau_start EXCLUDE_FROM_ALL
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node console io)
+  survey web node console logformat intake io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 

@@ -1,15 +1,15 @@
 // The parts of Exchange that follow from its others.
 #include "console/route.h"
 
+#include "base/json_text.h"
 #include "base/result.h"
 #include "console/client_pool.h"
-#include "console/json_text.h"
 
 namespace moldau::console {
 
 std::unexpected<Response> refusal(int status, std::string_view sentence) {
   Response response{.status = status, .body = "{\"error\":"};
-  append_json_string(response.body, sentence);
+  base::append_json_string(response.body, sentence);
   response.body += "}\n";
   if (status == 429 || status == 503) response.headers.push_back({"Retry-After", "1"});
   return std::unexpected(std::move(response));

@@ -12,6 +12,8 @@
 #include "cmd/moldau/node/node_options.h"
 #include "config/memory_budget.h"
 #include "console/console.h"
+#include "intake/http_intake.h"
+#include "intake/syslog_server.h"
 #include "io/deadline.h"
 #include "io/memory_limit.h"
 #include "io/process_stats.h"
@@ -131,6 +133,27 @@ console::HttpLimits http_limits(const config::IntakeSettings& intake) {
 void add_routes([[maybe_unused]] console::Console& console, [[maybe_unused]] broker::Broker& node) {
 }
 
+// As serve(), with the syslog listeners open from before the start until before the stop.
+rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions options,
+                                 rt::Event* end, rt::Scope* scope) {
+  rt::Loop& loop = node->loop0();
+  const auto tls = co_await node->security().syslog();
+  if (!tls) {
+    LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
+    co_return false;
+  }
+  if (*tls != nullptr) options.tls = (*tls)->context;
+  options.name_of = [of = *tls](const std::string& subject) {
+    return of->principal_rules.name_of(subject).value_or("");
+  };
+  intake::SyslogServer syslog(std::move(options));
+  const auto listening = co_await syslog.start();
+  if (!listening) LOG_ERROR(loop.log(), "server", "cannot start: {error}", listening.error());
+  const bool well = listening && co_await serve(*node, loop, *end, *scope);
+  co_await syslog.stop();
+  co_return well;
+}
+
 // The console is there first: it tells what a long start is at, and a port that is taken is told
 // before there are clients. It is gone before the node's parts are.
 rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
@@ -142,6 +165,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
     return stats;
   };
   broker::NodeAdmin admin(node);
+  intake::Counters counters;
   std::optional<console::Console> console;
   if (const auto& http = node.config().network.http) {
     const auto tls = co_await node.security().http();
@@ -160,6 +184,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .name_of = name_of,
                                             .limits = http_limits(node.config().intake)});
     add_routes(*console, node);
+    intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.
@@ -169,7 +194,8 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
       co_return false;
     }
   }
-  const bool well = co_await serve(node, loop, end, scope);
+  const bool well = co_await serve_with_syslog(
+      &node, {&admin, runtime.loops(), &node.config().intake, &counters}, &end, &scope);
   if (console) co_await console->stop();
   co_return well;
 }

@@ -245,7 +245,7 @@ constexpr Key kNodeRows[] = {
      "Who writes the syslog messages of senders without a client certificate, for ACLs and "
      "quotas."},
     {"moldau.syslog.message.bytes", Type::kInt, "65536", between(1024, 1 << 20), Importance::kLow,
-     Update::kReadOnly, kHonoured, "A longer syslog message is cut into several records."},
+     Update::kReadOnly, kHonoured, "A longer syslog message on TCP is cut into several records."},
     {"moldau.syslog.connections.max", Type::kInt, "10000", at_least(1), Importance::kLow,
      Update::kReadOnly, kHonoured, "Open syslog connections; further ones are closed at once."},
     {"moldau.syslog.queued.bytes", Type::kLong, "33554432", at_least(1 << 20), Importance::kLow,

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::console {
+namespace moldau::base {
 
 // With its quotes. A byte that is no part of a UTF-8 character becomes U+FFFD; then the result is
 // false.
 bool append_json_string(std::string& out, std::string_view bytes);
 
-}  // namespace moldau::console
+}  // namespace moldau::base

@@ -1,12 +1,12 @@
 // Escapes what JSON must escape, and copies all else in runs.
-#include "console/json_text.h"
+#include "base/json_text.h"
 
 #include <cstdint>
 #include <cstring>
 
 #include "base/utf8.h"
 
-namespace moldau::console {
+namespace moldau::base {
 namespace {
 
 // Whether eight bytes are all printable ASCII other than the quote and the backslash.
@@ -46,7 +46,7 @@ bool append_json_string(std::string& out, std::string_view bytes) {
     }
     const auto c = static_cast<unsigned char>(bytes[at]);
     std::size_t plain = c >= ' ' && c != '"' && c != '\\' ? 1 : 0;
-    if (c >= 0x80) plain = base::utf8_character_bytes(bytes.substr(at));
+    if (c >= 0x80) plain = utf8_character_bytes(bytes.substr(at));
     at += plain;
     if (plain > 0) continue;
     out += bytes.substr(copied, at - copied);
@@ -54,7 +54,7 @@ bool append_json_string(std::string& out, std::string_view bytes) {
     if (c < 0x80) {
       append_json_escape(out, c);
     } else {
-      out += base::kUtf8Replacement;
+      out += kUtf8Replacement;
       exact = false;
     }
   }
@@ -63,4 +63,4 @@ bool append_json_string(std::string& out, std::string_view bytes) {
   return exact;
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::base

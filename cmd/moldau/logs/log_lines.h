@@ -1,0 +1,83 @@
+// What `moldau logs` does with records: which it takes, how it shows them, and in which order.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json.hpp>
+
+#include "base/time.h"
+#include "logformat/log_entry.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace moldau::cmd {
+
+struct LogQuery {
+  logformat::Microseconds since = std::numeric_limits<logformat::Microseconds>::min();
+  logformat::Microseconds until = std::numeric_limits<logformat::Microseconds>::max();
+  std::shared_ptr<const re2::RE2> grep = nullptr;
+  std::optional<logformat::Severity> severity = std::nullopt;  // this or a graver one
+  // Any of them will do; a star stands for anything.
+  std::vector<std::string> hosts = {};
+  std::vector<std::string> apps = {};
+  bool json = false;
+  bool colour = false;
+};
+
+// The error is a sentence.
+[[nodiscard]] std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(
+    const std::string& pattern, bool ignore_case);
+
+struct FoundLine {
+  logformat::Microseconds time = 0;
+  std::string text;  // with its line end
+};
+
+class LogMatcher {
+ public:
+  explicit LogMatcher(LogQuery query) : query_(std::move(query)) {}
+
+  // A value that is no JSON object with a message is a message itself, of the record's time.
+  [[nodiscard]] std::optional<FoundLine> match(std::string_view value, base::Timestamp written);
+
+ private:
+  [[nodiscard]] bool passes(const logformat::LogEntry& entry) const;
+  [[nodiscard]] std::string shown(const logformat::LogEntry& entry) const;
+
+  LogQuery query_;
+  std::array<unsigned char, std::size_t{16} << 10> buffer_{};
+  boost::json::parser parser_;
+};
+
+// Holds lines, and gives them out by their time; those of one time in the order of add().
+class LogSorter {
+ public:
+  void add(FoundLine line);
+  // Appends those up to that time, and further ones until at most `bytes_kept` are held.
+  void release(logformat::Microseconds up_to, std::size_t bytes_kept, std::string& out);
+  void release_all(std::string& out) { release(0, 0, out); }
+
+ private:
+  struct Held {
+    FoundLine line;
+    std::uint64_t number = 0;
+  };
+  static bool is_later(const Held& a, const Held& b);
+
+  std::vector<Held> heap_;
+  std::size_t bytes_ = 0;
+  std::uint64_t added_ = 0;
+};
+
+}  // namespace moldau::cmd

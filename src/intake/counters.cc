@@ -1,0 +1,24 @@
+// The counters as metrics.
+#include "intake/counters.h"
+
+namespace moldau::intake {
+
+void Counters::write(console::MetricsText& text) const {
+  const auto now = [](const Count& count) { return static_cast<double>(count.load()); };
+  constexpr std::string_view kWritten = "moldau_intake_records_total";
+  text.describe(kWritten, "counter", "Records that came without a Kafka client and are durable.");
+  text.value(kWritten, {{"source", "http"}}, now(http_written));
+  text.value(kWritten, {{"source", "otlp"}}, now(otlp_written));
+  text.value(kWritten, {{"source", "syslog"}}, now(syslog_written));
+  constexpr std::string_view kLost = "moldau_syslog_lost_total";
+  text.describe(kLost, "counter",
+                "Syslog messages that reached this machine and were not written.");
+  text.value(kLost, {{"reason", "refused"}}, now(syslog_refused));
+  text.value(kLost, {{"reason", "udp_overflow"}}, now(syslog_overflown));
+  text.single("moldau_syslog_unparsed_total", "counter",
+              "Syslog messages in no known form, which are kept whole.", now(syslog_unparsed));
+  text.single("moldau_syslog_connections", "gauge", "Open syslog connections.",
+              now(syslog_connections));
+}
+
+}  // namespace moldau::intake

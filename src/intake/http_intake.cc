@@ -1,0 +1,274 @@
+// The two routes: options, bodies, responses.
+#include "intake/http_intake.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include <boost/json.hpp>
+
+#include "base/json_text.h"
+#include "base/result.h"
+#include "client/partitioner.h"
+#include "intake/internal/posting.h"
+#include "logformat/otlp.h"
+#include "rt/work.h"
+
+namespace moldau::intake {
+namespace {
+
+using console::Exchange;
+using console::Outcome;
+using console::Refusable;
+using console::refusal;
+using logformat::BodyKind;
+using logformat::OtlpEncoding;
+
+constexpr std::string_view kProtobufType = "application/x-protobuf";
+// Less is parsed in less time than the way to another thread takes.
+constexpr std::size_t kParsedOnLoopBytes = 4096;
+// Its place in the body, its offset, its tag, and its part of the batch and of the response.
+constexpr std::size_t kPostedRecordBytes = 64;
+
+struct RecordOptions {
+  std::optional<std::string> key;
+  std::optional<base::PartitionIndex> partition;
+  std::vector<console::HttpHeader> headers;
+
+  [[nodiscard]] std::size_t bytes() const {
+    constexpr std::size_t kLengthsBytes = 4;
+    std::size_t sum = key ? key->size() : 0;
+    for (const auto& [name, value] : headers) sum += name.size() + value.size() + kLengthsBytes;
+    return sum;
+  }
+};
+
+Refusable<RecordOptions> record_options(std::string_view target) {
+  RecordOptions options;
+  for (auto& [name, value] : console::query_pairs(target)) {
+    const char* end = value.data() + value.size();
+    if (name == "key" && !options.key) {
+      options.key = std::move(value);
+    } else if (name == "partition" && !options.partition) {
+      std::int32_t index = -1;
+      if (std::from_chars(value.data(), end, index).ptr != end || index < 0) {
+        return refusal(400, "The option partition is a number from 0 on.");
+      }
+      options.partition = base::PartitionIndex(index);
+    } else if (name == "header") {
+      const std::size_t equals = value.find('=');
+      if (equals == 0 || equals == std::string::npos) {
+        return refusal(400, "A header is given as header=NAME=VALUE.");
+      }
+      options.headers.push_back({value.substr(0, equals), value.substr(equals + 1)});
+    } else {
+      return refusal(400, "The option " + name +
+                              " is unknown or repeated. There are key, partition and header.");
+    }
+  }
+  return options;
+}
+
+Refusable<BodyKind> body_kind(const std::string& type) {
+  if (type == "application/x-ndjson" || type == "application/ndjson" ||
+      type == "application/jsonl") {
+    return BodyKind::kJsonLines;
+  }
+  if (type == "text/plain") return BodyKind::kTextLines;
+  if (type == console::kJsonType) return BodyKind::kJson;
+  if (type == "application/octet-stream") return BodyKind::kBinary;
+  return refusal(
+      415,
+      "Set Content-Type to application/x-ndjson or text/plain for a record a line, or to "
+      "application/json or application/octet-stream for one record. With curl, use "
+      "--data-binary: -d drops a file's line ends.");
+}
+
+std::unexpected<console::Response> refuse_body(const logformat::BodyProblem& problem) {
+  return refusal(problem.too_large ? 413 : 400, problem.sentence + " Nothing was written.");
+}
+
+std::vector<broker::HttpRight> right_to_write(const std::string& topic) {
+  return {{metadata::AclOperation::kWrite, metadata::AclResource::kTopic, topic}};
+}
+
+Refusable<base::PartitionIndex> choose_partition(const RecordOptions& options, std::size_t count,
+                                                 const Posting& posting) {
+  if (options.partition && std::cmp_greater_equal(options.partition->value(), count)) {
+    return refusal(400, "The topic has the partitions 0 to " + std::to_string(count - 1) + ".");
+  }
+  if (options.partition) return *options.partition;
+  if (options.key) return client::partition_of_key(base::as_bytes(*options.key), count);
+  return posting.any_partition();
+}
+
+std::string offsets_json(std::string_view topic, base::PartitionIndex partition,
+                         const std::vector<base::Offset>& offsets) {
+  std::string json = R"({"topic":)";
+  base::append_json_string(json, topic);
+  json += R"(,"partition":)" + std::to_string(partition.value()) + R"(,"offsets":[)";
+  for (const base::Offset offset : offsets) json.append(std::to_string(offset.value())).append(",");
+  json.back() = ']';
+  return json + "}\n";
+}
+
+// OTLP wants an error as a Status, in the encoding of the request.
+console::Response as_otlp_status(console::Response refused, OtlpEncoding encoding) {
+  // The topic is not the exporter's choice, and with 503 it keeps its logs and tries again.
+  if (refused.status == 404) refused.status = 503;
+  boost::json::error_code error;
+  const boost::json::value document = boost::json::parse(refused.body, error);
+  const boost::json::value* sentence = document.find_pointer("/error", error);
+  if (sentence == nullptr || !sentence->is_string()) return refused;
+  refused.body = logformat::otlp_status(encoding, sentence->get_string());
+  if (encoding == OtlpEncoding::kProtobuf) refused.content_type = kProtobufType;
+  return refused;
+}
+
+class HttpIntake {
+ public:
+  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters)
+      : settings_(&settings), counters_(&counters), parsing_(loop) {}
+
+  rt::Task<Outcome> post_records(Exchange* exchange);
+  rt::Task<Outcome> post_logs(Exchange* exchange);
+
+ private:
+  // Of the records of one request, which repeat its key and headers or its resource.
+  [[nodiscard]] std::size_t made_bytes_max() const {
+    return static_cast<std::size_t>(settings_->http_body_bytes_max) * 4;
+  }
+  rt::Task<Refusable<std::vector<std::string_view>>> split(Exchange* exchange,
+                                                           std::string_view body, BodyKind kind,
+                                                           std::size_t bytes_max);
+  rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> read_logs(Exchange* exchange,
+                                                                   OtlpEncoding encoding);
+  rt::Task<Outcome> write_logs(Exchange* exchange, OtlpEncoding encoding);
+
+  const config::IntakeSettings* settings_;
+  Counters* counters_;
+  // What a parser makes is counted only afterwards. The node's own work needs the threads, too.
+  rt::Mutex parsing_;
+};
+
+rt::Task<Refusable<std::vector<std::string_view>>> HttpIntake::split(Exchange* exchange,
+                                                                     std::string_view body,
+                                                                     BodyKind kind,
+                                                                     std::size_t bytes_max) {
+  const auto work = [=] { return logformat::split_body(body, kind, bytes_max); };
+  std::expected<std::vector<std::string_view>, logformat::BodyProblem> values;
+  if (body.size() <= kParsedOnLoopBytes) {
+    values = work();
+  } else {
+    const auto turn = co_await parsing_.lock();
+    values = co_await rt::run_work(exchange->loop(), work);
+  }
+  if (!values) co_return refuse_body(values.error());
+  if (values->empty()) co_return refusal(400, "The body has no record.");
+  co_return std::move(*values);
+}
+
+rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
+  const std::string& topic = exchange->parameter("topic");
+  CO_TRY(co_await exchange->admit(right_to_write(topic)));
+  const RecordOptions options = CO_TRY(record_options(exchange->request().target));
+  const BodyKind kind = CO_TRY(body_kind(exchange->request().media_type()));
+  Posting posting(*exchange, base::TopicName(topic));
+  const std::string body = CO_TRY(co_await exchange->read_body());
+  const std::size_t room =
+      posting.record_bytes_max() - std::min(posting.record_bytes_max(), options.bytes());
+  const auto values = CO_TRY(co_await split(exchange, body, kind, room));
+  const std::size_t made = body.size() + values.size() * options.bytes();
+  if (made > made_bytes_max()) {
+    co_return refuse_body({true, "With the key and headers in each, the records have more than " +
+                                     std::to_string(made_bytes_max()) + " bytes."});
+  }
+  CO_TRY(exchange->take_memory(made + values.size() * kPostedRecordBytes));
+  const std::size_t partitions = CO_TRY(co_await posting.open());
+  const base::PartitionIndex partition = CO_TRY(choose_partition(options, partitions, posting));
+
+  std::vector<record::NewHeader> headers;
+  headers.reserve(options.headers.size());
+  for (const auto& [name, value] : options.headers)
+    headers.push_back({name, base::as_bytes(value)});
+  record::NewRecord record{.timestamp = exchange->loop().wall_now(), .headers = headers};
+  if (options.key) record.key = base::as_bytes(*options.key);
+  for (const std::string_view value : values) {
+    record.value = base::as_bytes(value);
+    co_await posting.add(record, partition);
+  }
+  auto offsets = co_await posting.finish();
+  counters_->http_written += posting.written();
+  if (!offsets) co_return std::unexpected(std::move(offsets).error());
+  co_return console::Response{.body = offsets_json(topic, partition, *offsets)};
+}
+
+rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> HttpIntake::read_logs(
+    Exchange* exchange, OtlpEncoding encoding) {
+  const std::string body = CO_TRY(co_await exchange->read_body());
+  const logformat::OtlpRequest request{.body = body,
+                                       .encoding = encoding,
+                                       .source = exchange->caller().peer.host,
+                                       .now = exchange->loop().wall_now().value() * 1000,
+                                       .bytes_max = made_bytes_max()};
+  const auto turn = co_await parsing_.lock();
+  auto entries =
+      co_await rt::run_work(exchange->loop(), [&request] { return logformat::read_otlp(request); });
+  if (!entries) co_return refuse_body(entries.error());
+  std::size_t bytes = 0;
+  for (const logformat::OtlpEntry& entry : *entries)
+    bytes += entry.json.size() + kPostedRecordBytes;
+  CO_TRY(exchange->take_memory(bytes));
+  co_return std::move(*entries);
+}
+
+rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encoding) {
+  CO_TRY(co_await exchange->admit(right_to_write(settings_->otlp_topic)));
+  const std::string type = exchange->request().media_type();
+  if (type != kProtobufType && type != console::kJsonType) {
+    co_return refusal(415, "OTLP is application/x-protobuf or application/json.");
+  }
+  auto entries = CO_TRY(co_await read_logs(exchange, encoding));
+  Posting posting(*exchange, base::TopicName(settings_->otlp_topic));
+  // An exporter never sends a refused request again, so one large record must not cost the others.
+  const std::size_t rejected = std::erase_if(entries, [&](const logformat::OtlpEntry& entry) {
+    return entry.host.size() + entry.json.size() > posting.record_bytes_max();
+  });
+  if (!entries.empty()) {
+    const std::size_t partitions = CO_TRY(co_await posting.open());
+    const base::Timestamp now = exchange->loop().wall_now();
+    for (logformat::OtlpEntry& each : entries) {
+      const logformat::OtlpEntry entry = std::move(each);
+      const base::Bytes key = base::as_bytes(entry.host);
+      co_await posting.add({.timestamp = now, .key = key, .value = base::as_bytes(entry.json)},
+                           client::partition_of_key(key, partitions));
+    }
+    auto offsets = co_await posting.finish();
+    counters_->otlp_written += posting.written();
+    CO_TRY(std::move(offsets));
+  }
+  co_return console::Response{
+      .content_type = type,
+      .body = logformat::otlp_response(encoding, rejected,
+                                       "they are larger than the topic's max.message.bytes")};
+}
+
+rt::Task<Outcome> HttpIntake::post_logs(Exchange* exchange) {
+  const OtlpEncoding encoding = exchange->request().media_type() == kProtobufType
+                                    ? OtlpEncoding::kProtobuf
+                                    : OtlpEncoding::kJson;
+  Outcome outcome = co_await write_logs(exchange, encoding);
+  co_return outcome ? std::move(*outcome) : as_otlp_status(std::move(outcome).error(), encoding);
+}
+
+}  // namespace
+
+void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
+                Counters& counters) {
+  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters);
+  console.add({"POST", "/v1/topics/{topic}/records", {routes, &HttpIntake::post_records}});
+  console.add({"POST", "/v1/logs", {routes, &HttpIntake::post_logs}});
+  console.add_metrics([&counters](console::MetricsText& text) { counters.write(text); });
+}
+
+}  // namespace moldau::intake

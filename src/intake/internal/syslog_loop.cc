@@ -1,0 +1,171 @@
+// Accepts senders, and reads their streams and datagrams.
+#include "intake/internal/syslog_loop.h"
+
+#include <utility>
+
+#include "intake/internal/syslog_sender.h"
+#include "rt/sleep.h"
+
+namespace moldau::intake {
+namespace {
+
+constexpr std::size_t kSyslogReadBytes = std::size_t{64} << 10;
+constexpr base::Duration kSyslogRetry = std::chrono::milliseconds(100);
+constexpr std::uint32_t kSyslogLinesMax = 5;
+
+}  // namespace
+
+SyslogLoop::SyslogLoop(rt::Loop& loop, const SyslogOptions& options)
+    : loop_(&loop),
+      options_(&options),
+      clients_(*options.admin, loop),
+      written_(loop),
+      log_(loop, "syslog", kSyslogLinesMax),
+      scope_(loop) {}
+
+rt::Task<rt::IoResult<rt::Endpoint>> SyslogLoop::open(config::SyslogListener::Transport transport,
+                                                      rt::Endpoint endpoint) {
+  using Transport = config::SyslogListener::Transport;
+  if (transport == Transport::kUdp) {
+    auto socket = CO_TRY(co_await loop_->net().bind(std::move(endpoint)));
+    rt::Endpoint bound = socket->local();
+    scope_.spawn(read_datagrams(std::move(socket)));
+    co_return bound;
+  }
+  auto listener = CO_TRY(co_await loop_->net().listen(std::move(endpoint)));
+  scope_.spawn(accept_all(listener.get(), transport == Transport::kTls));
+  co_return listeners_.emplace_back(std::move(listener))->local();
+}
+
+rt::Task<> SyslogLoop::accept_all(rt::Listener* listener, bool tls) {
+  Counters::Count& open = options_->counters->syslog_connections;
+  while (!scope_.stop_requested()) {
+    auto connection = co_await listener->accept(scope_.token());
+    if (!connection) {
+      co_await rt::sleep_for(*loop_, kSyslogRetry, scope_.token());
+    } else if (std::cmp_less(open++, options_->settings->syslog_connections_max)) {
+      scope_.spawn(serve(std::move(*connection), tls));
+    } else {
+      --open;
+      log_.write(base::LogLevel::kWarn,
+                 "closing the syslog connection from {}: moldau.syslog.connections.max are open",
+                 {(*connection)->peer().to_string()});
+    }
+  }
+}
+
+rt::Task<> SyslogLoop::serve(rt::ConnectionPtr connection, bool tls) {
+  broker::LocalClient who{.peer = connection->peer()};
+  who.principal.name = options_->settings->syslog_user;
+  std::string trouble;
+  if (tls) {
+    auto secured = co_await loop_->net().start_tls(std::move(connection), options_->tls,
+                                                   {.host = {}, .timeout = kSyslogHandshakeMax},
+                                                   scope_.token());
+    connection = secured ? std::move(*secured) : nullptr;
+    const rt::TlsError::Kind kind = secured ? rt::TlsError::Kind::kSilent : secured.error().kind;
+    if (kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
+      trouble = "this listener uses TLS: " + secured.error().message;
+    }
+  }
+  if (const rt::TlsPeer* peer = connection ? connection->tls() : nullptr;
+      peer && !peer->subject.empty()) {
+    who.principal.name = options_->name_of(peer->subject);
+    if (who.principal.name.empty())
+      trouble = "no rule of ssl.principal.mapping.rules fits " + peer->subject;
+  }
+  if (!trouble.empty()) {
+    log_.write(base::LogLevel::kWarn, "closing the syslog connection from {}: {}",
+               {who.peer.to_string(), trouble});
+  } else if (connection != nullptr && !scope_.stop_requested()) {
+    SyslogSender sender(*this, std::move(who));
+    connections_.insert(connection.get());
+    co_await read_stream(connection.get(), &sender);
+    connections_.erase(connection.get());
+    connection->close();
+    co_await sender.finish();
+  }
+  --options_->counters->syslog_connections;
+}
+
+rt::Task<> SyslogLoop::wait_for_room() {
+  const auto most = static_cast<std::size_t>(options_->settings->syslog_queued_bytes_max) /
+                    options_->loops.size();
+  while (queued_bytes_ > most && co_await written_.wait(scope_.token())) {
+  }
+}
+
+rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sender) {
+  logformat::SyslogFrames frames(
+      static_cast<std::size_t>(options_->settings->syslog_message_bytes_max));
+  std::string begun;  // a silent sender holds no other memory
+  for (bool ended = false; !ended && !sender->is_denied();) {
+    ended = !co_await connection->receive(base::MutableBytes());
+    if (ended && begun.empty()) break;
+    co_await sender->prepare();
+    co_await wait_for_room();
+    base::ByteBuffer buffer(begun.size() + kSyslogReadBytes);
+    buffer.append(base::as_bytes(begun));
+    const auto count = co_await connection->receive(buffer.extend(kSyslogReadBytes));
+    ended = !count;
+    std::string_view bytes =
+        base::as_text(buffer.span()).substr(0, begun.size() + count.value_or(0));
+    const base::Timestamp now = loop_->wall_now();
+    while (const auto frame = frames.next(bytes, ended)) {
+      if (!sender->try_write(*frame, connection->peer().host, now)) co_await sender->write_last();
+    }
+    begun = std::string(bytes);
+    // A fast sender leaves the loop to others between its pieces.
+    if (count.value_or(0) == kSyslogReadBytes)
+      co_await rt::sleep_for(*loop_, std::chrono::nanoseconds(1));
+  }
+}
+
+// Anybody can forge the address of a datagram, so ACLs see the listener's own.
+rt::Task<> SyslogLoop::read_datagrams(std::unique_ptr<rt::DatagramSocket> socket) {
+  broker::LocalClient who{.peer = socket->local()};
+  who.principal.name = options_->settings->syslog_user;
+  SyslogSender sender(*this, std::move(who));
+  base::ByteBuffer buffer(kSyslogReadBytes);
+  const base::MutableBytes room = buffer.extend(kSyslogReadBytes);
+  while (!scope_.stop_requested()) {
+    const auto datagram = co_await socket->receive(room, scope_.token());
+    if (!datagram) {
+      co_await rt::sleep_for(*loop_, kSyslogRetry, scope_.token());
+      continue;
+    }
+    if (datagram->dropped > 0) {
+      options_->counters->syslog_overflown += datagram->dropped;
+      log_.write(base::LogLevel::kWarn,
+                 "the kernel has dropped {} syslog datagrams: use TCP, or raise net.core.rmem_max",
+                 {datagram->dropped});
+    }
+    const logformat::SyslogFrame frame{
+        .text = logformat::without_trailer(base::as_text(room.first(datagram->size)))};
+    if (frame.text.empty()) continue;
+    co_await sender.prepare();
+    co_await wait_for_room();
+    if (!sender.try_write(frame, datagram->peer.host, loop_->wall_now()))
+      co_await sender.write_last();
+  }
+  co_await sender.finish();
+}
+
+rt::Task<> SyslogLoop::wait_until_done(base::Duration patience) {
+  const base::Instant deadline = loop_->now() + patience;
+  while (scope_.size() > 0 && loop_->now() < deadline) {
+    co_await rt::sleep_for(*loop_, std::chrono::milliseconds(5));
+  }
+}
+
+rt::Task<> SyslogLoop::stop() {
+  for (const auto& listener : listeners_) listener->close();
+  co_await wait_until_done(kSyslogLastReads);
+  scope_.stop();
+  for (rt::Connection* connection : connections_) connection->close();
+  co_await wait_until_done(kSyslogLastWrites);
+  co_await clients_.stop();
+  co_await scope_.join();
+}
+
+}  // namespace moldau::intake

@@ -1,0 +1,50 @@
+// SyslogServer serves moldau.syslog.listeners: connections on all loops, datagrams on the last. It
+// starts before the node, whose senders wait unread until it serves, and stops before the node.
+// Called on loop 0.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "config/intake_settings.h"
+#include "intake/counters.h"
+#include "node/admin.h"
+#include "rt/loop.h"
+#include "rt/net.h"
+
+namespace moldau::intake {
+
+// All that it points to outlives the server.
+struct SyslogOptions {
+  broker::Admin* admin = nullptr;
+  rt::Loops loops;
+  const config::IntakeSettings* settings = nullptr;
+  Counters* counters = nullptr;
+  rt::TlsContextRef tls = nullptr;
+  // The principal's name for the subject of a client's certificate; empty for none. Any loop.
+  std::function<std::string(const std::string&)> name_of = nullptr;
+};
+
+class SyslogLoop;
+
+class SyslogServer {
+ public:
+  explicit SyslogServer(SyslogOptions options);
+  SyslogServer(const SyslogServer&) = delete;
+  SyslogServer& operator=(const SyslogServer&) = delete;
+  ~SyslogServer();
+
+  // Listens; the error is a sentence for the operator.
+  [[nodiscard]] rt::Task<std::expected<void, std::string>> start();
+  // After start(), also one that failed. Writes what has been read, for a few seconds at most.
+  [[nodiscard]] rt::Task<> stop();
+
+ private:
+  SyslogOptions options_;
+  std::vector<std::unique_ptr<SyslogLoop>> loops_;
+};
+
+}  // namespace moldau::intake

@@ -1,0 +1,1 @@
+add_module(logformat DEPS base security PRIVATE_LIBS dep::protobuf)

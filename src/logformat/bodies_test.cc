@@ -1,0 +1,122 @@
+// The bodies of HTTP requests: lines, and OTLP in both encodings.
+#include <gtest/gtest.h>
+
+#include "logformat/body_lines.h"
+#include "logformat/otlp.h"
+
+namespace moldau::logformat {
+namespace {
+
+using namespace std::string_literals;
+
+// The values with a bar behind each, or the problem.
+std::string values_of(std::string_view body, BodyKind kind) {
+  const auto values = split_body(body, kind, 12);
+  if (!values) return (values.error().too_large ? "large: " : "") + values.error().sentence;
+  std::string all;
+  for (const std::string_view value : *values) all.append(value).append("|");
+  return all;
+}
+
+TEST(BodyLinesTest, LinesStayAsTheyAre) {
+  EXPECT_EQ(values_of("\xef\xbb\xbf{ \"a\": 1.0}\r\n\n \n 2", BodyKind::kJsonLines),
+            "{ \"a\": 1.0}| 2|");
+  EXPECT_EQ(values_of("a\r\n\n\xff\n", BodyKind::kTextLines), "a||\xff|");
+  EXPECT_EQ(values_of("[1,\n2]\n", BodyKind::kJson), "[1,\n2]\n|");
+  EXPECT_EQ(values_of("\xff\xfe\n", BodyKind::kBinary), "\xff\xfe\n|");
+}
+
+TEST(BodyLinesTest, AProblemNamesItsLine) {
+  for (const std::string line : {"{\"a\":", "1 2", "\"\xff\"", "{'a':1}"}) {
+    EXPECT_TRUE(
+        values_of("1\n\n" + line + "\n2", BodyKind::kJsonLines).starts_with("Line 3 is not JSON"))
+        << line;
+  }
+  EXPECT_TRUE(
+      values_of("1\n1234567890123", BodyKind::kTextLines).starts_with("large: Line 2 has 13 "));
+  EXPECT_TRUE(values_of("\xff\xfe{\0}\0"s, BodyKind::kJsonLines).contains("UTF-16"));
+  EXPECT_TRUE(values_of("", BodyKind::kJson).starts_with("The body is not JSON"));
+}
+
+std::string otlp_of(std::string_view body, OtlpEncoding encoding) {
+  const auto entries = read_otlp({body, encoding, "10.0.0.1", 5'000'000, 10'000});
+  if (!entries) return (entries.error().too_large ? "large: " : "") + entries.error().sentence;
+  std::string all;
+  for (const OtlpEntry& entry : *entries) all += entry.json;
+  return all;
+}
+
+std::string field(int number, const std::string& bytes) {
+  std::string made(1, static_cast<char>(number << 3 | 2));
+  if (bytes.size() >= 128) made += static_cast<char>(bytes.size() % 128 + 128);
+  return made + static_cast<char>(bytes.size() >= 128 ? bytes.size() / 128 : bytes.size()) + bytes;
+}
+
+std::string json_logs(const std::string& records) {
+  return R"({"resourceLogs":[{"scopeLogs":[{"logRecords":[)" + records + "]}]}]}";
+}
+
+constexpr std::string_view kOtlpEntry =
+    R"({"time":"1970-01-01T00:00:01.000001Z","host":"web","app":"shop","severity":"warning",)"
+    R"("message":"{\"n\":[-1,true]}","attributes":{"source":"10.0.0.1","trace_id":"ab01",)"
+    R"("otel.scope.name":"lib","zone":0.5}})";
+
+TEST(OtlpTest, ReadsJson) {
+  EXPECT_EQ(otlp_of(R"({"resourceLogs":[{"future":1,"resource":{"attributes":[
+    {"key":"host.name","value":{"stringValue":"web"}},{"key":"zone","value":{"stringValue":"a"}},
+    {"key":"service.name","value":{"stringValue":"shop"}}]},
+    "scopeLogs":[{"scope":{"name":"lib","version":null},"logRecords":[{"timeUnixNano":"1000001999",
+    "severityNumber":14,"severityText":"WARN","traceId":"AB01","spanId":"0000",
+    "attributes":[{"key":"zone","value":{"doubleValue":0.5}}],"body":{"kvlistValue":{"values":[
+    {"key":"n","value":{"arrayValue":{"values":[{"intValue":"-1"},{"boolValue":true}]}}}]}}}]}]}]})",
+                    OtlpEncoding::kJson),
+            kOtlpEntry);
+  EXPECT_TRUE(
+      otlp_of(json_logs(R"({"severityNumber":"SEVERITY_NUMBER_FATAL2"})"), OtlpEncoding::kJson)
+          .starts_with(
+              R"({"time":"1970-01-01T00:00:05.000000Z","host":"10.0.0.1","app":null,"severity":"critical","message":"",)"));
+}
+
+TEST(OtlpTest, ReadsProtobufInAnyOrder) {
+  const auto text = [](const std::string& key, const std::string& value) {
+    return field(1, field(1, key) + field(2, field(1, value)));
+  };
+  const std::string array =
+      field(1, "\x18" + std::string(9, '\xff') + "\x01") + field(1, "\x10\x01");
+  const std::string record =
+      "\x09\xcf\xd1\x9a\x3b\0\0\0\0\x10\x0e\x45\x01\0\0\0"s + field(9, "\xab\x01") +
+      field(5, field(6, field(1, field(1, "n") + field(2, field(5, array))))) +
+      field(6, field(1, "zone") + field(2, "\x21\0\0\0\0\0\0\xe0\x3f"s));
+  const std::string request = field(
+      1, field(2, field(2, record) + field(1, field(1, "lib"))) +
+             field(1, text("host.name", "web") + text("zone", "a") + text("service.name", "shop")));
+  EXPECT_EQ(otlp_of(request, OtlpEncoding::kProtobuf), kOtlpEntry);
+  for (std::size_t size = 1; size < request.size(); ++size) {
+    EXPECT_TRUE(otlp_of(request.substr(0, size), OtlpEncoding::kProtobuf).contains("cut off"))
+        << size;
+  }
+}
+
+TEST(OtlpTest, RefusesWhatIsMalformedOrGrowsTooMuch) {
+  const std::vector<std::pair<std::string, std::string>> cases{
+      {"{\n\"resourceLogs\":[", "line 2"},
+      {R"({"message":"hello"})", "no resourceLogs"},
+      {"[]", "no object"},
+      {json_logs(R"({"timeUnixNano":-1})"), "timeUnixNano"},
+      {json_logs(R"({"traceId":"q80="})"), "traceId"},
+      {json_logs(R"({"body":"text"})"), "no object"}};
+  for (const auto& [body, word] : cases) {
+    EXPECT_TRUE(otlp_of(body, OtlpEncoding::kJson).contains(word))
+        << otlp_of(body, OtlpEncoding::kJson);
+  }
+  std::string value;
+  std::string records;
+  for (std::size_t i = 0; i <= kOtlpDepthMax; ++i) value = field(5, field(1, value));
+  for (int i = 0; i < 100; ++i) records += field(2, "");
+  EXPECT_TRUE(otlp_of(field(1, field(2, field(2, field(5, value)))), OtlpEncoding::kProtobuf)
+                  .contains("nested"));
+  EXPECT_TRUE(otlp_of(field(1, field(2, records)), OtlpEncoding::kProtobuf).starts_with("large: "));
+}
+
+}  // namespace
+}  // namespace moldau::logformat

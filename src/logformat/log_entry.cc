@@ -1,0 +1,173 @@
+// Severities, times, and the JSON of an entry.
+#include "logformat/log_entry.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "base/json_text.h"
+
+namespace moldau::logformat {
+namespace {
+
+constexpr std::array<std::string_view, 9> kSeverities{
+    "emergency", "alert", "critical", "error", "warning", "notice", "info", "debug", "trace"};
+constexpr std::array<std::pair<std::string_view, Severity>, 6> kOtherSeverities{
+    {{"emerg", Severity::kEmergency},
+     {"crit", Severity::kCritical},
+     {"fatal", Severity::kCritical},
+     {"err", Severity::kError},
+     {"warn", Severity::kWarning},
+     {"informational", Severity::kInfo}}};
+
+constexpr Microseconds kSecond = 1'000'000;
+constexpr Microseconds kDay = 86'400 * kSecond;
+constexpr Microseconds kYear0 = -719'528 * kDay;
+constexpr Microseconds kYear10000 = 2'932'897 * kDay;
+
+std::chrono::sys_days day_of(Microseconds time) {
+  return std::chrono::sys_days(
+      std::chrono::floor<std::chrono::days>(std::chrono::microseconds(time)));
+}
+
+void put_digits(char* first, int count, std::int64_t number) {
+  for (int i = count - 1; i >= 0; --i, number /= 10)
+    first[i] = static_cast<char>('0' + number % 10);
+}
+
+// -1 unless all are digits.
+int number_at(std::string_view text, std::size_t from, std::size_t count) {
+  int number = 0;
+  for (const char c : text.substr(from, count)) {
+    if (c < '0' || c > '9') return -1;
+    number = number * 10 + (c - '0');
+  }
+  return number;
+}
+
+// "Z" or "+01:00".
+std::optional<Microseconds> zone_offset(std::string_view text) {
+  if (text == "Z" || text == "z") return 0;
+  if (text.size() != 6 || (text[0] != '+' && text[0] != '-') || text[3] != ':') return std::nullopt;
+  const Microseconds hours = number_at(text, 1, 2);
+  const Microseconds minutes = number_at(text, 4, 2);
+  if (hours < 0 || hours > 23 || minutes < 0 || minutes > 59) return std::nullopt;
+  return (text[0] == '-' ? -1 : 1) * (hours * 60 + minutes) * 60 * kSecond;
+}
+
+}  // namespace
+
+std::string_view name_of(Severity severity) { return kSeverities[std::to_underlying(severity)]; }
+
+std::optional<Severity> severity_named(std::string_view name) {
+  const auto is = [name](std::string_view known) {
+    return std::ranges::equal(name, known, {},
+                              [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
+  };
+  for (std::size_t i = 0; i < kSeverities.size(); ++i) {
+    if (is(kSeverities[i])) return static_cast<Severity>(i);
+  }
+  for (const auto& [other, severity] : kOtherSeverities) {
+    if (is(other)) return severity;
+  }
+  return std::nullopt;
+}
+
+void append_time(std::string& out, Microseconds time) {
+  time = std::clamp(time, kYear0, kYear10000 - 1);
+  const std::chrono::sys_days day = day_of(time);
+  const std::chrono::year_month_day date(day);
+  const Microseconds of_day = time - day.time_since_epoch().count() * kDay;
+  const std::int64_t second = of_day / kSecond;
+  auto text = std::to_array("0000-00-00T00:00:00.000000Z");
+  put_digits(&text[0], 4, static_cast<int>(date.year()));
+  put_digits(&text[5], 2, static_cast<unsigned>(date.month()));
+  put_digits(&text[8], 2, static_cast<unsigned>(date.day()));
+  put_digits(&text[11], 2, second / 3600);
+  put_digits(&text[14], 2, second / 60 % 60);
+  put_digits(&text[17], 2, second % 60);
+  put_digits(&text[20], 6, of_day % kSecond);
+  out.append(text.data(), text.size() - 1);
+}
+
+std::optional<Microseconds> time_of(const CivilTime& time) {
+  if (std::min({time.year, time.month, time.day, time.hour, time.minute, time.second}) < 0 ||
+      time.hour > 23 || time.minute > 59 || time.second > 60) {
+    return std::nullopt;
+  }
+  const auto date = std::chrono::year(time.year) / time.month / time.day;
+  if (!date.ok()) return std::nullopt;
+  const Microseconds second = (time.hour * 60 + time.minute) * 60 + time.second;
+  return std::chrono::sys_days(date).time_since_epoch().count() * kDay + second * kSecond;
+}
+
+int year_of(Microseconds time) {
+  return static_cast<int>(std::chrono::year_month_day(day_of(time)).year());
+}
+
+std::optional<Microseconds> parse_rfc3339(std::string_view text) {
+  constexpr std::size_t kToSeconds = 19;
+  if (text.size() <= kToSeconds || text[4] != '-' || text[7] != '-' ||
+      (text[10] != 'T' && text[10] != 't') || text[13] != ':' || text[16] != ':') {
+    return std::nullopt;
+  }
+  const auto whole =
+      time_of({number_at(text, 0, 4), number_at(text, 5, 2), number_at(text, 8, 2),
+               number_at(text, 11, 2), number_at(text, 14, 2), number_at(text, 17, 2)});
+  std::size_t at = kToSeconds;
+  Microseconds fraction = 0;
+  if (text[at] == '.') {
+    Microseconds unit = kSecond;
+    for (++at; at < text.size() && text[at] >= '0' && text[at] <= '9'; ++at) {
+      unit /= 10;
+      fraction += unit * (text[at] - '0');
+    }
+    if (at == kToSeconds + 1) return std::nullopt;
+  }
+  const auto offset = zone_offset(text.substr(at));
+  if (!whole || !offset) return std::nullopt;
+  return *whole + fraction - *offset;
+}
+
+EntryWriter::EntryWriter(std::string& out, const LogEntry& entry) : out_(&out) {
+  out += R"({"time":")";
+  append_time(out, entry.time);
+  out += R"(","host":)";
+  add_string(entry.host);
+  out += R"(,"app":)";
+  if (entry.app.empty()) {
+    out += "null";
+  } else {
+    add_string(entry.app);
+  }
+  if (entry.severity) {
+    out.append(R"(,"severity":")").append(name_of(*entry.severity)).append(R"(","message":)");
+  } else {
+    out += R"(,"severity":null,"message":)";
+  }
+  add_string(entry.message);
+  out += R"(,"attributes":{)";
+}
+
+void EntryWriter::add_string(std::string_view text) {
+  exact_ = base::append_json_string(*out_, text) && exact_;
+}
+
+void EntryWriter::add_name(std::string_view name) {
+  if (std::exchange(has_attribute_, true)) *out_ += ',';
+  add_string(name);
+  *out_ += ':';
+}
+
+void EntryWriter::add_text(std::string_view name, std::string_view text) {
+  add_name(name);
+  add_string(text);
+}
+
+void EntryWriter::add_json(std::string_view name, std::string_view json) {
+  add_name(name);
+  *out_ += json;
+}
+
+}  // namespace moldau::logformat

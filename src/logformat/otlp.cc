@@ -1,0 +1,176 @@
+// Makes entries of OTLP's records, and its responses.
+#include "logformat/otlp.h"
+
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+#include "base/json_text.h"
+#include "base/result.h"
+#include "logformat/internal/otlp_entries.h"
+
+namespace moldau::logformat {
+namespace internal {
+namespace {
+
+// OpenTelemetry has four numbers for each of these, from 1 on.
+std::optional<Severity> severity_of(const OtlpRecord& record) {
+  constexpr std::array kByFour{Severity::kTrace,   Severity::kDebug, Severity::kInfo,
+                               Severity::kWarning, Severity::kError, Severity::kCritical};
+  if (record.severity == 0 || record.severity > kByFour.size() * 4) {
+    return severity_named(record.severity_text);
+  }
+  return kByFour[(record.severity - 1) / 4];
+}
+
+// Takes a string out of the attributes.
+std::string_view take_field(std::map<std::string_view, const OtlpValue*>& attributes,
+                            std::string_view name) {
+  const auto found = attributes.find(name);
+  if (found == attributes.end() || !found->second->is_string) return {};
+  const std::string_view text = found->second->text;
+  attributes.erase(found);
+  return text;
+}
+
+}  // namespace
+
+std::unexpected<BodyProblem> malformed_otlp(const std::string& what) {
+  return std::unexpected(BodyProblem{false, "The body is no OTLP logs request: " + what + "."});
+}
+
+OtlpResult<void> check_otlp_depth(std::size_t depth) {
+  if (depth <= kOtlpDepthMax) return {};
+  return malformed_otlp("a value is nested more than " + std::to_string(kOtlpDepthMax) + " deep");
+}
+
+// JSON has no number for these three.
+OtlpValue OtlpValue::of_double(double number) {
+  if (std::isnan(number)) return {"NaN", true};
+  if (std::isinf(number)) return {number < 0 ? "-Infinity" : "Infinity", true};
+  std::array<char, 32> digits{};
+  return {std::string(digits.data(), std::to_chars(digits.begin(), digits.end(), number).ptr)};
+}
+
+void OtlpValue::append_json(std::string& out) const {
+  if (is_string) {
+    base::append_json_string(out, text);
+  } else {
+    out += text;
+  }
+}
+
+void OtlpContainer::add(std::string_view key, const OtlpValue& value) {
+  if (json_.size() > 1) json_ += ',';
+  if (json_.front() == '{') {
+    base::append_json_string(json_, key);
+    json_ += ':';
+  }
+  value.append_json(json_);
+}
+
+OtlpValue OtlpContainer::finish() {
+  json_ += json_.front() == '{' ? '}' : ']';
+  return {std::move(json_)};
+}
+
+OtlpResult<void> OtlpAttributes::set(std::string_view key, OtlpValue value) {
+  values_.insert_or_assign(std::string(key), std::move(value));
+  if (values_.size() <= kOtlpAttributesMax) return {};
+  return std::unexpected(BodyProblem{true, "A record, scope or resource has more than " +
+                                               std::to_string(kOtlpAttributesMax) +
+                                               " attributes."});
+}
+
+OtlpResult<void> OtlpEntries::add(const OtlpAttributes& resource, const OtlpScope& scope,
+                                  const OtlpRecord& record) {
+  // Of equal names, the record's wins over the scope's, and that over the resource's.
+  std::map<std::string_view, const OtlpValue*> attributes;
+  for (const OtlpAttributes* level : {&record.attributes, &scope.attributes, &resource}) {
+    for (const auto& [name, value] : level->all()) attributes.emplace(name, &value);
+  }
+  const std::uint64_t time_ns = record.time_ns != 0 ? record.time_ns : record.observed_ns;
+  const bool has_body = record.body.is_string || record.body.text != "null";
+  LogEntry entry{.time = time_ns == 0 ? request_->now : static_cast<Microseconds>(time_ns / 1000),
+                 .host = take_field(attributes, "host.name"),
+                 .app = take_field(attributes, "service.name"),
+                 .severity = severity_of(record),
+                 .message = has_body ? std::string_view(record.body.text) : std::string_view()};
+  if (entry.host.empty()) entry.host = request_->source;
+  OtlpEntry& made = entries_.emplace_back(std::string(entry.host), std::string());
+  EntryWriter writer(made.json, entry);
+  const auto add_own = [&](std::string_view name, std::string_view text) {
+    if (!text.empty() && !attributes.contains(name)) writer.add_text(name, text);
+  };
+  add_own("source", request_->source);
+  add_own("trace_id", record.trace_id);
+  add_own("span_id", record.span_id);
+  add_own("event.name", record.event_name);
+  add_own("otel.scope.name", scope.name);
+  add_own("otel.scope.version", scope.version);
+  if (!entry.severity || severity_named(record.severity_text) != entry.severity) {
+    add_own("severity_text", record.severity_text);
+  }
+  for (const auto& [name, value] : attributes) {
+    if (value->is_string) {
+      writer.add_text(name, value->text);
+    } else {
+      writer.add_json(name, value->text);
+    }
+  }
+  writer.finish();
+  bytes_ += sizeof made + made.host.size() + made.json.size();
+  if (bytes_ <= request_->bytes_max) return {};
+  return std::unexpected(BodyProblem{true, "As entries these logs have more than " +
+                                               std::to_string(request_->bytes_max) +
+                                               " bytes. Send fewer in one request."});
+}
+
+}  // namespace internal
+
+namespace {
+
+std::string protobuf_number(std::size_t number) {
+  std::string bytes;
+  for (; number >= 0x80; number >>= 7) bytes += static_cast<char>((number & 0x7f) | 0x80);
+  return bytes + static_cast<char>(number);
+}
+
+std::string protobuf_text(std::size_t field, std::string_view text) {
+  return (protobuf_number(field << 3 | 2) + protobuf_number(text.size())).append(text);
+}
+
+std::string quoted_json(std::string_view text) {
+  std::string json;
+  base::append_json_string(json, text);
+  return json;
+}
+
+}  // namespace
+
+std::expected<std::vector<OtlpEntry>, BodyProblem> read_otlp(const OtlpRequest& request) {
+  internal::OtlpEntries entries(request);
+  TRY(request.encoding == OtlpEncoding::kJson
+          ? internal::read_otlp_json(request.body, entries)
+          : internal::read_otlp_protobuf(request.body, entries));
+  return entries.take();
+}
+
+std::string otlp_response(OtlpEncoding encoding, std::size_t rejected, std::string_view why) {
+  if (encoding == OtlpEncoding::kProtobuf) {
+    if (rejected == 0) return {};
+    return protobuf_text(
+        1, protobuf_number(1 << 3) + protobuf_number(rejected) + protobuf_text(2, why));
+  }
+  if (rejected == 0) return "{}\n";
+  return R"({"partialSuccess":{"rejectedLogRecords":")" + std::to_string(rejected) +
+         R"(","errorMessage":)" + quoted_json(why) + "}}\n";
+}
+
+std::string otlp_status(OtlpEncoding encoding, std::string_view message) {
+  if (encoding == OtlpEncoding::kProtobuf) return protobuf_text(2, message);
+  return R"({"message":)" + quoted_json(message) + "}\n";
+}
+
+}  // namespace moldau::logformat

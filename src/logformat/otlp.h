@@ -1,0 +1,46 @@
+// Turns OpenTelemetry's ExportLogsServiceRequest into log entries, and writes its responses.
+// Source: opentelemetry-proto's logs.proto, common.proto and logs_service.proto.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "logformat/body_lines.h"
+#include "logformat/log_entry.h"
+
+namespace moldau::logformat {
+
+inline constexpr std::size_t kOtlpAttributesMax = 4096;  // of a record, a scope or a resource
+inline constexpr std::size_t kOtlpDepthMax = 32;         // of arrays and maps in a value
+inline constexpr std::size_t kOtlpJsonValuesMax = 2'000'000;
+
+enum class OtlpEncoding : std::uint8_t { kProtobuf, kJson };
+
+struct OtlpRequest {
+  std::string_view body;
+  OtlpEncoding encoding = OtlpEncoding::kProtobuf;
+  std::string_view source;  // the sender's address; it stands in for a missing host
+  Microseconds now = 0;
+  // Of all entries, which each repeat their resource.
+  std::size_t bytes_max = 0;
+};
+
+struct OtlpEntry {
+  std::string host;
+  std::string json;
+};
+
+[[nodiscard]] std::expected<std::vector<OtlpEntry>, BodyProblem> read_otlp(
+    const OtlpRequest& request);
+
+// An ExportLogsServiceResponse; `why` counts when some were rejected.
+[[nodiscard]] std::string otlp_response(OtlpEncoding encoding, std::size_t rejected,
+                                        std::string_view why);
+// The body of an error: a google.rpc.Status.
+[[nodiscard]] std::string otlp_status(OtlpEncoding encoding, std::string_view message);
+
+}  // namespace moldau::logformat
