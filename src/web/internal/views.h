@@ -1,0 +1,43 @@
+// The views and changes of the API; openapi.json describes their parameters and documents. Loop 0.
+#pragma once
+
+#include "web/internal/call.h"
+
+namespace moldau::web {
+
+// cluster_views.cc
+rt::Task<Reply> view_cluster(Call* call);
+rt::Task<Reply> view_load(Call* call);
+rt::Task<Reply> view_moves(Call* call);
+
+// topic_views.cc
+rt::Task<Reply> view_topics(Call* call);
+rt::Task<Reply> view_topic(Call* call);
+rt::Task<Reply> view_topic_settings(Call* call);
+
+// record_views.cc
+rt::Task<Reply> view_records(Call* call);
+rt::Task<Reply> view_histogram(Call* call);
+
+// group_views.cc
+rt::Task<Reply> view_groups(Call* call);
+rt::Task<Reply> view_group(Call* call);
+rt::Task<Reply> view_transactions(Call* call);
+
+// link_views.cc
+rt::Task<Reply> view_links(Call* call);
+rt::Task<Reply> view_residency(Call* call);
+
+// access_views.cc
+rt::Task<Reply> view_users(Call* call);
+rt::Task<Reply> view_acls(Call* call);
+
+// changes.cc
+rt::Task<Reply> create_topic(Call* call);
+rt::Task<Reply> delete_topic(Call* call);
+rt::Task<Reply> change_topic_settings(Call* call);
+rt::Task<Reply> produce_record(Call* call);
+rt::Task<Reply> reset_group(Call* call);
+rt::Task<Reply> delete_group(Call* call);
+
+}  // namespace moldau::web

@@ -1,0 +1,125 @@
+// The first page: is the cluster well, what is it doing, and what is it made of.
+import { session, useLive } from "./api.js";
+import { Chart } from "./chart.js";
+import { CreateTopic } from "./changes.js";
+import * as format from "./format.js";
+import { Badge, Card, Command, Heading, Icon, Meter, Name, NotSeen, Prose, Stats, Table, View, html } from "./ui.js";
+
+const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+const Finding = ({ finding: { gravity, where, what, why, fix } }) => html`
+  <li class="finding ${gravity}">
+    <${Icon} name=${gravity} />
+    <div>
+      <p class="strong"><span class="unseen">${gravity}: </span><${Prose} text=${capital(what)} /></p>
+      ${where && html`<p class="where"><${Name} text=${where} /></p>`}
+      <p>${why}</p>
+      ${/^moldau [^`,]*$/.test(fix) ? html`<${Command} text=${format.name(fix)} />`
+      : html`<p><span class="strong">Fix: </span><${Prose} text=${fix} /></p>`}
+    </div>
+  </li>`;
+
+function Health({ cluster }) {
+  const list = (findings) => html`<ul class="findings">${findings.map((finding) => html`<${Finding} finding=${finding} />`)}</ul>`;
+  const notes = cluster.findings.filter((finding) => finding.gravity === "note");
+  const grave = cluster.findings.filter((finding) => finding.gravity !== "note");
+  return html`
+    <section class="card health ${cluster.health}">
+      <h2 class="summary" aria-live="polite"><${Icon} name=${cluster.health} />${cluster.summary}</h2>
+      ${grave.length > 0 && list(grave)}
+      ${notes.length > 0 && html`<details><summary>${format.counted(notes.length, "note")}</summary>${list(notes)}</details>`}
+      ${cluster.findings_left_out > 0 && html`
+        <p class="padded"><code>moldau check</code> lists ${format.count(cluster.findings_left_out)} more.</p>`}
+      <${NotSeen} reasons=${cluster.not_seen} />
+    </section>`;
+}
+
+export const FirstRecord = () => html`
+  <div class="first">
+    <p class="strong">Send the first record</p>
+    <p>There is no topic yet. Run this in a terminal, or point any Kafka client at the cluster. This page follows by itself.</p>
+    <${Command} text=${format.command("topic create", ["hello"], ["--partitions", 3])} />
+    <${Command} text=${`echo world | ${format.command("produce", ["hello"])}`} />
+  </div>`;
+
+function Disk({ disk }) {
+  const used = disk.total_bytes ? 1 - disk.free_bytes / disk.total_bytes : 0;
+  return html`
+    <div class="disk">
+      <p class="path" title=${disk.path}><bdi>${format.name(disk.path)}</bdi></p>
+      ${disk.failed ? html`<${Badge} tone="danger">failed<//>` : html`
+        <${Meter} part=${used} label=${`${Math.round(used * 100)} % of the disk are used`} tone=${used > 0.95 ? "danger" : used > 0.85 ? "warning" : ""} />
+        <p class="split"><span>${format.bytes(disk.data_bytes)} of records</span><span>${format.bytes(disk.free_bytes)} free</span></p>`}
+    </div>`;
+}
+
+const Broker = ({ broker, controller }) => html`
+  <li class="broker ${broker.state}">
+    <p class="split">
+      <span class="strong">Broker ${broker.id}</span>
+      <span>${broker.id === controller && html`<${Badge}>controller<//>`} <${Badge} tone=${broker.state === "up" ? "good" : "danger"}>${broker.state}<//></span>
+    </p>
+    <p class="muted"><${Name} text=${broker.address} />${broker.rack && html` · rack <${Name} text=${broker.rack} />`}</p>
+    <p>Holds ${format.counted(broker.replicas, "partition")}, leads ${format.count(broker.leaders)}</p>
+    ${broker.disks.map((disk) => html`<${Disk} disk=${disk} />`)}
+  </li>`;
+
+function Brokers({ cluster }) {
+  const regions = [...new Set(cluster.brokers.map((broker) => broker.region))].sort();
+  const within = (region) => cluster.brokers.filter((broker) => broker.region === region)
+    .sort((a, b) => a.rack.localeCompare(b.rack) || a.id - b.id);
+  return html`<${Card} title="Brokers"><div class="regions">${regions.map((region) => html`
+    <div class="region" style=${{ "--brokers": within(region).length }}>
+      ${regions.at(-1) !== "" && html`<h3>${region ? html`Region <${Name} text=${region} />` : "No region"}</h3>`}
+      <ul>${within(region).map((broker) => html`<${Broker} key=${broker.id} broker=${broker} controller=${cluster.quorum?.leader} />`)}</ul>
+    </div>`)}</div><//>`;
+}
+
+const Quorum = ({ quorum }) => html`
+  <${Card} title="Metadata quorum" aside=${`epoch ${quorum.epoch}, committed to offset ${format.count(quorum.high_watermark)}`}>
+    <${Table} label="Metadata quorum" rows=${quorum.replicas} columns=${[
+      { head: "Node", cell: (node) => node.id },
+      { head: "Role", cell: (node) => html`<${Badge} tone=${node.role === "leader" ? "accent" : "plain"}>${node.role}<//>` },
+      { head: "End of log", kind: "number", cell: (node) => format.count(node.end) },
+      { head: "Caught up", kind: "number", cell: ({ behind_ms: ms }) => (ms != null && ms < 2000 ? "now"
+        : html`<${Badge} tone="warning">${ms == null ? "never" : `${format.duration(ms)} ago`}<//>`) },
+    ]} />
+  <//>`;
+
+function Load({ load }) {
+  const chart = { points: load.samples, gap: 2.5 * load.period_ms };
+  return html`
+    <div class="pair">
+      <${Card}><${Chart} ...${chart} title="Throughput" text=${format.byteRate} least=${1000}
+        waiting="The line begins within 20 seconds."
+        series=${[{ key: "bytes_in", label: "In", tone: 1 }, { key: "bytes_out", label: "Out", tone: 2 }]} /><//>
+      <${Card}><${Chart} ...${chart} title="Produce latency" text=${format.micros} least=${1000}
+        waiting="The line begins when clients produce."
+        series=${[{ key: "produce_p50_us", label: "Median", tone: 1 }, { key: "produce_p99_us", label: "p99", tone: 3 }]} /><//>
+    </div>`;
+}
+
+export function Overview() {
+  const view = useLive("/v1/cluster");
+  const load = useLive("/v1/load").data;
+  const now = load?.samples.at(-1) ?? {};
+  return html`
+    <${Heading} title="Overview">
+      ${view.data && html`<span class="muted">Cluster <code>${view.data.id}</code></span>`}
+      ${view.data?.topics === 0 && session.value.write && html`<${CreateTopic} />`}
+    <//>
+    <${View} of=${view}>${(cluster) => html`
+      <${Health} cluster=${cluster} />
+      ${cluster.topics === 0 && html`<${Card}><${FirstRecord} /><//>`}
+      <${Stats} items=${[
+        ["Topics", html`<a href="/topics">${format.count(cluster.topics)}</a>`],
+        ["Partitions", format.count(cluster.partitions)],
+        ["Records in", format.recordRate(now.records_in)],
+        ["Bytes in", format.byteRate(now.bytes_in)],
+        ["Bytes out", format.byteRate(now.bytes_out)],
+      ]} />
+      ${load && html`<${Load} load=${load} />`}
+      <${Brokers} cluster=${cluster} />
+      ${cluster.quorum && html`<${Quorum} quorum=${cluster.quorum} />`}`}
+    <//>`;
+}

@@ -1,0 +1,359 @@
+// The table of the API, and what surrounds each call: its login, its client, and streams of events.
+#include "web/routes.h"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+
+#include "rt/scope.h"
+#include "rt/sleep.h"
+#include "web/internal/assets.h"
+#include "web/internal/door.h"
+#include "web/internal/views.h"
+
+namespace moldau::web {
+namespace {
+
+using console::Exchange;
+using console::Outcome;
+using console::Response;
+
+// Views that run at a time on a node, and of these such that read records. Others wait.
+constexpr std::size_t kLooksMax = 16;
+constexpr std::size_t kScansMax = 4;
+constexpr std::size_t kChangeBodyBytesMax = std::size_t{1} << 20;
+// A broker that hangs holds a view up for so long.
+constexpr auto kViewTimeout = std::chrono::seconds(5);
+constexpr auto kChangeTimeout = std::chrono::seconds(30);
+// Proxies end a stream that is silent.
+constexpr auto kHeartbeatPeriod = std::chrono::seconds(10);
+
+struct ApiRow {
+  std::string_view method;  // all but GET need moldau.console.write
+  std::string_view path;
+  rt::Task<Reply> (*serve)(Call*);
+};
+
+constexpr ApiRow kApiRows[] = {
+    {"GET", "/v1/cluster", view_cluster},
+    {"GET", "/v1/load", view_load},
+    {"GET", "/v1/moves", view_moves},
+    {"GET", "/v1/topics", view_topics},
+    {"POST", "/v1/topics", create_topic},
+    {"GET", "/v1/topics/{topic}", view_topic},
+    {"DELETE", "/v1/topics/{topic}", delete_topic},
+    {"GET", "/v1/topics/{topic}/settings", view_topic_settings},
+    {"PATCH", "/v1/topics/{topic}/settings", change_topic_settings},
+    {"GET", "/v1/topics/{topic}/records", view_records},
+    {"GET", "/v1/topics/{topic}/histogram", view_histogram},
+    {"POST", "/v1/topics/{topic}/produce", produce_record},
+    {"GET", "/v1/groups", view_groups},
+    {"GET", "/v1/groups/{group}", view_group},
+    {"DELETE", "/v1/groups/{group}", delete_group},
+    {"POST", "/v1/groups/{group}/reset", reset_group},
+    {"GET", "/v1/transactions", view_transactions},
+    {"GET", "/v1/links", view_links},
+    {"GET", "/v1/residency", view_residency},
+    {"GET", "/v1/users", view_users},
+    {"GET", "/v1/acls", view_acls},
+};
+
+// The first segments of the addresses that pages/app.js knows.
+constexpr std::string_view kPagePaths[] = {"",      "topics",    "groups", "transactions", "moves",
+                                           "links", "residency", "users",  "acls",         "audit"};
+
+constexpr std::string_view kSecurityPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'";
+
+struct Web {
+  Web(rt::Loop& loop, WebOptions given)
+      : options(std::move(given)),
+        door(options.node_id),
+        looks(loop, kLooksMax),
+        scans(loop, kScansMax) {}
+
+  WebOptions options;
+  Door door;
+  rt::Semaphore looks;
+  rt::Semaphore scans;
+};
+
+Response guarded(Response response, std::string_view caching = "no-store") {
+  response.headers.push_back({"Cache-Control", std::string(caching)});
+  response.headers.push_back({"Content-Security-Policy", std::string(kSecurityPolicy)});
+  response.headers.push_back({"Cross-Origin-Resource-Policy", "same-origin"});
+  response.headers.push_back({"Referrer-Policy", "same-origin"});
+  return response;
+}
+
+Response json_response(const json::object& document) {
+  return guarded({.body = json_text(document) + "\n"});
+}
+
+// The caller's Kafka client. It is closed as soon as the caller has left, which ends every call.
+class CallerClient {
+ public:
+  CallerClient(Exchange& exchange, client::ClusterOptions options)
+      : cluster_(exchange.loop(), std::move(options)),
+        over_(exchange.loop()),
+        scope_(exchange.loop()) {
+    scope_.spawn(close_when_over(exchange.token()));
+  }
+  [[nodiscard]] client::Cluster* cluster() { return &cluster_; }
+  void end() { over_.set(); }
+  rt::Task<> close() {
+    end();
+    co_await scope_.join();
+  }
+
+ private:
+  rt::Task<> close_when_over(rt::StopToken token) {
+    co_await over_.wait(token);
+    co_await cluster_.close();
+  }
+
+  client::Cluster cluster_;
+  rt::Event over_;
+  rt::Scope scope_;
+};
+
+Refusable<client::ClusterOptions> client_options_of(Exchange& exchange, broker::Principal principal,
+                                                    base::Duration timeout) {
+  auto options =
+      exchange.admin().client_options(exchange.loop(), {.principal = std::move(principal),
+                                                        .peer = exchange.caller().peer,
+                                                        .client_id = "moldau-console"});
+  if (!options) {
+    return refusal(501, "This node is only a controller: open the console of a broker.");
+  }
+  options->call_timeout = options->channel.request_timeout = timeout;
+  options->patience = options->channel.connect_timeout = timeout / 2;
+  options->create_topics = false;
+  return std::move(*options);
+}
+
+// Nothing when the target is not the row's.
+std::optional<Call> call_of(Web& web, Exchange& exchange, const ApiRow& row,
+                            std::string_view target) {
+  const auto parameters = console::match_path(row.path, console::target_path(target));
+  if (!parameters) return std::nullopt;
+  Call call;
+  call.admin = &exchange.admin();
+  call.scans = &web.scans;
+  call.query = console::query_pairs(target);
+  if (!parameters->empty()) call.name = parameters->front().value;
+  // A browser would take a group named "." or ".." out of the path, and "" cannot stand there.
+  if (row.path.contains("{group}") && call.name == "-") call.name = call.text("name").value_or("-");
+  return call;
+}
+
+rt::Task<Refusable<json::object>> read_change(Exchange* exchange) {
+  if (exchange->request().method == "DELETE") co_return json::object();
+  // A form of another site cannot send this type.
+  if (exchange->request().media_type() != console::kJsonType) {
+    co_return refusal(415, "Send the body as application/json.");
+  }
+  const std::string text = CO_TRY(co_await exchange->read_body(kChangeBodyBytesMax));
+  json::error_code error;
+  json::value body = json::parse(text, error);
+  if (error) co_return refusal(400, "The body is not JSON: " + error.message() + ".");
+  if (!body.is_object()) co_return refusal(400, "The body is a JSON object.");
+  co_return std::move(body.get_object());
+}
+
+rt::Task<Reply> take_turn(Web* web, const ApiRow* row, Call* call) {
+  if (!co_await web->looks.acquire(1, call->cluster->token())) {
+    co_return refusal(client::Cluster::stopped());
+  }
+  Reply reply = co_await row->serve(call);
+  web->looks.release(1);
+  co_return reply;
+}
+
+rt::Task<Outcome> serve_call(Web* web, const ApiRow* row, Exchange* exchange) {
+  const broker::Principal principal = CO_TRY(co_await web->door.admit(exchange));
+  const bool changes = row->method != "GET";
+  if (changes && !web->options.write) {
+    co_return refusal(403, "The console only reads, until the node has moldau.console.write=true.");
+  }
+  Call call = call_of(*web, *exchange, *row, exchange->request().target).value_or(Call());
+  if (changes) call.body = CO_TRY(co_await read_change(exchange));
+  auto options =
+      CO_TRY(client_options_of(*exchange, principal, changes ? kChangeTimeout : kViewTimeout));
+  CallerClient client(*exchange, std::move(options));
+  call.cluster = client.cluster();
+  Reply reply = co_await take_turn(web, row, &call);
+  co_await client.close();
+  if (!reply) co_return guarded(std::move(reply.error()));
+  co_return json_response(*reply);
+}
+
+// Asks some views again and again, and sends each document that differs from the one before. A view
+// waits while its last document is being sent, so a slow browser makes nothing pile up.
+class EventStream {
+ public:
+  EventStream(Web& web, Exchange& exchange, CallerClient& client)
+      : web_(&web), exchange_(&exchange), client_(&client), writing_(exchange.loop()) {}
+
+  rt::Task<> follow(std::size_t index, const ApiRow* row, Call* call) {
+    std::string sent;
+    for (bool goes_on = true; goes_on;) {
+      const Reply reply = co_await take_turn(web_, row, call);
+      if (client_->cluster()->closing()) break;
+      const int status = reply ? 200 : reply.error().status;
+      std::string body = reply ? json_text(*reply) : reply.error().body;
+      std::erase(body, '\n');
+      if (body != sent) {
+        co_await send("data: {\"view\":" + std::to_string(index) +
+                      ",\"status\":" + std::to_string(status) + ",\"body\":" + body + "}\n\n");
+        sent = std::move(body);
+      }
+      // Asking again would only fill the audit trail with denials.
+      goes_on = status != 400 && status != 403 && co_await rest(call->pause);
+    }
+  }
+
+  // Until the caller has left, or its login has ended.
+  rt::Task<> keep_alive() {
+    base::Instant checked = exchange_->loop().now();
+    const bool has_session = web_->door.has_session(*exchange_);
+    while (co_await rest(kHeartbeatPeriod)) {
+      co_await send(":\n\n");
+      if (!has_session && exchange_->loop().now() - checked < kLoginCheckPeriod) continue;
+      checked = exchange_->loop().now();
+      if (!co_await web_->door.admit(exchange_)) client_->end();
+    }
+  }
+
+ private:
+  rt::Task<bool> rest(base::Duration time) {
+    co_return co_await rt::sleep_for(exchange_->loop(), time, client_->cluster()->token());
+  }
+  rt::Task<> send(std::string text) {
+    const auto guard = co_await writing_.lock();
+    if (client_->cluster()->closing()) co_return;
+    if (!co_await exchange_->write(std::move(text))) client_->end();
+  }
+
+  Web* web_;
+  Exchange* exchange_;
+  CallerClient* client_;
+  rt::Mutex writing_;
+};
+
+using Followed = std::deque<std::pair<const ApiRow*, Call>>;
+
+Refusable<Followed> followed_views(Web& web, Exchange& exchange) {
+  Followed views;
+  for (const auto& [name, target] : console::query_pairs(exchange.request().target)) {
+    if (name != "view") continue;
+    const std::size_t before = views.size();
+    for (const ApiRow& row : kApiRows) {
+      const bool is_new =
+          std::ranges::find(views, &row, &Followed::value_type::first) == views.end();
+      auto call =
+          row.method == "GET" && is_new ? call_of(web, exchange, row, target) : std::nullopt;
+      if (call) views.emplace_back(&row, std::move(*call));
+    }
+    if (views.size() == before) {
+      return refusal(400, "Each view is a route of /v1/openapi.json, and no route comes twice.");
+    }
+  }
+  if (views.empty()) return refusal(400, "Name what to follow, as in ?view=/v1/cluster.");
+  return views;
+}
+
+rt::Task<Outcome> serve_events(Web* web, Exchange* exchange) {
+  const broker::Principal principal = CO_TRY(co_await web->door.admit(exchange));
+  Followed views = CO_TRY(followed_views(*web, *exchange));
+  auto options = CO_TRY(client_options_of(*exchange, principal, kViewTimeout));
+  Response head = guarded({.content_type = "text/event-stream", .body = ":\n\n"});
+  head.headers.push_back({"X-Accel-Buffering", "no"});
+  CO_TRY(co_await exchange->begin_stream(std::move(head)));
+  CallerClient client(*exchange, std::move(options));
+  EventStream stream(*web, *exchange, client);
+  rt::Scope scope(exchange->loop());
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    views[i].second.cluster = client.cluster();
+    scope.spawn(stream.follow(i, views[i].first, &views[i].second));
+  }
+  co_await stream.keep_alive();
+  co_await scope.join();
+  co_await client.close();
+  co_return Response{};
+}
+
+rt::Task<Outcome> serve_session(Web* web, Exchange* exchange) {
+  const std::string method = exchange->request().method;
+  if (method == "POST") {
+    Response response = json_response({});
+    response.headers.push_back(CO_TRY(co_await web->door.log_in(exchange)));
+    co_return response;
+  }
+  const broker::Principal principal = CO_TRY(co_await web->door.admit(exchange));
+  if (method == "DELETE") {
+    Response response = json_response({});
+    response.headers.push_back(web->door.log_out(*exchange));
+    co_return response;
+  }
+  co_return json_response({{"principal", principal.to_string()},
+                           {"session", web->door.has_session(*exchange)},
+                           {"write", web->options.write},
+                           {"node", web->options.node_id},
+                           {"bootstrap", web->options.bootstrap},
+                           {"version", web->options.version}});
+}
+
+// The pages hold no data, and the login is one of them: everybody gets them.
+rt::Task<Outcome> serve_file(Web*, Exchange* exchange) {
+  const std::string_view path = console::target_path(exchange->request().target);
+  const std::string_view rest = path.substr(std::min<std::size_t>(1, path.size()));
+  const std::string_view first = rest.substr(0, rest.find('/'));
+  const bool is_page = std::ranges::find(kPagePaths, first) != std::end(kPagePaths);
+  std::string_view name;
+  if (path == "/v1/openapi.json") {
+    name = "openapi.json";
+  } else if (path.starts_with("/assets/")) {
+    name = path.substr(path.find('/', 1) + 1);
+  } else if (is_page || (first != "v1" && exchange->request().header("accept").contains("html"))) {
+    name = "index.html";
+  }
+  const auto asset = std::ranges::find(assets(), name, &Asset::name);
+  if (asset == assets().end()) {
+    co_return refusal(404, "There is no such route: /v1/openapi.json lists them.");
+  }
+  Response response = guarded({.content_type = std::string(asset->content_type)}, "no-cache");
+  if (name == "index.html" && !is_page) {
+    response.status = 404;
+  } else {
+    response.headers.push_back({"ETag", std::string(asset->etag)});
+    if (exchange->request().header("if-none-match") == asset->etag) response.status = 304;
+  }
+  if (response.status != 304) response.body = asset->bytes;
+  co_return response;
+}
+
+}  // namespace
+
+void add_routes(console::Console& console, rt::Loop& loop, WebOptions options) {
+  const auto web = std::make_shared<Web>(loop, std::move(options));
+  const auto add = [&](const char* method, const char* path,
+                       rt::Task<Outcome> (*serve)(Web*, Exchange*)) {
+    console.add({method, path, [web, serve] [[clang::coro_wrapper]] (Exchange * exchange) {
+                   return serve(web.get(), exchange);
+                 }});
+  };
+  for (const ApiRow& row : kApiRows) {
+    console.add({std::string(row.method), std::string(row.path),
+                 [web, of = &row] [[clang::coro_wrapper]] (Exchange * exchange) {
+                   return serve_call(web.get(), of, exchange);
+                 }});
+  }
+  add("GET", "/v1/events", serve_events);
+  for (const char* method : {"GET", "POST", "DELETE"}) add(method, "/v1/session", serve_session);
+  add("GET", "/{path...}", serve_file);
+}
+
+}  // namespace moldau::web
