@@ -22,6 +22,7 @@
 #include "node/broker.h"
 #include "node/format_node.h"
 #include "node/node_admin.h"
+#include "web/routes.h"
 
 namespace moldau::cmd {
 namespace {
@@ -130,7 +131,16 @@ console::HttpLimits http_limits(const config::IntakeSettings& intake) {
 }
 
 // The routes of other modules. Their handlers own what they need.
-void add_routes([[maybe_unused]] console::Console& console, [[maybe_unused]] broker::Broker& node) {
+void add_routes(console::Console& console, broker::Broker& node) {
+  const auto& listeners = node.config().network.advertised_broker_listeners;
+  std::string bootstrap;
+  if (!listeners.empty())
+    bootstrap = rt::Endpoint{listeners[0].host, listeners[0].port}.to_string();
+  web::add_routes(console, node.loop0(),
+                  {.node_id = node.node_id().value(),
+                   .version = MOLDAU_VERSION,
+                   .bootstrap = std::move(bootstrap),
+                   .write = node.config().access.console_write});
 }
 
 // As serve(), with the syslog listeners open from before the start until before the stop.

@@ -1,0 +1,138 @@
+"""The console of a secured cluster: logins, sessions, and what ACLs hide."""
+
+import contextlib
+import json
+import re
+import subprocess
+import time
+
+import ports
+from api import Api
+from browser import see, tab_of
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+
+PASSWORD = "pässword: of alice"
+
+
+def until(what, probe):
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while not probe():
+        expect(time.monotonic() < deadline, f"not in time: {what}")
+        time.sleep(0.1)
+
+
+class Secured:
+    """alice may read the topic `hers` and describe the group `readers`, which reads both topics."""
+
+    def __init__(self, folder):
+        self.folder, self.secrets = folder, folder / "security"
+        self.port, *_, self.http = ports.free_ports(4)
+
+    def run(self, *arguments, text=""):
+        return subprocess.run([MOLDAU, *arguments, "--profile", self.secrets / "admin.properties"],
+                              input=text, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    def api(self, login=None):
+        return Api(self.http, self.secrets / "ca.pem", login)
+
+    @contextlib.contextmanager
+    def serving(self):
+        subprocess.run([MOLDAU, "security", "init", self.secrets, "--port", str(self.port)],
+                       stdout=subprocess.DEVNULL, check=True)
+        log = self.folder / "server.log"
+        with log.open("w") as out, subprocess.Popen(
+                [MOLDAU, "start", self.secrets / "node1.properties", "--cores", "1", "--data-dir",
+                 self.folder / "data", "--override", f"moldau.http.listener=127.0.0.1:{self.http}",
+                 "--override", "moldau.console.write=true"], stdout=out, stderr=out) as node:
+            try:
+                until("the node serves", lambda: "Kafka Server started" in log.read_text())
+                self.run("user", "set", "alice", text=PASSWORD)
+                self.run("acl", "allow", "alice", "read", "topic:hers")
+                self.run("acl", "allow", "alice", "describe", "group:readers")
+                self.run("topic", "create", "hers", "secret")
+                for topic, lines in (("hers", "for alice\n"), ("secret", "a\nb\n")):
+                    self.run("produce", topic, text=lines)
+                    for group in ("readers", "secret-readers"):
+                        self.run("group", "reset", group, "-t", topic, "--to", "beginning", "--execute")
+                yield self
+            finally:
+                node.terminate()
+        expect(node.returncode == 0, log.read_text()[-2000:])
+
+
+def log_in(api):
+    """An Api that has only the cookie."""
+    status, headers, _ = api.raw("POST", "/v1/session")
+    cookie = headers["Set-Cookie"]
+    expect(status == 200 and all(word in cookie for word in ("HttpOnly", "Secure", "Strict")), cookie)
+    api.headers = {"Cookie": cookie.split(";")[0]}
+    return api
+
+
+def check_what_alice_sees(node):
+    nobody = node.api()
+    for path, operations in nobody.description["paths"].items():
+        for method in operations.keys() - ({"post"} if path == "/v1/session" else set()):
+            status = nobody.raw(method.upper(), re.sub(r"\{\w+\}", "hers", path))[0]
+            expect(status == 401, f"{method} {path} without a login: {status}")
+    node.api("alice:wrong").call("POST", "/v1/session", status=401)
+    alice = log_in(node.api(f"alice:{PASSWORD}"))
+    seen = [alice.get(f"/v1/{path}") for path in
+            ("cluster", "topics", "topics/hers", "topics/hers/records", "groups", "groups/readers")]
+    expect("secret" not in json.dumps(seen), seen)
+    expect(seen[-1]["lag"] == 1 and not seen[-1]["history"], seen[-1])
+    audit = node.run("consume", "__moldau_audit", "--from", "beginning", "--exit")
+    expect('"denial"' not in audit, "what a page shows by itself has made denials")
+    for path in ("topics/secret", "topics/secret/records", "topics/secret/histogram", "load", "acls",
+                 "topics/missing", "topics/hers/settings", "groups/secret-readers", "users",
+                 "topics/__moldau_audit/records"):
+        alice.get(f"/v1/{path}", status=403)
+    alice.call("DELETE", "/v1/topics/hers", confirm="hers", status=403)
+    alice.call("POST", "/v1/topics/hers/produce", {"value": "v"}, 403)
+    expect(alice.raw("DELETE", "/v1/session", Origin="https://other.example")[0] == 403, "Origin")
+    alice.call("DELETE", "/v1/session")
+    alice.get("/v1/topics", status=401)
+
+
+def walk_secured(folder, pictures):
+    with Secured(folder).serving() as node, tab_of(node.api().origin, folder) as tab:
+        check_what_alice_sees(node)
+        tab.open("/topics/hers/records", "Log in")
+        tab.fill(user="alice", password="wrong")
+        tab.button("Log in").click()
+        tab.shows("The login has failed")
+        tab.inspect("login", pictures)
+        tab.fill(password=PASSWORD)
+        tab.button("Log in").click()
+        tab.shows("for alice")
+        tab.open("/acls", "Your ACLs do not allow")
+        tab.open("/", "need the ACL Describe on the cluster")
+        tab.inspect("overview-restricted", pictures)
+        tab.button("Log out", ".side").click()
+        tab.fill(user="admin", password=(node.secrets / "admin-password").read_text().strip())
+        tab.button("Log in").click()
+        see(tab.button("Log out", ".side")).to_be_visible()
+        for path, text in (("users", "alice"), ("acls", "User:alice"), ("audit", "failed-login")):
+            tab.open(f"/{path}", text)
+            tab.inspect(path, pictures)
+
+
+def test_a_login_shows_what_its_acls_allow(folder):
+    walk_secured(folder, pictures=False)
+
+
+@thorough
+def test_pictures_of_a_secured_cluster(folder):
+    walk_secured(folder, pictures=True)
+
+
+@thorough
+def test_the_session_and_stream_of_a_removed_user_end(folder):
+    with Secured(folder).serving() as node:
+        alice = log_in(node.api(f"alice:{PASSWORD}"))
+        with alice.events("/v1/topics") as events:
+            next(events)
+            node.run("user", "delete", "alice")
+            deadline = time.monotonic() + WAIT_SECONDS_MAX
+            expect(all(time.monotonic() < deadline for _ in events), "the stream goes on")
+        alice.get("/v1/topics", status=401)
