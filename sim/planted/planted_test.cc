@@ -128,5 +128,10 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{PlantedBug::kCompressedAbortsNotListed, "aborted-codecs", "an aborted read"},
         Plant{PlantedBug::kOutdatedMarkerRetried, "unclean-election", "commits nothing"}));
 
+INSTANTIATE_TEST_SUITE_P(
+    OfLookups, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
+                      Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version"}));
+
 }  // namespace
 }  // namespace moldau::sim

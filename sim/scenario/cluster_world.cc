@@ -33,7 +33,11 @@ TrialOptions cluster_trial(ClusterShape shape, base::Rng& rng) {
   // A follower that comes back needs many fetches, or one.
   set("replica.fetch.max.bytes", one_of(rng, {2'000, 1'048'576}));
   if (shape.replica_lag_ms > 0) set("replica.lag.time.max.ms", shape.replica_lag_ms);
-  if (shape.bank) {
+  if (shape.table) {
+    set("log.cleaner.backoff.ms", 300);
+    set("log.cleaner.dedupe.buffer.size", 100'000);
+  }
+  if (shape.bank || shape.table) {
     set("offsets.topic.num.partitions", 2);
     set("transaction.state.log.num.partitions", one_of(rng, {1, 3}));
     set("transaction.abort.timed.out.transaction.cleanup.interval.ms", 200);

@@ -29,6 +29,7 @@ struct ClusterShape {
   int replica_lag_ms = 0;  // 0: drawn
   bool dynamic_quorum = false;
   std::optional<BankHabits> bank;  // with transactions beside the other load
+  bool table = false;  // the script brings transactions and a compacted topic of its own
 };
 
 class ClusterWorld {

@@ -13,6 +13,7 @@
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/linked_regions.h"
+#include "sim/scenario/lookups.h"
 #include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
@@ -138,7 +139,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
-constexpr std::array<Scenario, 31> kScenarios = {{
+constexpr std::array<Scenario, 32> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -210,6 +211,7 @@ constexpr std::array<Scenario, 31> kScenarios = {{
     of_regions("mirror", run_mirror, kMirrorMarks),
     of_regions("merge", run_merge, kMergeMarks),
     of_regions("residency", run_residency, kResidencyMarks),
+    of_cluster("lookups", run_lookups, kLookupMarks, 20),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     {.name = "one-address-groups",
      .unit = "commits",

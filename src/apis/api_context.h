@@ -17,6 +17,7 @@
 namespace moldau::broker {
 
 class BrokerServices;
+class ForkStagings;
 class TransactionHost;
 
 class ApiContext : public Processor {
@@ -48,6 +49,7 @@ class ApiContext : public Processor {
   [[nodiscard]] GroupHost& groups() { return *groups_; }
   [[nodiscard]] TransactionHost& transactions() { return *transactions_; }
   [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
+  [[nodiscard]] virtual ForkStagings& fork_stagings() = 0;
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.

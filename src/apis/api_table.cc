@@ -7,17 +7,22 @@
 #include "apis/consumer_groups.h"
 #include "apis/controller.h"
 #include "apis/credentials.h"
+#include "apis/forks.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "apis/key_lookup.h"
 #include "apis/link_requests.h"
 #include "apis/transactions.h"
 #include "apis/txn_markers.h"
 #include "apis/voter_changes.h"
 #include "wire/describe_acls_request.h"
 #include "wire/describe_delegation_token_request.h"
+#include "wire/look_up_keys_request.h"
+#include "wire/plan_fork_request.h"
 #include "wire/produce_request.h"
 #include "wire/sasl_authenticate_request.h"
 #include "wire/sasl_handshake_request.h"
+#include "wire/stage_fork_request.h"
 
 namespace moldau::broker {
 namespace {
@@ -254,6 +259,9 @@ constexpr auto kRows = std::to_array<Api>({
 static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));
 
 constexpr auto kOwnRows = std::to_array<Api>({
+    routed(kLeader, row<wire::LookUpKeysRequest>(&serve_look_up_keys, nullptr)),
+    routed(kLeader, row<wire::PlanForkRequest>(&serve_plan_fork, nullptr)),
+    routed(kNamedNode, row<wire::StageForkRequest>(&serve_stage_fork, nullptr)),
     controller_only<wire::ChangeLinksRequest>(
         &serve<wire::ChangeLinksRequest, wire::ChangeLinksResponse, &handle_change_links>),
     routed(kEntry,

@@ -425,6 +425,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   stage_ = "opening its partitions, and waiting for the controller to let clients in";
   storage_->start();
   co_await shards_.front()->replicas().clear_strays(publisher_->deleted_topics());
+  shards_.front()->fork_stagings().watch_those_of_last_run();
   publisher_->go_live();
   scope_.spawn(tell_recovery());
   co_await publisher_->wait_applied();

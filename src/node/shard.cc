@@ -33,6 +33,7 @@ Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& networ
 
 rt::Task<> Shard::stop() {
   txn_verifier().shut();
+  co_await fork_stagings().stop();
   co_await replica_manager_.stop();
   co_await group_host_.stop();
   co_await transaction_host_.stop();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "apis/api_context.h"
+#include "apis/fork_stagings.h"
 #include "coordinator/group_host.h"
 #include "coordinator/transaction_host.h"
 #include "gateway/gateway.h"
@@ -24,6 +25,7 @@ class Shard final : public ApiContext, private TransactionServices {
   [[nodiscard]] std::unique_ptr<Session> open_session(ClientConnection& connection) override {
     return gateway_.open_session(connection);
   }
+  [[nodiscard]] ForkStagings& fork_stagings() override { return fork_stagings_; }
   rt::Task<> stop();
   // After all shards have stopped: until then its tasks may be waiting on another loop.
   rt::Task<> join();
@@ -34,6 +36,7 @@ class Shard final : public ApiContext, private TransactionServices {
       base::BrokerId leader, wire::WriteTxnMarkersRequest request) override;
 
   ReplicaManager replica_manager_;
+  ForkStagings fork_stagings_{*this, loop()};
   GroupHost group_host_;
   TransactionHost transaction_host_;
   Gateway gateway_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lookup/key_index.h"
 #include "replication/replica_manager.h"
 #include "rt/work.h"
 
@@ -122,6 +123,7 @@ void Partition::opened(storage::Log& log) {
                               .min_insync_replicas = config_->min_insync_replicas,
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
       log_offsets());
+  start_or_stop_key_index();
 }
 
 replica::LogOffsets Partition::log_offsets() const {
@@ -175,12 +177,14 @@ void Partition::set_registration(const metadata::Partition& registration) {
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
   if (log_ != nullptr) log_->set_options(log_options());
+  start_or_stop_key_index();
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
 
 void Partition::stop(wire::ErrorCode error) {
   stopped_ = true;
+  start_or_stop_key_index();
   opening_done();
   if (replica_) apply(replica_->stop(error));
   wake_watches();
@@ -220,6 +224,7 @@ void Partition::apply(const replica::Output& output) {
   if (observer_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
     observer_->partition_changed();
   }
+  if (key_index_ != nullptr) key_index_->log_changed();
   rearm();
 }
 
@@ -300,6 +305,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
 
 void Partition::directory_changed(storage::Log& log) {
   replicas_->tell_directory(id_, log.directory_id());
+  if (key_index_ != nullptr) key_index_->log_changed();
 }
 
 wire::ErrorCode Partition::unavailable() const {

@@ -29,6 +29,10 @@
 #include "wire/error_code.h"
 #include "wire/fetch_response.h"
 
+namespace moldau::lookup {
+class KeyIndex;
+}
+
 namespace moldau::broker {
 
 class Partition;
@@ -191,6 +195,9 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] const config::TopicConfig& config() const { return *config_; }
   [[nodiscard]] storage::LogOptions log_options() const;
 
+  // Null unless the topic has moldau.lookup=true and the log is open.
+  [[nodiscard]] lookup::KeyIndex* key_index() const;
+
   // The log is open; from now on the partition serves.
   void opened(storage::Log& log);
   // The log cannot be opened: requests get kKafkaStorageError, unless opened() follows all the
@@ -347,6 +354,7 @@ class Partition final : public storage::LogListener {
   void log_failed(storage::Log& log, const storage::Error& error) override;
   void records_lost(storage::Log& log) override;
   void directory_changed(storage::Log& log) override;
+  void log_cleaned(storage::Log& log) override;
 
  private:
   friend class FetchWatch;
@@ -388,6 +396,11 @@ class Partition final : public storage::LogListener {
     return gives_versions() && version_floor_ < base::Timestamp(0);
   }
   rt::Task<> load_version_floor();
+
+  // partition_keys.cc
+  void start_or_stop_key_index();
+  rt::Task<> run_key_index(std::unique_ptr<Use> use);
+
   // partition_repair.cc
   // Whether the controller can be told that this one replica is offline.
   [[nodiscard]] bool may_withdraw() const;
@@ -459,6 +472,7 @@ class Partition final : public storage::LogListener {
   PartitionObserver* observer_ = nullptr;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
+  std::unique_ptr<lookup::KeyIndex> key_index_;
   std::unique_ptr<Transactions> transactions_;  // null until a transaction comes
 };
 

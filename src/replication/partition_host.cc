@@ -71,7 +71,7 @@ void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex in
   std::unique_ptr<Partition>& slot = at->second;
   if (slot != nullptr) {
     follow(*slot, *registration);
-  } else if (may_rest(topic, index, *registration)) {
+  } else if (config->fork_epoch == 0 && may_rest(topic, index, *registration)) {
     RestingTopic& resting = resting_[topic.id];
     resting.config = std::move(config);
     if (is_new) ++resting.partitions;

@@ -100,17 +100,45 @@ rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicNam
   if (const auto* registration = image()->partition(id); registration != nullptr) {
     origin.assigned = registration->directory_of(node_id());
   }
+  if (options.fork_epoch > base::LeaderEpoch(0)) {
+    if (const storage::DataDirectory* staged = CO_TRY(co_await find_staged(spec))) {
+      origin = {.is_new = true, .assigned = staged->id()};
+      spec.is_staged = true;
+    }
+  }
   storage::DataDirectory* directory = CO_TRY(node_->storage().place(spec, origin));
   auto opened = co_await log_store().open(*directory, spec, listener);
   if (opened || opened.error().code != storage::ErrorCode::kInconsistentTopicId) co_return opened;
   // A topic of the same name lived here before and its files were not deleted.
   LOG_WARN(loop_->log(), "partition", "{error}; its files are set aside", opened.error().message);
   CO_TRY(co_await log_store().set_aside(*directory, partition));
-  if (!is_new) {
+  if (!origin.is_new) {
     origin.not_in = directory;
     directory = CO_TRY(node_->storage().place(spec, origin));
   }
   co_return co_await log_store().open(*directory, spec, listener);
+}
+
+rt::Task<storage::Result<storage::DataDirectory*>> ReplicaManager::find_staged(
+    storage::LogSpec spec) {
+  const std::string name = storage::staged_fork_name(spec.partition, spec.topic_id);
+  for (const auto& directory : node_->storage().directories()) {
+    if (directory->outage().cause() != nullptr) continue;
+    const std::string path = directory->path() + "/" + name;
+    const auto info = co_await loop_->disk().info(path);
+    if (!info && info.error().code == rt::IoErrorCode::kNotFound) continue;
+    if (!info) co_return storage::io_error("look at", path, info.error());
+    // A late repetition of StageFork must not replace a log that has lived on since.
+    bool has_log = false;
+    for (const auto& other : node_->storage().directories()) {
+      if (other->outage().cause() != nullptr) continue;
+      const std::string place = other->partition_path(spec.partition);
+      has_log |= CO_TRY(co_await storage::is_log_of(loop_, place, spec.topic_id));
+    }
+    if (!has_log) co_return directory.get();
+    CO_TRY(co_await storage::remove_staged_fork(loop_, path));
+  }
+  co_return nullptr;
 }
 
 // Whether the files of a partition of the topic are in the directory that the controller knows, and

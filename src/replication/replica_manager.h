@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
+#include "lookup/index_share.h"
 #include "peers/broker_channels.h"
 #include "record/compression.h"
 #include "replica/replica.h"
@@ -49,6 +50,7 @@ class ReplicaManager {
   // Of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
+  [[nodiscard]] lookup::IndexShare& index_share() { return index_share_; }
   // Codec memory for one job off the loop; it comes back with the job, and some of it is kept.
   [[nodiscard]] record::CodecContexts take_work_contexts();
   void give_back_work_contexts(record::CodecContexts contexts);
@@ -81,6 +83,8 @@ class ReplicaManager {
   rt::Task<> stop();
 
  private:
+  // The data directory in which a fork's files wait for this log; null when none has any.
+  rt::Task<storage::Result<storage::DataDirectory*>> find_staged(storage::LogSpec spec);
   [[nodiscard]] bool is_outdated(const storage::DataDirectory& directory,
                                  const base::TopicPartition& name,
                                  const metadata::Topic& topic) const;
@@ -94,6 +98,7 @@ class ReplicaManager {
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   BrokerChannels brokers_;
+  lookup::IndexShare index_share_{*loop_};
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;

@@ -14,6 +14,7 @@
 #include "rt/call.h"
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
@@ -392,8 +393,10 @@ rt::Task<Result<StagedFork>> ForkStaging::add_end() {
   epochs.truncate_from_end(terms_.end);
   internal::ForkNote note{.start = terms_.start, .end = terms_.end};
   if (!log_->dense()) note.cleaned_upto = std::min(log_->cleaned_upto, terms_.end);
-  // As a follower says it: there are gaps, and nobody knows how far.
-  if (log_->cleaning_upto > log_->cleaned_upto) note.cleaned_upto = base::Offset(0);
+  if (const base::Offset compacted = std::min(source_->compacted_upto(), terms_.end);
+      compacted > log_->cleaned_upto) {
+    CO_TRY(co_await add_file(path_of(compacted, internal::kCompactingSuffix), {}));
+  }
   const std::pair<std::string_view, std::string> texts[] = {
       {internal::kLeaderEpochName, logstate::encode_leader_epochs(epochs.entries())},
       {internal::kPartitionMetadataName, internal::partition_metadata_text(terms_.id)},
@@ -422,17 +425,9 @@ rt::Task<Result<void>> ForkStaging::finish(std::string staged) {
   auto synced = co_await disk().sync_directory(path_);
   if (!synced) co_return internal::sync_error(*log_, path_, synced.error());
   CO_TRY(check());
-  auto renamed = co_await disk().rename(path_, staged);
-  if (!renamed && co_await disk().info(staged)) {
-    // From before a restart. It leaves its name at once, so that no part of it can stay there.
-    const std::string old =
-        parent() + "/" +
-        suffixed_directory_name(partition_, internal::random_id(*log_->store->loop),
-                                kUnfinishedForkSuffix);
-    renamed = co_await disk().rename(staged, old);
-    if (renamed) renamed = co_await disk().rename(path_, staged);
-    std::ignore = co_await disk().remove_tree(old);
-  }
+  // One from before a restart.
+  CO_TRY(co_await remove_staged_fork(log_->store->loop, staged));
+  const auto renamed = co_await disk().rename(path_, staged);
   if (!renamed) co_return io_error("rename", path_, renamed.error());
   synced = co_await log_->committer->names().run();
   if (!synced) co_return internal::sync_error(*log_, parent(), synced.error());
@@ -450,6 +445,27 @@ rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms, ForkProgre
   auto staged = co_await staging.run();
   if (!staged) std::ignore = co_await disk_of(log).remove_tree(staging.path());
   co_return staged;
+}
+
+rt::Task<Result<bool>> remove_staged_fork(rt::Loop* loop, std::string path) {
+  rt::Disk& disk = loop->disk();
+  const std::string parent = rt::parent_of(path);
+  const std::string doomed =
+      parent + "/" +
+      suffixed_directory_name(
+          {.topic = base::TopicName("fork"), .partition = base::PartitionIndex(0)},
+          internal::random_id(*loop), kUnfinishedForkSuffix);
+  const auto renamed = co_await disk.rename(path, doomed);
+  if (!renamed && renamed.error().code == rt::IoErrorCode::kNotFound) co_return false;
+  if (!renamed) co_return io_error("remove", path, renamed.error());
+  const auto synced = co_await disk.sync_directory(parent);
+  if (!synced) co_return io_error("sync", parent, synced.error());
+  internal::tell_if_left(*loop, doomed, co_await disk.remove_tree(doomed));
+  co_return true;
+}
+
+rt::Task<Result<bool>> is_log_of(rt::Loop* loop, std::string path, base::TopicId id) {
+  co_return CO_TRY(co_await internal::read_topic_id(loop->disk(), std::move(path))) == id;
 }
 
 std::string staged_fork_name(const base::TopicPartition& partition, const base::TopicId& id) {

@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "rt/loop.h"
 #include "rt/stop.h"
 #include "rt/task.h"
 #include "storage/error.h"
@@ -45,6 +46,12 @@ struct StagedFork {
 // retention and DeleteRecords wait. An error leaves nothing behind.
 [[nodiscard]] rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
                                                       ForkProgress* progress, rt::StopToken token);
+
+// Durably, and never a part of it. False when there is no such directory. Any loop.
+[[nodiscard]] rt::Task<Result<bool>> remove_staged_fork(rt::Loop* loop, std::string path);
+
+// Whether that directory is a log of the topic. Any loop.
+[[nodiscard]] rt::Task<Result<bool>> is_log_of(rt::Loop* loop, std::string path, base::TopicId id);
 
 [[nodiscard]] std::string staged_fork_name(const base::TopicPartition& partition,
                                            const base::TopicId& id);

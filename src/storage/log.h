@@ -196,6 +196,8 @@ class Log {
   [[nodiscard]] base::Offset cleaned_upto() const;
   // No record from here on has made compaction remove an older one.
   [[nodiscard]] base::Offset compacted_upto() const;
+  // For a follower: its leader's compaction, whose gaps it copies, has not got beyond this.
+  void bound_fetched_gaps(base::Offset upto);
   [[nodiscard]] rt::Task<Result<PointInTime>> point_in_time(base::Timestamp time);
   // At most `size` bytes from `position` on of the body of the first batch that ends at or after
   // `offset`. Nobody has checked them. Nothing on any trouble, which read() then explains.

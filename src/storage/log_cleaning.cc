@@ -7,6 +7,7 @@
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "storage/internal/cleaner/cleaning.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/log.h"
 #include "storage/log_store.h"
@@ -155,10 +156,12 @@ rt::Task<bool> LogStore::clean_loaded(Log& log, internal::CleanerShare share) {
   LOG_INFO(state_->loop->log(), "storage",
            "compacted {path} up to offset {offset}: {bytes} bytes, {bytes_before} before",
            state.path, state.cleaned_upto, state.size_bytes(), before);
+  const base::Offset noted = state.cleaned_upto;
   internal::CheckpointWriter& checkpoints = *state_->checkpoints;
   const auto written = co_await rt::call(*state_->loop, checkpoints.loop(),
                                          checkpoints.write_cleaned(state.committer->directory()));
   if (!written) LOG_ERROR(state_->loop->log(), "storage", "{}", written.error().message);
+  if (written) co_await internal::remove_compacting_notes(&state, noted + 1);
   co_return true;
 }
 

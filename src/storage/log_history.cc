@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
@@ -17,8 +18,13 @@ base::Offset Log::cleaned_upto() const { return state_->cleaned_upto; }
 base::Offset Log::compacted_upto() const {
   const internal::LogState& log = *state_;
   // The gaps came from a leader, which did not say how far it had got.
-  if (log.cleaned_upto == base::Offset(0)) return log.high_watermark;
+  const bool unbounded = log.cleaned_upto == base::Offset(0) && log.cleaning_upto < base::Offset(0);
+  if (unbounded || log.fetched_gap) return log.high_watermark;
   return std::min(std::max(log.cleaned_upto, log.cleaning_upto), log.high_watermark);
+}
+
+void Log::bound_fetched_gaps(base::Offset upto) {
+  if (std::exchange(state_->fetched_gap, false)) internal::note_compacting_later(*state_, upto);
 }
 
 rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {

@@ -45,6 +45,7 @@ start consumer-protocol worlds consumer-protocol 60
 start damage worlds damage 150
 start cluster worlds cluster 50
 start transfers worlds transfers 20
+start lookups worlds lookups 20
 for scenario in late-produce late-end late-commit moved-coordinator aborted-read aborted-codecs \
   unclean-election; do
   start "$scenario" worlds "$scenario" 5

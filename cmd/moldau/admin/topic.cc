@@ -5,6 +5,7 @@
 
 #include "client/admin.h"
 #include "client/settings_admin.h"
+#include "cmd/moldau/admin/topic_fork.h"
 #include "cmd/moldau/admin/topic_trim.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
@@ -323,6 +324,7 @@ void add_topic(CLI::App& app, Action& action) {
       "  moldau topic describe orders --offsets\n"
       "  moldau topic alter orders --partitions 24\n"
       "  moldau topic trim orders --before 2026-01-31 --execute\n"
+      "  moldau topic fork orders orders-before --at -1h\n"
       "  moldau topic delete orders");
 
   auto made = std::make_shared<TopicOptions>();
@@ -363,6 +365,7 @@ void add_topic(CLI::App& app, Action& action) {
 
   add_topic_alter(*topic, action);
   add_topic_trim(*topic, action);
+  add_topic_fork(*topic, action);
 
   auto gone = std::make_shared<TopicOptions>();
   command = add_client_command(*topic, "delete", "Delete topics and their records", gone, &remove,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 
 #include <fmt/core.h>
@@ -132,6 +133,24 @@ std::expected<base::Timestamp, std::string> parse_time(std::string_view text, ba
   if (!text.starts_with('-')) return base::Timestamp(TRY(TimeParser(text).absolute()));
   const std::int64_t ago = TRY(TimeParser(text.substr(1)).duration());
   return base::Timestamp(std::max<std::int64_t>(0, now.value() - ago));
+}
+
+std::expected<base::Timestamp, std::string> parse_instant(std::string_view what,
+                                                          std::string_view text,
+                                                          base::Timestamp now) {
+  const std::string_view digits = text.substr(text.starts_with('@') ? 1 : 0);
+  const char* end = digits.data() + digits.size();
+  std::int64_t number = -1;
+  if (std::from_chars(digits.data(), end, number).ptr == end && number >= 0) {
+    // `date +%s` gives seconds.
+    if (!text.starts_with('@')) return number_as_time(number).value_or(base::Timestamp(number));
+    return base::Timestamp(number);
+  }
+  const auto time = parse_time(text, now);
+  if (time) return time;
+  const std::string forms = "write a time like 2026-01-31T12:00:00Z, -1h or @MILLISECONDS";
+  return std::unexpected(
+      fmt::format("{} {}: {}", what, text, time.error().empty() ? forms : time.error()));
 }
 
 std::optional<base::Timestamp> number_as_time(std::int64_t number) {

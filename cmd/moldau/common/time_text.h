@@ -17,6 +17,12 @@ namespace moldau::cmd {
 [[nodiscard]] std::expected<base::Timestamp, std::string> parse_time(std::string_view text,
                                                                      base::Timestamp now);
 
+// What `what`, an option or a parameter, says where only a time makes sense: those forms, and a
+// number of milliseconds with or without an @. The error is a sentence.
+[[nodiscard]] std::expected<base::Timestamp, std::string> parse_instant(std::string_view what,
+                                                                        std::string_view text,
+                                                                        base::Timestamp now);
+
 // If the digits of this number read as a time between 2001 and 2099 (20260131, 20260131120000,
 // seconds or milliseconds since 1970), that time.
 [[nodiscard]] std::optional<base::Timestamp> number_as_time(std::int64_t number);

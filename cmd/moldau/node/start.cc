@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/key_route.h"
 #include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
 #include "config/memory_budget.h"
@@ -195,6 +196,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .limits = http_limits(node.config().intake)});
     add_routes(*console, node);
     intake::add_routes(*console, loop, node.config().intake, counters);
+    add_key_route(*console);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.

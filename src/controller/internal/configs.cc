@@ -93,6 +93,12 @@ ApiError check_values(const View& view, const ConfigResource& resource, const Ch
                       const ConfigValues& next, const ConfigValues& before) {
   switch (resource.type) {
     case ResourceType::kTopic:
+      if (const auto epoch = next.find("moldau.fork.epoch"); epoch != next.end()) {
+        const auto former = before.find(epoch->first);
+        if (former == before.end() || former->second != epoch->second) {
+          return invalid("moldau.fork.epoch is given when a fork is made, and cannot be changed.");
+        }
+      }
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);

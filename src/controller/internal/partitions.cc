@@ -2,6 +2,7 @@
 #include <set>
 #include <utility>
 
+#include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
 #include "metadata/snapshot.h"
@@ -237,6 +238,13 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
     if (!error.failed()) {
       const metadata::Topic* topic = view.image().topic(wanted.name.view());
       const auto first = static_cast<std::int32_t>(topic->partitions.size());
+      // A log takes batches of earlier epochs for those that it shares with the source of a fork.
+      const auto& configs =
+          view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
+      if (configs.contains("moldau.fork.epoch")) {
+        const base::LeaderEpoch epoch(config::resolve_topic(view.layers(), configs).fork_epoch);
+        for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
+      }
       for (auto& record : partition_records(view, topic->id, first, *assignments)) {
         decision.records.push_back(std::move(record));
       }

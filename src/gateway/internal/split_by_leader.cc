@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "gateway/internal/split.h"
+#include "gateway/internal/split_own.h"
 #include "wire/delete_records_request.h"
 #include "wire/delete_records_response.h"
 #include "wire/describe_producers_request.h"
@@ -107,6 +108,10 @@ Splitter leader_splitter(wire::ApiKey key) {
     }
     case wire::ApiKey::kWriteTxnMarkers:
       return &split_markers;
+    case wire::ApiKey::kLookUpKeys:
+      return &split_look_up_keys;
+    case wire::ApiKey::kPlanFork:
+      return &split_plan_fork;
     default:
       return nullptr;
   }

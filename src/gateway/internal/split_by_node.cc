@@ -7,6 +7,7 @@
 #include "apis/config_resources.h"
 #include "apis/health.h"
 #include "gateway/internal/split.h"
+#include "gateway/internal/split_own.h"
 #include "gateway/internal/view.h"
 #include "wire/alter_configs_request.h"
 #include "wire/alter_configs_response.h"
@@ -204,6 +205,8 @@ Splitter named_node_splitter(wire::ApiKey key) {
                                wire::IncrementalAlterConfigsResponse>;
     case wire::ApiKey::kAlterReplicaLogDirs:
       return &split_moves;
+    case wire::ApiKey::kStageFork:
+      return &split_stage_fork;
     default:
       return nullptr;
   }

@@ -22,6 +22,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 import cases  # noqa: E402
 import compaction  # noqa: E402
 import dump  # noqa: E402
+import forks  # noqa: E402
 import segments  # noqa: E402
 from place import TOPIC, Failure, Place  # noqa: E402
 from tail import cut_tail, last_batches, write_to_journal  # noqa: E402
@@ -119,6 +120,7 @@ CASES = [
     ("compacted, handed over and back", compaction.hand_over),
     ("killed while a log is compacted", compaction.killed_on_the_way),
     ("killed when a new segment is complete", compaction.killed_when_decided),
+    ("key indexes and forks, handed over and back", forks.hand_over),
 ]
 
 

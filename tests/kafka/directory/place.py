@@ -27,6 +27,8 @@ KAFKA_NAMES = re.compile("|".join([
     r"(recovery-point|replication|log-start|cleaner)-offset-checkpoint",
     PARTITION, PARTITION + r"\d{20}\.(log|index|timeindex|txnindex|snapshot)",
     PARTITION + r"(leader-epoch-checkpoint|partition\.metadata)",
+    # Ours, and Apache Kafka passes over them (forks.py).
+    PARTITION + r"(\d{20}\.compacting|[\da-f-]+\.keys)", r"[\w.-]+-fork-stray/.*",
     METADATA + r"/(quorum-state|\d{20}-\d{10}\.checkpoint)",
 ]), re.ASCII)
 

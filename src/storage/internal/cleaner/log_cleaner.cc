@@ -15,6 +15,7 @@
 #include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
@@ -115,7 +116,7 @@ rt::Task<Result<bool>> LogCleaner::clean() {
   CO_TRY(co_await find_keys());
   if (gives_up()) co_return false;
   compaction_->begin_second_pass();
-  log_->cleaning_upto = std::max(log_->cleaning_upto, compaction_->end());
+  CO_TRY(co_await note_compacting(log_, compaction_->end()));
   for (const std::vector<SegmentRef>& group : groups()) {
     if (!CO_TRY(co_await clean_group(group))) co_return false;
   }

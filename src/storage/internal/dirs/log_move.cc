@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "logstate/leader_epoch_cache.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/txn_index.h"
@@ -190,9 +191,9 @@ rt::Task<Result<void>> LogMove::copy_others() {
   const auto entries = co_await disk.list(log_->path);
   if (!entries) co_return io_error("list", log_->path, entries.error());
   for (const rt::DirectoryEntry& entry : *entries) {
-    const bool goes_along = entry.name.ends_with(kDamagedSuffix) ||
-                            entry.name.ends_with(kGenerationSuffix) ||
-                            entry.name.ends_with(kLostSuffix);
+    const bool goes_along =
+        entry.name.ends_with(kDamagedSuffix) || entry.name.ends_with(kGenerationSuffix) ||
+        entry.name.ends_with(kLostSuffix) || entry.name.ends_with(kCompactingSuffix);
     if (!goes_along || !others_.insert(entry.name).second) continue;
     const std::string path = log_->path + "/" + entry.name;
     const auto file = co_await disk.open(path, rt::OpenMode::kRead);

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
+#include "record/placeholder.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/store_state.h"
@@ -99,6 +100,9 @@ void append_one(LogState& log, record::StoredBatch batch) {
   }
   log.store->stats.producer_bytes +=
       std::max(producers.memory_bytes(), producer_bytes) - producer_bytes;
+  if (fields.base_offset > log.end || fields.record_count <= fields.last_offset_delta) {
+    log.fetched_gap = log.fetched_gap || !record::is_placeholder(fields);
+  }
   // What is missing compaction took, on the node that this one follows.
   if (fields.base_offset > log.end && log.cleaned_upto < base::Offset(0) && !log.is_metadata) {
     log.cleaned_upto = base::Offset(0);

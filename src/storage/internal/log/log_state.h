@@ -141,9 +141,13 @@ struct LogState : TailOwner {
   base::Offset durable_end{0};
   base::Offset recovery_point{0};
   base::Offset high_watermark{0};
-  base::Offset recovered_end{0};   // what is below was there at start
-  base::Offset cleaned_upto{-1};   // what compaction has seen; -1: nothing
-  base::Offset cleaning_upto{-1};  // where the run under way, or one that was given up, would end
+  base::Offset recovered_end{0};  // what is below was there at start
+  base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
+  // What compaction may have seen beyond that, here or on a leader: see compaction_note.h.
+  base::Offset cleaning_upto{-1};
+  std::vector<base::Offset> compacting_notes;  // files there are, ascending
+  bool noting_compaction = false;
+  bool fetched_gap = false;  // and nobody has said yet how far the leader was
 
   bool has_fork_note = false;  // see forked_log.h
   bool is_metadata = false;

@@ -9,6 +9,7 @@
 #include "logstate/producer_snapshot.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
@@ -17,6 +18,7 @@
 #include "storage/internal/own_file.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/store_state.h"
+#include "storage/key_files.h"
 #include "storage/snapshot_files.h"
 
 namespace moldau::storage::internal {
@@ -99,7 +101,8 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     }
     co_return Result<void>();
   }
-  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp")) {
+  const bool unused_keys = name.ends_with(kKeyRunSuffix) && !log.options->pins_indexes;
+  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp") || unused_keys) {
     co_return co_await remove_file(std::move(name));
   }
   if (const auto refused = offset_of_file(name, kRefusedSuffix); refused.has_value()) {
@@ -114,6 +117,11 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     dense_ = dense_ && !found_.cleaned_upto.has_value();
   }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
+  if (const auto noted = offset_of_file(name, kCompactingSuffix); noted.has_value()) {
+    log.cleaning_upto = std::max(log.cleaning_upto, *noted);
+    if (std::ranges::count(log.compacting_notes, *noted) == 0)
+      log.compacting_notes.push_back(*noted);
+  }
   if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
     log.losses.push_back(*lost);
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {

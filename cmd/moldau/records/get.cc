@@ -1,0 +1,152 @@
+// moldau get: the values of keys, from a topic's key index.
+#include <charconv>
+#include <memory>
+#include <unistd.h>
+
+#include "client/key_lookup.h"
+#include "cmd/moldau/command.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/time_text.h"
+#include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/records/output_stream.h"
+#include "cmd/moldau/records/record_format.h"
+#include "cmd/moldau/records/record_json.h"
+#include "record/builder.h"
+
+namespace moldau::cmd {
+namespace {
+
+struct GetOptions {
+  ClientOptions client;
+  std::string topic;
+  std::vector<std::string> keys;
+  std::optional<std::string> at;
+  std::string format;
+  bool print_keys = false;
+  bool hex = false;
+  bool raw = false;
+};
+
+std::optional<std::string> bytes_of_hex(std::string_view text) {
+  std::string bytes;
+  for (; text.size() >= 2; text.remove_prefix(2)) {
+    std::uint8_t byte = 0;
+    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) break;
+    bytes.push_back(static_cast<char>(byte));
+  }
+  return text.empty() ? std::optional(bytes) : std::nullopt;
+}
+
+std::expected<client::KeyQuery, std::string> key_query_of(const GetOptions& options,
+                                                          base::Timestamp now) {
+  client::KeyQuery query{.topic = base::TopicName(options.topic), .keys = {}};
+  for (const std::string& text : options.keys) {
+    const std::optional<std::string> key = options.hex ? bytes_of_hex(text) : text;
+    if (!key) return std::unexpected(text + ": with --hex, a key is pairs of hexadecimal digits");
+    query.keys.push_back(base::SharedBytes::copy_of(*key));
+  }
+  if (options.at) query.at = TRY(parse_instant("--at", *options.at, now));
+  return query;
+}
+
+// As `consume` prints it; the way through a batch encodes the headers as that expects them.
+void append_version(const client::KeyQuery& query, base::Bytes key,
+                    const client::KeyVersion& version, const RecordFormat* format,
+                    std::string& out) {
+  const auto span_of = [](const std::optional<base::SharedBytes>& bytes) {
+    return bytes ? std::optional(bytes->span()) : std::nullopt;
+  };
+  std::vector<record::NewHeader> headers;
+  headers.reserve(version.headers.size());
+  for (const auto& header : version.headers) {
+    headers.push_back({.key = header.key.text(), .value = span_of(header.value)});
+  }
+  record::CodecContexts contexts;
+  record::BatchBuilder builder({.size_max = record::kBatchBytesMax});
+  const auto added = builder.add({.headers = headers});
+  const auto batch = builder.finish(contexts);
+  ASSERT(added.has_value() && batch.has_value());
+  auto reader = record::RecordReader::open(*batch, contexts);
+  record::RecordView view;
+  if (!reader || !reader->next(view)) view = {};
+  view.offset = version.offset;
+  view.timestamp = version.timestamp;
+  view.key = key;
+  view.value = span_of(version.value);
+  const base::TopicPartition partition{.topic = query.topic, .partition = version.partition};
+  if (format != nullptr) return format->append(partition, view, out);
+  append_record_json(partition, view, out);
+  out += '\n';
+}
+
+std::string why_no_value(const client::KeyQuery& query, const client::KeyAnswer& answer) {
+  const std::string then = query.at ? " as of " + iso_time(*query.at) : "";
+  if (const client::KeyVersion* newest = answer.newest()) {
+    return "has no value" + then + ": it was deleted at " + iso_time(newest->timestamp);
+  }
+  if (!answer.past_removed) return "is not in topic " + query.topic.value() + then;
+  return "has no known value" + then + ": compaction or retention has removed that past";
+}
+
+rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
+  const auto query = key_query_of(*options, cluster->loop().wall_now());
+  const std::string usual = options->print_keys ? "%k\\t%s\\n" : "%s\\n";
+  const auto format = RecordFormat::parse(
+      options->format.empty() ? usual : options->format,
+      is_terminal(STDOUT_FILENO) && !options->raw ? Escape::kTerminal : Escape::kNone);
+  if (!query || !format) {
+    print_error(query ? format.error() : query.error());
+    co_return kExitUsage;
+  }
+  const auto answers = co_await client::look_up(cluster, *query);
+  if (!answers)
+    co_return failed(co_await with_similar_topic(cluster, query->topic, answers.error()));
+  OutputStream output(cluster->loop());
+  bool all_found = true;
+  for (std::size_t i = 0; i < answers->size(); ++i) {
+    const client::KeyVersion* newest = (*answers)[i].newest();
+    if (newest != nullptr && newest->value) {
+      append_version(*query, query->keys[i].span(), *newest,
+                     options->client.json ? nullptr : &*format, output.text());
+      continue;
+    }
+    all_found = false;
+    co_await output.finish();  // On a terminal the lines keep the order of the keys.
+    print_error("key " + options->keys[i] + " " + why_no_value(*query, (*answers)[i]));
+  }
+  co_await output.finish();
+  if (!output.failure().empty()) print_error(output.failure());
+  co_return all_found && !output.closed() ? kExitDone : kExitFailed;
+}
+
+[[clang::coro_wrapper]] rt::Task<int> run_get(client::Cluster& cluster, const GetOptions& options) {
+  return get_keys(&cluster, &options);
+}
+
+}  // namespace
+
+void add_get(CLI::App& app, Action& action) {
+  auto options = std::make_shared<GetOptions>();
+  CLI::App* command =
+      add_client_command(app, "get", "Print the values of keys of a topic with moldau.lookup=true",
+                         options, &run_get, action);
+  command->add_option("topic", options->topic, "The topic")->required();
+  command->add_option("key", options->keys, "The keys; the exit code is 1 if one has no value")
+      ->required();
+  command->add_option("--at", options->at,
+                      "The value as of then: an ISO time, one like -1h, or @MILLISECONDS");
+  command->add_flag("--keys", options->print_keys, "Print the key, a tab and the value");
+  command->add_option("--format", options->format, "Text of a record, as for consume");
+  command->add_flag("--hex", options->hex, "The keys are written in hexadecimal");
+  command->add_flag("--raw", options->raw,
+                    "Send control characters to a terminal, which may obey them");
+  command->footer(
+      "Examples:\n"
+      "  moldau config set topic users moldau.lookup=true\n"
+      "  moldau get users alice\n"
+      "  moldau get users alice bob --json\n"
+      "  moldau get users alice --at -1h");
+}
+
+}  // namespace moldau::cmd

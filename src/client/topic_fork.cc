@@ -1,0 +1,423 @@
+// The steps of a fork: plan with the leaders, stage on the replicas, create, wait, copy offsets.
+#include "client/topic_fork.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <tuple>
+
+#include "base/endian.h"
+#include "client/admin.h"
+#include "client/group_admin.h"
+#include "client/internal/refusal.h"
+#include "security/fork_ticket.h"
+#include "wire/create_topics_request.h"
+#include "wire/create_topics_response.h"
+#include "wire/plan_fork_request.h"
+#include "wire/plan_fork_response.h"
+#include "wire/stage_fork_request.h"
+#include "wire/stage_fork_response.h"
+
+namespace moldau::client {
+namespace {
+
+using ForkPlan = wire::PlanForkResponse::Partition;
+using Staging = wire::StageForkResponse::Partition;
+
+constexpr base::Milliseconds32 kForkCreationTimeout{15'000};
+// A replica that cannot be reached so often in a row is left to copy from the leader.
+constexpr int kStagingAttemptsMax = 3;
+
+// What links keep in a topic's settings is about that topic alone, and so are throttles.
+bool is_inherited(std::string_view key) {
+  return !key.starts_with("moldau.link.") && !key.starts_with("moldau.fork.") &&
+         !key.ends_with(".throttled.replicas");
+}
+
+base::Uuid draw_fork_secret(rt::Loop& loop) {
+  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
+  loop.fill_random(bytes);
+  return {.msb = base::load_be<std::uint64_t>(bytes.data()),
+          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
+}
+
+class TopicFork {
+ public:
+  TopicFork(Cluster* cluster, ForkOptions options)
+      : cluster_(cluster),
+        options_(std::move(options)),
+        ticket_{.secret = draw_fork_secret(cluster->loop()), .lacking = {}},
+        abort_time_(std::min(options_.at.value_or(base::Timestamp(INT64_MAX)),
+                             cluster->loop().wall_now())) {}
+
+  rt::Task<ClientResult<ForkResult>> run();
+
+ private:
+  // One broker's part of the staging.
+  struct Stager {
+    std::map<base::PartitionIndex, Staging> partitions;
+    int failures = 0;  // of calls, in a row
+  };
+
+  rt::Task<ClientResult<void>> plan();
+  rt::Task<ClientResult<void>> plan_once();
+  [[nodiscard]] ClientResult<void> settle_plan();
+  rt::Task<ClientResult<void>> stage();
+  rt::Task<> ask_stager(base::BrokerId broker);
+  rt::Task<ClientResult<wire::StageForkResponse>> call_stager(
+      base::BrokerId broker, std::vector<base::PartitionIndex> partitions, bool cancel);
+  // Whether all that can still get done is done.
+  [[nodiscard]] ClientResult<bool> look_at_stagers();
+  rt::Task<ClientResult<void>> leave_out_lacking();
+  rt::Task<> cancel();
+  [[nodiscard]] wire::CreateTopicsRequest creation(bool validate_only) const;
+  rt::Task<ClientResult<void>> create(bool validate_only);
+  rt::Task<ClientResult<void>> await_serving();
+  rt::Task<ClientResult<std::vector<ForkedGroup>>> copy_offsets();
+  [[nodiscard]] std::string subject(base::PartitionIndex index) const {
+    return "topic " + options_.source.value() + ", partition " + std::to_string(index.value());
+  }
+
+  Cluster* cluster_;
+  ForkOptions options_;
+  security::ForkTicket ticket_;
+  base::Timestamp abort_time_;
+  base::TopicId source_id_;
+  std::vector<ForkPlan> plans_;  // by partition
+  std::map<std::string, std::string> configs_;
+  std::map<base::BrokerId, Stager> stagers_;
+  ForkResult result_;
+  bool may_exist_ = false;  // a request to create it had no clear outcome
+};
+
+rt::Task<ClientResult<void>> TopicFork::plan_once() {
+  Admin admin(*cluster_);
+  const auto described = CO_TRY(co_await admin.describe_topics(std::vector(1, options_.source)));
+  const TopicInfo source = CO_TRY(described.front().info);
+  source_id_ = source.id;
+  plans_.assign(source.partitions.size(), {.error_code = wire::ErrorCode::kLeaderNotAvailable});
+  std::map<base::BrokerId, wire::PlanForkRequest> requests;
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    plans_[i].partition_index = base::PartitionIndex(static_cast<std::int32_t>(i));
+    const base::BrokerId leader = source.partitions[i].leader;
+    if (leader == base::kNoBroker) continue;
+    requests[leader].partitions.push_back({.partition_index = plans_[i].partition_index});
+  }
+  for (auto& [leader, request] : requests) {
+    request.topic = options_.source;
+    request.at = options_.at.value_or(base::kNoTimestamp);
+    auto response = co_await cluster_->call_broker<wire::PlanForkResponse>(leader, request);
+    if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
+      response.error().message = "broker " + std::to_string(leader.value()) +
+                                 " cannot fork topics: it is Apache Kafka, or an older Moldau";
+    }
+    if (!response) co_return std::unexpected(std::move(response).error());
+    for (ForkPlan& plan : response->partitions) {
+      const auto index = static_cast<std::size_t>(plan.partition_index.value());
+      if (index < plans_.size()) plans_[index] = std::move(plan);
+    }
+    for (const auto& config : response->configs) {
+      if (is_inherited(config.name)) configs_[config.name] = config.value;
+    }
+  }
+  for (const ForkPlan& plan : plans_) {
+    if (plan.error_code == wire::ErrorCode::kNone) continue;
+    co_return std::unexpected(
+        internal::refusal(subject(plan.partition_index), plan.error_code, plan.error_message));
+  }
+  co_return ClientResult<void>();
+}
+
+rt::Task<ClientResult<void>> TopicFork::plan() {
+  const base::Instant deadline = cluster_->default_deadline();
+  for (Backoff delays = cluster_->backoff();;) {
+    auto planned = co_await plan_once();
+    if (planned) co_return settle_plan();
+    if (plans_.empty() || !Cluster::worth_retrying(planned.error()) ||
+        options_.token.stop_requested() ||
+        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+      co_return planned;
+    }
+  }
+}
+
+ClientResult<void> TopicFork::settle_plan() {
+  for (const auto& [key, value] : options_.configs) {
+    if (!is_inherited(key) || (key == "moldau.residency" && configs_.contains(key))) {
+      return fail(ClientErrorKind::kUsage, "a fork cannot be given its own " + key);
+    }
+    configs_[key] = value;
+  }
+  // During a reassignment some partitions have more, and a new topic's must have equally many.
+  std::size_t replicas = SIZE_MAX;
+  for (const ForkPlan& plan : plans_) replicas = std::min(replicas, plan.replicas.size());
+  base::LeaderEpoch epoch(0);
+  for (ForkPlan& plan : plans_) {
+    if (plan.compacted && !options_.force) {
+      return fail(wire::ErrorCode::kOffsetOutOfRange,
+                  subject(plan.partition_index) +
+                      ": compaction has passed that time, so values of then may be gone");
+    }
+    const auto rank = [&plan](base::BrokerId id) {
+      return std::pair(id != plan.leader_id, std::ranges::count(plan.isr, id) == 0);
+    };
+    if (plan.replicas.size() > replicas) {
+      std::ranges::sort(plan.replicas, {},
+                        [&](base::BrokerId id) { return std::pair(rank(id), id); });
+    }
+    plan.replicas.resize(replicas);
+    epoch = std::max({epoch, plan.leader_epoch, plan.last_epoch});
+    result_.partitions.push_back({.start = plan.start_offset,
+                                  .end = plan.end_offset,
+                                  .compacted = plan.compacted,
+                                  .lacking = {}});
+    for (const base::BrokerId broker : plan.replicas) {
+      if (plan.end_offset == base::Offset(0) || rank(broker).second) continue;
+      stagers_[broker].partitions[plan.partition_index].partition_index = plan.partition_index;
+    }
+  }
+  configs_["moldau.fork.epoch"] = std::to_string(epoch.value() + 1);
+  return {};
+}
+
+rt::Task<ClientResult<wire::StageForkResponse>> TopicFork::call_stager(
+    base::BrokerId broker, std::vector<base::PartitionIndex> partitions, bool cancel) {
+  wire::StageForkRequest request{.broker_id = broker,
+                                 .source = options_.source,
+                                 .source_id = source_id_,
+                                 .name = options_.name,
+                                 .secret = ticket_.secret,
+                                 .abort_time = abort_time_,
+                                 .forced = options_.force,
+                                 .cancel = cancel};
+  for (const base::PartitionIndex index : partitions) {
+    const ForkPlan& plan = plans_[static_cast<std::size_t>(index.value())];
+    request.partitions.push_back({.partition_index = index,
+                                  .start_offset = plan.start_offset,
+                                  .end_offset = plan.end_offset,
+                                  .last_epoch = plan.last_epoch});
+  }
+  // Behind one address the client may not see that broker; the entry passes the request on.
+  const std::vector<BrokerInfo> known = cluster_->brokers();
+  const bool seen = std::ranges::count(known, broker, &BrokerInfo::id) > 0;
+  const auto channel =
+      CO_TRY(co_await (seen ? cluster_->channel(broker) : cluster_->any_channel()));
+  co_return co_await channel->call<wire::StageForkResponse>(std::move(request));
+}
+
+// Also for those that are done: that keeps them.
+rt::Task<> TopicFork::ask_stager(base::BrokerId broker) {
+  Stager& stager = stagers_.at(broker);
+  std::vector<base::PartitionIndex> wanted;
+  for (auto& [index, staging] : stager.partitions) {
+    staging.done = false;
+    if (staging.error_code == wire::ErrorCode::kNone) wanted.push_back(index);
+  }
+  if (wanted.empty()) co_return;
+  auto response = co_await call_stager(broker, wanted, false);
+  if (response) {
+    stager.failures = 0;
+    for (Staging& said : response->partitions) {
+      const auto asked = stager.partitions.find(said.partition_index);
+      if (asked != stager.partitions.end()) asked->second = std::move(said);
+    }
+  } else if (++stager.failures < kStagingAttemptsMax) {
+    co_await cluster_->pause(cluster_->options().backoff_max, base::kNever);
+  } else {
+    for (const base::PartitionIndex index : wanted) {
+      stager.partitions.at(index).error_code = wire::ErrorCode::kBrokerNotAvailable;
+      stager.partitions.at(index).error_message = response.error().message;
+    }
+  }
+}
+
+ClientResult<bool> TopicFork::look_at_stagers() {
+  bool done = true;
+  result_.bytes = {};
+  for (const auto& [broker, stager] : stagers_) {
+    for (const auto& [index, staging] : stager.partitions) {
+      if (staging.error_code != wire::ErrorCode::kNone) {
+        if (plans_[static_cast<std::size_t>(index.value())].leader_id != broker) continue;
+        return std::unexpected(
+            internal::refusal(subject(index) + ", broker " + std::to_string(broker.value()),
+                              staging.error_code, staging.error_message));
+      }
+      done = done && staging.done;
+      result_.bytes.total += static_cast<std::uint64_t>(staging.total_bytes);
+      result_.bytes.shared += static_cast<std::uint64_t>(staging.shared_bytes);
+      result_.bytes.copied += static_cast<std::uint64_t>(staging.copied_bytes);
+    }
+  }
+  return done;
+}
+
+rt::Task<ClientResult<void>> TopicFork::stage() {
+  for (;;) {
+    rt::Scope calls(cluster_->loop());
+    for (const auto& [broker, stager] : stagers_) calls.spawn(ask_stager(broker));
+    co_await calls.join();
+    if (options_.token.stop_requested() || cluster_->closing()) {
+      co_return std::unexpected(Cluster::stopped());
+    }
+    if (CO_TRY(look_at_stagers())) co_return co_await leave_out_lacking();
+    if (options_.progress) options_.progress(result_.bytes);
+  }
+}
+
+// A replica may have staged other markers than the leader, when compaction has passed an open
+// transaction there. It would never notice, so what it has must go.
+rt::Task<ClientResult<void>> TopicFork::leave_out_lacking() {
+  for (const ForkPlan& plan : plans_) {
+    if (plan.end_offset == base::Offset(0)) continue;
+    const base::PartitionIndex index = plan.partition_index;
+    ForkedPartition& forked = result_.partitions[static_cast<std::size_t>(index.value())];
+    const Staging leaders = stagers_[plan.leader_id].partitions[index];
+    forked.aborted = leaders.aborted;
+    for (const base::BrokerId broker : plan.replicas) {
+      const Staging own = stagers_[broker].partitions[index];
+      if (own.done && own.aborted_digest == leaders.aborted_digest) continue;
+      forked.lacking.push_back(broker);
+      ticket_.lacking.emplace_back(index, broker);
+      if (!own.done) continue;
+      const auto gone = CO_TRY(co_await call_stager(broker, std::vector(1, index), true));
+      if (gone.partitions.size() == 1 && gone.partitions.front().done) continue;
+      co_return fail(wire::ErrorCode::kKafkaStorageError,
+                     subject(index) + ": its replicas differ in their open transactions");
+    }
+  }
+  co_return ClientResult<void>();
+}
+
+// What stays goes by itself some minutes later.
+rt::Task<> TopicFork::cancel() {
+  for (const auto& [broker, stager] : stagers_) {
+    if (stager.failures > 0) continue;
+    std::vector<base::PartitionIndex> all;
+    all.reserve(stager.partitions.size());
+    for (const auto& [index, staging] : stager.partitions) all.push_back(index);
+    std::ignore = co_await call_stager(broker, std::move(all), true);
+  }
+}
+
+wire::CreateTopicsRequest TopicFork::creation(bool validate_only) const {
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kForkCreationTimeout;
+  request.validate_only = validate_only;
+  auto& topic = request.topics.emplace_back();
+  topic.name = options_.name;
+  topic.num_partitions = -1;
+  topic.replication_factor = -1;
+  for (const ForkPlan& plan : plans_) {
+    topic.assignments.push_back(
+        {.partition_index = plan.partition_index, .broker_ids = plan.replicas});
+  }
+  for (const auto& [key, value] : configs_) topic.configs.push_back({.name = key, .value = value});
+  topic.configs.push_back(
+      {.name = std::string(security::kForkTicketKey), .value = security::to_text(ticket_)});
+  return request;
+}
+
+rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
+  // Well within the time for which the replicas keep what they have staged.
+  const base::Instant deadline =
+      std::min(cluster_->default_deadline(), cluster_->loop().now() + std::chrono::minutes(5));
+  for (Backoff delays = cluster_->backoff();;) {
+    ClientResult<wire::CreateTopicsResponse> response;
+    if (auto channel = co_await cluster_->any_channel()) {
+      response = co_await (*channel)->call<wire::CreateTopicsResponse>(creation(validate_only));
+    } else {
+      response = std::unexpected(std::move(channel).error());
+    }
+    ClientError error = response ? ClientError() : response.error();
+    if (response && !response->topics.empty()) {
+      const auto& said = response->topics.front();
+      // If it is another's after all, await_serving() sees that by its id.
+      const bool ours = may_exist_ && said.error_code == wire::ErrorCode::kTopicAlreadyExists;
+      if (said.error_code == wire::ErrorCode::kNone || ours) co_return ClientResult<void>();
+      error =
+          internal::refusal("topic " + options_.name.value(), said.error_code, said.error_message);
+    }
+    const bool unclear = error.kind != ClientErrorKind::kBroker || Cluster::worth_retrying(error);
+    may_exist_ = may_exist_ || (unclear && !validate_only);
+    if (!Cluster::worth_retrying(error) ||
+        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+      co_return std::unexpected(std::move(error));
+    }
+  }
+}
+
+rt::Task<ClientResult<void>> TopicFork::await_serving() {
+  const std::string name = "topic " + options_.name.value();
+  Admin admin(*cluster_);
+  co_await admin.await_metadata(std::vector(1, options_.name), [](const auto& topic) {
+    return topic.error_code == wire::ErrorCode::kNone;
+  });
+  cluster_->mark_stale(options_.name);
+  const TopicInfo made = CO_TRY(co_await cluster_->topic(options_.name));
+  if (made.id != security::fork_topic_id(ticket_.secret, options_.name)) {
+    may_exist_ = false;
+    co_return fail(wire::ErrorCode::kTopicAlreadyExists, "somebody else has created " + name);
+  }
+  const auto ranges = co_await admin.offsets(made);
+  for (std::size_t i = 0; i < result_.partitions.size() && i < ranges.size(); ++i) {
+    if (CO_TRY(ranges[i]).latest >= result_.partitions[i].end) continue;
+    co_return fail(wire::ErrorCode::kKafkaStorageError,
+                   name + " lacks records in partition " + std::to_string(i) +
+                       ": its staged files were gone; delete it and fork again");
+  }
+  co_return ClientResult<void>();
+}
+
+rt::Task<ClientResult<std::vector<ForkedGroup>>> TopicFork::copy_offsets() {
+  GroupAdmin admin(*cluster_);
+  std::vector<ForkedGroup> groups;
+  for (const ListedGroup& group : CO_TRY(co_await admin.list())) {
+    const auto committed = co_await admin.committed(group.id);
+    if (!committed) {
+      groups.push_back({.id = group.id, .result = std::unexpected(committed.error())});
+      continue;
+    }
+    std::vector<CommittedOffset> offsets;
+    for (const CommittedOffset& one : *committed) {
+      const auto index = static_cast<std::size_t>(one.partition.partition.value());
+      if (one.partition.topic != options_.source || index >= plans_.size()) continue;
+      offsets.push_back(
+          {.partition = {.topic = options_.name, .partition = one.partition.partition},
+           .offset = std::min(one.offset, plans_[index].end_offset)});
+    }
+    if (offsets.empty()) continue;
+    ClientResult<void> copied = co_await admin.commit(group.id, std::move(offsets));
+    groups.push_back({.id = group.id, .result = std::move(copied)});
+  }
+  co_return groups;
+}
+
+rt::Task<ClientResult<ForkResult>> TopicFork::run() {
+  CO_TRY(co_await plan());
+  CO_TRY(co_await create(true));
+  if (options_.dry_run) co_return std::move(result_);
+  ClientResult<void> made = co_await stage();
+  if (made) made = co_await create(false);
+  if (made) {
+    may_exist_ = true;
+    made = co_await await_serving();
+  }
+  if (!made) {
+    if (!may_exist_) co_await cancel();
+    const std::string& name = options_.name.value();
+    made.error().message += may_exist_ ? ". The fork may exist: see moldau topic describe " + name
+                                       : ". No fork was made";
+    co_return std::unexpected(std::move(made).error());
+  }
+  if (options_.groups) result_.groups = co_await copy_offsets();
+  co_return std::move(result_);
+}
+
+}  // namespace
+
+rt::Task<ClientResult<ForkResult>> fork_topic(Cluster* cluster, ForkOptions options) {
+  TopicFork fork(cluster, std::move(options));
+  co_return co_await fork.run();
+}
+
+}  // namespace moldau::client

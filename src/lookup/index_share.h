@@ -1,0 +1,35 @@
+// IndexShare is what the key indexes of one loop share, and the limits on all of them together.
+#pragma once
+
+#include <cstddef>
+
+#include "record/compression.h"
+#include "rt/loop.h"
+#include "rt/sync.h"
+
+namespace moldau::lookup {
+
+// Entries in memory, of 24 to 32 bytes. A loop's indexes share the first, within the other two.
+inline constexpr std::size_t kLoopEntriesMax = std::size_t{512} << 10;
+inline constexpr std::size_t kTableEntriesMax = std::size_t{128} << 10;
+inline constexpr std::size_t kTableEntriesMin = 1024;
+// Full tables of one index that wait for their files; then the index waits for them.
+inline constexpr std::size_t kSealedTablesMax = 2;
+// Further ones are opened for each read.
+inline constexpr std::size_t kOpenRunsMax = 512;
+inline constexpr std::size_t kIndexReadsMax = 16;
+inline constexpr std::size_t kIndexMergesMax = 2;
+
+struct IndexShare {
+  explicit IndexShare(rt::Loop& on)
+      : loop(&on), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
+
+  rt::Loop* loop;
+  rt::Semaphore reads;   // of logs, for their keys
+  rt::Semaphore merges;  // and rebuilds after compaction
+  record::CodecContexts contexts;
+  std::size_t indexes = 0;
+  std::size_t open_files = 0;
+};
+
+}  // namespace moldau::lookup

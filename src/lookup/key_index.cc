@@ -1,0 +1,264 @@
+// KeyIndex follows its log: loads the runs that fit it, and reads the keys of what comes behind.
+#include "lookup/key_index.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/planted.h"
+#include "base/result.h"
+#include "lookup/internal/key_run.h"
+#include "lookup/internal/key_scan.h"
+#include "rt/scope.h"
+#include "rt/sleep.h"
+#include "rt/work.h"
+
+namespace moldau::lookup {
+namespace {
+
+// Appends gather so long before their keys are read, unless a lookup needs them.
+constexpr base::Duration kGatherTime = std::chrono::milliseconds(10);
+constexpr base::Duration kFailurePause = std::chrono::seconds(1);
+constexpr std::size_t kKeysReadBytes = std::size_t{256} << 10;
+// What a start reads again of a log, at most.
+constexpr std::size_t kTableLogBytesMax = std::size_t{16} << 20;
+
+}  // namespace
+
+KeyIndex::KeyIndex(IndexShare& share, storage::Log& log)
+    : share_(&share),
+      log_(&log),
+      seed_{.low = log.topic_id().uuid.lsb, .high = log.topic_id().uuid.msb},
+      past_changes_(log.past_changes()),
+      table_(std::make_shared<internal::KeyTable>()),
+      advancing_(*share.loop),
+      appended_(*share.loop),
+      runs_changed_(*share.loop),
+      changed_(*share.loop) {
+  ++share_->indexes;
+}
+
+KeyIndex::~KeyIndex() { --share_->indexes; }
+
+rt::Task<> KeyIndex::run() {
+  rt::Scope tasks(*share_->loop);
+  tasks.spawn(flush_tables());
+  tasks.spawn(keep_runs());
+  co_await follow();
+  co_await tasks.join();
+  while (finders_ > 0) co_await changed_.wait();
+}
+
+void KeyIndex::stop() {
+  stop_.request_stop();
+  changed_.notify_all();
+}
+
+rt::Task<> KeyIndex::remove_files() {
+  forget();
+  const auto paths = co_await internal::list_runs(share_, log_->path());
+  for (const std::string& path : paths.value_or(std::vector<std::string>())) {
+    std::ignore = co_await share_->loop->disk().remove(path);
+  }
+}
+
+void KeyIndex::log_changed() {
+  appended_.notify_all();
+  changed_.notify_all();
+}
+
+void KeyIndex::forget() {
+  ++generation_;
+  loaded_ = false;
+  runs_.clear();
+  sealed_.clear();
+  table_ = std::make_shared<internal::KeyTable>();
+  indexed_ = base::Offset(0);
+  aborts_.clear();
+  appended_.notify_all();
+  runs_changed_.notify_all();
+  changed_.notify_all();
+}
+
+void KeyIndex::align() {
+  const bool rewritten = past_changes_ != log_->past_changes();
+  past_changes_ = log_->past_changes();
+  if (rewritten && base::planted(base::PlantedBug::kLookupIgnoresTruncation)) return;
+  // Retention may overtake an index that is being built.
+  if (rewritten || (loaded_ && indexed_ < log_->log_start_offset())) forget();
+}
+
+bool KeyIndex::is_outdated(std::uint64_t generation) {
+  align();
+  return stopped() || generation != generation_;
+}
+
+internal::RunSite KeyIndex::site() {
+  return {.share = share_, .log = log_, .outdated = [this, generation = generation_] {
+            return is_outdated(generation);
+          }};
+}
+
+bool KeyIndex::is_full(const internal::KeyTable& table) const {
+  const std::size_t entries =
+      std::clamp(kLoopEntriesMax / share_->indexes, kTableEntriesMin, kTableEntriesMax);
+  const auto segment = static_cast<std::size_t>(log_->options().segment_bytes);
+  return table.size() >= entries || table.log_bytes() >= std::min(segment, kTableLogBytesMax);
+}
+
+internal::Coverage KeyIndex::coverage_of(base::Offset from, base::Offset upto) const {
+  return {.from = from,
+          .upto = upto,
+          .last_epoch = log_->epoch_for_offset(upto - 1).value_or(base::kNoLeaderEpoch),
+          .cleaned_upto = log_->cleaned_upto(),
+          .doubtful = log_->lost_from().has_value()};
+}
+
+rt::Task<> KeyIndex::after_failure(storage::Error error) {
+  if (stopped()) co_return;
+  if (!error.offline && last_failure_.empty()) {
+    LOG_WARN(share_->loop->log(), "lookup",
+             "the key index of {partition} is held up, and tries again: {error}",
+             log_->partition().to_string(), error.message);
+  }
+  last_failure_ = std::move(error.message);
+  co_await rt::sleep_for(*share_->loop, kFailurePause, rt::StopToken(stop_));
+}
+
+rt::Task<> KeyIndex::follow() {
+  const rt::StopToken token(stop_);
+  while (!stopped()) {
+    align();
+    if (loaded_ && runs_need_work()) runs_changed_.notify_all();
+    if (loaded_ && sealed_.size() >= kSealedTablesMax) {
+      co_await runs_changed_.wait(token);
+    } else if (loaded_ && indexed_ >= log_->end_offset()) {
+      co_await appended_.wait(token);
+      co_await rt::sleep_for(*share_->loop, kGatherTime, token);
+    } else if (auto advanced = co_await advance(log_->end_offset()); !advanced) {
+      co_await after_failure(std::move(advanced).error());
+    }
+  }
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::advance(base::Offset wanted) {
+  const auto turn = co_await advancing_.lock();
+  align();
+  if (stopped()) co_return Result<void>();
+  if (!loaded_) co_return co_await load();
+  if (indexed_ >= std::min(wanted, log_->end_offset()) || sealed_.size() >= kSealedTablesMax) {
+    co_return Result<void>();
+  }
+  co_return co_await index_next();
+}
+
+bool KeyIndex::fits_log(const internal::KeyRun& run) const {
+  const internal::Coverage& coverage = run.coverage();
+  const base::TopicIdPartition& id = run.summary().log;
+  if (id.topic_id != log_->topic_id() || id.partition != log_->partition().partition) return false;
+  return !coverage.doubtful && coverage.upto <= log_->durable_end() &&
+         coverage.last_epoch == coverage_of(coverage.from, coverage.upto).last_epoch;
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::load() {
+  // All indexes of a node load at its start, and each load opens files.
+  co_await share_->reads.acquire(1);
+  const auto prepared = co_await log_->prepare();
+  share_->reads.release(1);
+  CO_TRY(prepared);
+  align();
+  const std::uint64_t generation = generation_;
+  while (writers_ > 0) co_await runs_changed_.wait();
+  std::vector<std::string> unused = CO_TRY(co_await internal::list_runs(share_, log_->path()));
+  std::vector<RunRef> whole;
+  for (const std::string& path : unused) {
+    co_await share_->reads.acquire(1);
+    auto opened = co_await internal::open_run(share_, path);
+    share_->reads.release(1);
+    RunRef run = CO_TRY(std::move(opened));
+    if (run != nullptr) whole.push_back(std::move(run));
+  }
+  if (is_outdated(generation)) co_return Result<void>();
+  // A crash may have left runs beside the one that they were merged into: the longest counts.
+  std::ranges::sort(whole, {}, [](const RunRef& run) {
+    return std::tuple(run->coverage().from, -run->coverage().upto.value(), run->path());
+  });
+  std::vector<RunRef> chain;
+  base::Offset upto = log_->log_start_offset();
+  for (const RunRef& run : whole) {
+    const internal::Coverage& coverage = run->coverage();
+    const bool follows = chain.empty() ? coverage.from <= upto : coverage.from == upto;
+    if (!follows || coverage.upto <= upto || !fits_log(*run)) continue;
+    chain.push_back(run);
+    upto = coverage.upto;
+    std::erase(unused, run->path());
+  }
+  for (const std::string& path : unused) std::ignore = co_await share_->loop->disk().remove(path);
+  if (!chain.empty()) CO_TRY(co_await learn_aborts(log_->log_start_offset(), upto));
+  if (is_outdated(generation)) co_return Result<void>();
+  if (!chain.empty()) share_->loop->mark("key runs loaded");
+  runs_ = std::move(chain);
+  indexed_ = upto;
+  loaded_ = true;
+  runs_changed_.notify_all();
+  co_return Result<void>();
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::learn_aborts(base::Offset from, base::Offset upto) {
+  const std::uint64_t generation = generation_;
+  const auto aborted = CO_TRY(co_await log_->aborted_between(from, upto));
+  if (is_outdated(generation)) co_return Result<void>();
+  for (const logstate::AbortedTxn& txn : aborted) {
+    aborts_[{txn.producer_id, txn.last_offset}] = txn.first_offset;
+  }
+  co_return Result<void>();
+}
+
+rt::Task<KeyIndex::Result<internal::ScannedKeys>> KeyIndex::read_keys(base::Offset from,
+                                                                      base::Offset upto) {
+  if (upto.value() > internal::kEntryFieldMax) {
+    co_return storage::error(storage::ErrorCode::kOffsetOutOfRange,
+                             "a key index holds offsets below 2^48 only");
+  }
+  // Also a turn for others: the whole of a log may be in the page cache.
+  co_await rt::sleep_for(*share_->loop, base::Duration(0));
+  co_await share_->reads.acquire(1);
+  const auto read = co_await log_->read({.from = from, .upto = upto, .bytes_max = kKeysReadBytes});
+  share_->reads.release(1);
+  if (!read) co_return std::unexpected(read.error());
+  // Compaction has left nothing there.
+  if (read->batches.empty()) co_return internal::ScannedKeys{.entries = {}, .upto = upto};
+  const base::SharedBytes batches = read->batches.flatten();
+  const auto scan = [batches, from, seed = seed_] {
+    return internal::scan_keys(batches, from, seed, kTableEntriesMax);
+  };
+  record::Result<internal::ScannedKeys> scanned;
+  if (batches.size() > 4 * kKeysReadBytes || internal::has_compressed(batches)) {
+    scanned = co_await rt::run_work(*share_->loop, scan);
+  } else {
+    scanned = scan();
+  }
+  if (!scanned) co_return storage::error(scanned.error());
+  co_return std::move(*scanned);
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
+  const std::uint64_t generation = generation_;
+  const base::Offset cleaned = log_->cleaned_upto();
+  const base::Offset from = indexed_;
+  const auto scanned = co_await read_keys(from, log_->end_offset());
+  if (is_outdated(generation)) co_return Result<void>();
+  if (!scanned) co_return std::unexpected(scanned.error());
+  if (scanned->has_abort) CO_TRY(co_await learn_aborts(from, scanned->upto));
+  if (is_outdated(generation)) co_return Result<void>();
+  internal::Coverage coverage = coverage_of(from, scanned->upto);
+  coverage.cleaned_upto = cleaned;
+  table_->add(coverage, scanned->entries, scanned->bytes);
+  indexed_ = scanned->upto;
+  if (is_full(*table_)) {
+    sealed_.push_back(std::exchange(table_, std::make_shared<internal::KeyTable>()));
+    runs_changed_.notify_all();
+  }
+  co_return Result<void>();
+}
+
+}  // namespace moldau::lookup

@@ -1,0 +1,25 @@
+// A fork and a lookup as of a time have to know how far compaction has got. The cleaner's
+// checkpoint tells that only after a whole run on this replica. For a run that did not end, and for
+// the gaps that a follower got from its leader, the name of an empty file does. The log's loop.
+#pragma once
+
+#include <string_view>
+
+#include "base/ids.h"
+#include "rt/task.h"
+#include "storage/error.h"
+#include "storage/internal/log/log_state.h"
+
+namespace moldau::storage::internal {
+
+// Ours, without content: records below may have made compaction remove older ones.
+inline constexpr std::string_view kCompactingSuffix = ".compacting";
+
+// Durable with the next sync of the log's directory.
+[[nodiscard]] rt::Task<Result<void>> note_compacting(LogState* log, base::Offset upto);
+// The same in the background.
+void note_compacting_later(LogState& log, base::Offset upto);
+// Removes the notes of offsets below this.
+[[nodiscard]] rt::Task<> remove_compacting_notes(LogState* log, base::Offset below);
+
+}  // namespace moldau::storage::internal

@@ -1,0 +1,37 @@
+"""Lookups and forks through a routed listener and an edge, of which other clients hear nothing."""
+
+import socket
+import struct
+
+from balancers import Edge, add_listener, moldau
+from harness import Cluster, expect
+
+
+def advertised_keys(port):
+    with socket.create_connection(("127.0.0.1", port), 30) as connection:
+        request = struct.pack(">hhih", 18, 0, 1, -1)
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        with connection.makefile("rb") as stream:
+            response = stream.read(struct.unpack(">i", stream.read(4))[0])
+    return [key for key, _, _ in struct.iter_unpack(">hhh", response[10:])]
+
+
+def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
+    with Cluster(folder, 3, start=False) as cluster:
+        single = add_listener(cluster, "SINGLE", settings={"moldau.routing": "any",
+                                                           "moldau.routing.view": "single"})
+        edges = add_listener(cluster, "EDGES", settings={"moldau.edge.principals": "User:ANONYMOUS"})
+        cluster.format()
+        cluster.start()
+        cluster.create_topic("t", 6, "--config", "moldau.lookup=true")
+        keys = [f"k{n}" for n in range(60)]
+        cluster.run("produce", "t", "-K", ":", text="".join(f"{key}:{key}v\n" for key in keys))
+        with Edge(folder, edges.values()).start() as edge:
+            for name, port in ("single", single[1]), ("edge", edge.port):
+                through = ("-b", f"127.0.0.1:{port}")
+                said = moldau("topic", "fork", "t", name, *through).stdout
+                expect("yet to copy" not in said, said)
+                for topic in "t", name:
+                    values = moldau("get", topic, *keys, *through).stdout.split()
+                    expect(values == [f"{key}v" for key in keys], f"{topic} by {name}: {values}")
+                expect(18 < max(advertised_keys(port)) < 1000, f"{name} advertises our own keys")
