@@ -39,12 +39,14 @@ READ_OTHERWISE = {
     "moldau.memory.bytes": r"apply_memory_budget",
     "moldau.routing": r"routing\.routed",
     "moldau.routing.view": r"routing\.view",
+    "moldau.syslog.listeners": r"syslog_listeners",
     "process.roles": r"is_controller",
     "replica.alter.log.dirs.io.max.bytes.per.second": r"resolve_move_rate",
 }
 # What the structs of settings are called where they are used.
 OWNERS = (r"(?:config|config_|config\(\)|network|quorum|metadata_log|log|topics|replication|fetch"
-          r"|access|controller|groups|offsets|quotas|topic|limits_?|settings|timing|cleaner)")
+          r"|access|controller|groups|offsets|quotas|topic|limits_?|settings_?|timing|cleaner"
+          r"|intake)")
 ROW = re.compile(r'\{"([a-z0-9.]+)",\s*Type::')
 ASSIGNED = re.compile(r"(?:\w+\.)+(\w+)\s*=\s*[^;]*?\"([a-z0-9.]+)\"")
 READ_INTO = re.compile(r"values\.read(?:_of_broker)?\(\"([a-z0-9.]+)\",\s*topic\.(\w+)\)")

@@ -13,10 +13,10 @@ import pathlib
 import sys
 from typing import NamedTuple
 
-from opentelemetry._logs import SeverityNumber
-from opentelemetry.exporter.otlp.proto.http._log_exporter import OTLPLogExporter
-from opentelemetry.sdk._logs import LoggerProvider
-from opentelemetry.sdk._logs.export import BatchLogRecordProcessor
+from opentelemetry.logs import SeverityNumber
+from opentelemetry.exporter.otlp.proto.http.log_exporter import OTLPLogExporter
+from opentelemetry.sdk.logs import LoggerProvider
+from opentelemetry.sdk.logs.export import BatchLogRecordProcessor
 from opentelemetry.sdk.resources import Resource
 
 LATE_MINUTES = 60
@@ -36,7 +36,7 @@ def lines_of(path: str) -> list[Line]:
 
 
 def export(lines: list[Line]) -> None:
-    provider = LoggerProvider(Resource({"service.name": "arrivals", "host.name": "gate"}))
+    provider = LoggerProvider(Resource({"service.name": "arrivals", "host.name": "gate-1"}))
     provider.add_log_record_processor(BatchLogRecordProcessor(
         OTLPLogExporter(timeout=60), max_queue_size=len(lines)))
     logger = provider.get_logger("flights")

@@ -68,13 +68,14 @@ TEST(OtlpTest, ReadsJson) {
     "scopeLogs":[{"scope":{"name":"lib","version":null},"logRecords":[{"timeUnixNano":"1000001999",
     "severityNumber":14,"severityText":"WARN","traceId":"AB01","spanId":"0000",
     "attributes":[{"key":"zone","value":{"doubleValue":0.5}}],"body":{"kvlistValue":{"values":[
-    {"key":"n","value":{"arrayValue":{"values":[{"intValue":"-1"},{"boolValue":true}]}}}]}}}]}]}]})",
+    {"key":"n","value":{"arrayValue":{"values":[{"intValue":"-1"},{"boolValue":true}]}}}]}}}
+    ]}]}]})",
                     OtlpEncoding::kJson),
             kOtlpEntry);
   EXPECT_TRUE(
       otlp_of(json_logs(R"({"severityNumber":"SEVERITY_NUMBER_FATAL2"})"), OtlpEncoding::kJson)
-          .starts_with(
-              R"({"time":"1970-01-01T00:00:05.000000Z","host":"10.0.0.1","app":null,"severity":"critical","message":"",)"));
+          .starts_with(R"({"time":"1970-01-01T00:00:05.000000Z","host":"10.0.0.1","app":null,)"
+                       R"("severity":"critical","message":"",)"));
 }
 
 TEST(OtlpTest, ReadsProtobufInAnyOrder) {

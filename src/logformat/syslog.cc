@@ -172,13 +172,15 @@ bool take_rfc3164_time(std::string_view& text, SyslogFields& fields) {
   return true;
 }
 
-// "app: " or "app[pid]: ".
+// "app: " or "app[pid]: ". rsyslog writes "app[pid] " for what it has got as RFC 5424.
 bool take_tag(std::string_view& text, SyslogFields& fields) {
   std::string_view tag = text.substr(0, text.substr(0, kSyslogWordMax).find(' '));
-  if (tag.size() < 2 || tag.size() > kSyslogWordMax || !tag.ends_with(':')) return false;
+  const bool marked =
+      tag.ends_with(':') || (tag.ends_with(']') && tag.contains('[') && tag[0] != '[');
+  if (tag.size() < 2 || tag.size() > kSyslogWordMax || !marked) return false;
   text.remove_prefix(tag.size());
   take_char(text, ' ');
-  tag.remove_suffix(1);
+  if (tag.ends_with(':')) tag.remove_suffix(1);
   if (const std::size_t open = tag.find('[');
       open != std::string_view::npos && tag.ends_with(']')) {
     fields.pid = tag.substr(open + 1, tag.size() - open - 2);

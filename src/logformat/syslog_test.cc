@@ -41,7 +41,7 @@ TEST(SyslogFramesTest, EachMessageMayHaveEitherFraming) {
 }
 
 TEST(SyslogFramesTest, LongMessagesAreCutBetweenCharacters) {
-  const std::vector<std::string> wanted{"1:<1>4567", "2:ü0123456", "3:7", "0:12345678"};
+  const std::vector<std::string> wanted{"1:<1>4567", "2:ü012345", "3:67", "0:12345678"};
   for (const std::string stream :
        {"<1>4567ü01234567\n12345678\n", "17 <1>4567ü0123456712345678\n"}) {
     for (std::size_t piece = 1; piece <= stream.size(); ++piece) {
@@ -60,10 +60,10 @@ TEST(SyslogTest, ReadsRfc5424) {
       R"({"time":"2026-03-01T01:00:00.123456Z","host":"web","app":"nginx","severity":"warning",)"
       R"("message":"slow\t\"ü\"","attributes":{"source":"10.0.0.1","facility":"local4","pid":"42",)"
       R"("msgid":"M1","a@1.x":"q\"]\\\\n","a@1.y":["2","1"],"b.":""}})");
-  EXPECT_EQ(
-      entry_of("<0>1 - - - - - -"),
-      R"({"time":"2026-03-01T12:00:00.000000Z","host":"10.0.0.1","app":null,)"
-      R"("severity":"emergency","message":"","attributes":{"source":"10.0.0.1","facility":"kern"}})");
+  EXPECT_EQ(entry_of("<0>1 - - - - - -"),
+            R"({"time":"2026-03-01T12:00:00.000000Z","host":"10.0.0.1","app":null,)"
+            R"("severity":"emergency","message":"",)"
+            R"("attributes":{"source":"10.0.0.1","facility":"kern"}})");
 }
 
 TEST(SyslogTest, ReadsRfc3164WithWhateverPartsItHas) {
@@ -75,6 +75,7 @@ TEST(SyslogTest, ReadsRfc3164WithWhateverPartsItHas) {
       {"<11>Mar 01 11:58:07 db no tag",
        R"("host":"db","app":null,"severity":"error","message":"no tag")"},
       {"<11>2026-03-01T11:00:00.5+01:00 db pg: x", R"(T10:00:00.500000Z","host":"db","app":"pg")"},
+      {"<11>Mar  1 11:58:07 db pg[7] x", R"("app":"pg","severity":"error","message":"x")"},
       {"<11>Error: no time", R"("app":null,"severity":"error","message":"Error: no time")"},
       {"<11>Feb 30 11:58:07 db x", R"("message":"Feb 30 11:58:07 db x")"}};
   for (const auto& [line, part] : cases)

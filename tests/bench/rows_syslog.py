@@ -40,7 +40,8 @@ ruleset(name="kafka" queue.type="FixedArray" queue.size="200000" queue.dequeueBa
         queue.timeoutEnqueue="600000") {{
   action(type="omkafka" broker="127.0.0.1:{broker}" topic="{topic}" template="entry" dynaKey="on"
          key="key" partitions.auto="on" action.resumeRetryCount="-1" action.resumeInterval="1"
-         confParam=["enable.idempotence=true", "linger.ms=5", "queue.buffering.max.messages=5000000"])
+         confParam=["enable.idempotence=true", "linger.ms=5",
+                    "queue.buffering.max.messages=5000000"])
 }}
 """
 

@@ -32,17 +32,33 @@ def test_a_leaders_death_loses_and_repeats_nothing(folder):
         by_host = {}
         for each in entries(cluster, 10_000):
             by_host.setdefault(each["host"], []).append(int(each["message"]))
-        expect(by_host == {f"host-{n}": list(range(n, 10_000, 20)) for n in range(20)}, "other lines")
+        expect(
+            by_host == {f"host-{n}": list(range(n, 10_000, 20)) for n in range(20)}, "other lines"
+        )
         stored = {each["offset"]: each["value"] for each in records(cluster, "t")}
-        expect(acknowledged.items() <= stored.items() and len(set(stored.values())) == len(stored), stored)
+        expect(
+            acknowledged.items() <= stored.items() and len(set(stored.values())) == len(stored),
+            stored,
+        )
 
 
 def test_logins_and_acls_hold_on_the_leader_too(folder):
-    cluster = with_syslog(TlsCluster(folder, 2, {
-        "ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "requested",
-        "moldau.http.tls": "true", "moldau.syslog.principal": "User:relay",
-        "ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/", "super.users": "User:node",
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}), ["tls"])
+    cluster = with_syslog(
+        TlsCluster(
+            folder,
+            2,
+            {
+                "ssl.client.auth": "requested",
+                "listener.name.http.ssl.client.auth": "requested",
+                "moldau.http.tls": "true",
+                "moldau.syslog.principal": "User:relay",
+                "ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
+                "super.users": "User:node",
+                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            },
+        ),
+        ["tls"],
+    )
 
     def context(name=None):
         made = ssl.create_default_context(cafile=cluster.authority.pem)
@@ -56,20 +72,31 @@ def test_logins_and_acls_hold_on_the_leader_too(folder):
         connection.sendall(f"<13>{text}\n".encode())
         return connection
 
+    for node in cluster:
+        node.is_ready = lambda node=node: "Kafka Server started" in node.log.read_text()
     with cluster:
         cluster.create_topic("logs", 1)
-        entry = next(node for node in cluster if node is not cluster.leader("logs"))
+        leader = cluster.leader("logs")
+        entry = next(node for node in cluster if node is not leader)
         alice, bob, nobody = context("alice"), context("bob"), context()
         cluster.run("acl", "allow", "bob", "describe", "topic:logs")
+        # With it bob gets a producer id, and it is the leader that refuses him.
+        cluster.run("acl", "allow", "bob", "write", "topic:other")
         cluster.run("acl", "allow", "relay", "write", "topic:logs", "--host", "127.0.0.1")
         cluster.run("acl", "allow", "alice", "write", "topic:logs")
         target, line = "/v1/topics/logs/records", json.dumps({"message": "posted"})
         cluster.wait("alice may write", lambda: post(entry, target, line, tls=alice)[0] == 200)
-        expect_refusal(post(entry, target, line, tls=bob), 403, "WRITE")
-        expect_refusal(post(entry, "/v1/logs", "{}", "application/json", tls=bob), 403, "WRITE")
+        expect_refusal(post(entry, target, line, tls=bob), 403, "operation write")
+        expect_refusal(
+            post(entry, "/v1/logs", "{}", "application/json", tls=bob), 403, "operation write"
+        )
         forged = {"Authorization": "Basic " + base64.b64encode(b"alice:x").decode()}
-        expect_refusal(post(entry, target, line, headers=forged, tls=nobody), 403, "WRITE")
-        expect_refusal(post(entry, "/v1/topics/new/records", line, tls=alice), 403, "WRITE")
+        expect_refusal(
+            post(entry, target, line, headers=forged, tls=nobody), 403, "operation write"
+        )
+        expect_refusal(
+            post(entry, "/v1/topics/new/records", line, tls=alice), 403, "operation write"
+        )
         with send(bob, "by bob") as denied:
             cluster.wait_for_line(entry, "User:bob from 127.0.0.1 are lost: .*TOPIC_AUTHORIZATION")
             expect(denied.recv(1) == b"", "the connection of a denied sender stays open")

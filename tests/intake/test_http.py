@@ -13,11 +13,11 @@ from senders import NDJSON, entries, expect_refusal, metric, opentelemetry_pytho
 RECORDS = "/v1/topics/t/records"
 EXPORTER = """
 import logging, sys
-from opentelemetry._logs import SeverityNumber
+from opentelemetry.logs import SeverityNumber
 from opentelemetry.exporter.otlp.proto.http import Compression
-from opentelemetry.exporter.otlp.proto.http._log_exporter import OTLPLogExporter
-from opentelemetry.sdk._logs import LoggerProvider
-from opentelemetry.sdk._logs.export import BatchLogRecordProcessor
+from opentelemetry.exporter.otlp.proto.http.log_exporter import OTLPLogExporter
+from opentelemetry.sdk.logs import LoggerProvider
+from opentelemetry.sdk.logs.export import BatchLogRecordProcessor
 from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import TracerProvider
 
@@ -49,11 +49,12 @@ def test_records_are_durable_when_their_offsets_come(folder):
         (folder / "lines.gz").write_bytes(gzip.compress((folder / "lines").read_bytes()))
         kind = ["-H", f"Content-Type: {NDJSON}"]
         for turn, more in enumerate((["--data-binary", f"@{folder}/lines"],
-                                     ["--data-binary", f"@{folder}/lines.gz", "-H",
-                                      "Content-Encoding: gzip", "-H", "Transfer-Encoding: chunked"])):
-            expect(json.loads(curl(node, *kind, *more)) == {
-                "topic": "t", "partition": 1, "offsets": list(range(turn * 6000, turn * 6000 + 6000))},
-                "other offsets")
+                                     ["--data-binary", f"@{folder}/lines.gz",
+                                      "-H", "Content-Encoding: gzip",
+                                      "-H", "Transfer-Encoding: chunked"])):
+            offsets = list(range(turn * 6000, turn * 6000 + 6000))
+            expect(json.loads(curl(node, *kind, *more)) ==
+                   {"topic": "t", "partition": 1, "offsets": offsets}, "other offsets")
         expect("--data-binary" in curl(node, "-d", "a"), "curl's default type is taken")
         expect(metric(node, 'moldau_intake_records_total{source="http"}') == 12000, "not counted")
         node.kill()
@@ -70,7 +71,8 @@ def test_options_and_refusals(folder):
                 (RECORDS, b'1\n\n{"a":\n2\n', {}, 400, "Line 3 is not JSON"),
                 (RECORDS, b"1\n" + b"2" * 2000, {}, 413, "Line 2 has 2000 bytes"),
                 (RECORDS, b"1\n" * 2_000_000, {}, 413, "moldau.http.body.bytes"),
-                (RECORDS, gzip.compress(b"1\n" * 2_000_000), {"Content-Encoding": "gzip"}, 413, "body.bytes"),
+                (RECORDS, gzip.compress(b"1\n" * 2_000_000), {"Content-Encoding": "gzip"}, 413,
+                 "moldau.http.body.bytes"),
                 (RECORDS, "1\n".encode("utf-16"), {}, 400, "UTF-16"),
                 (RECORDS, b"", {}, 400, "no record"),
                 (RECORDS + "?partition=5", b"1", {}, 400, "0 to 4"),
@@ -81,17 +83,23 @@ def test_options_and_refusals(folder):
                 ("/v1/topics/none/records", b"1", {}, 404, "moldau topic create none"),
                 ("/v1/topics/a%20b/records", b"1", {}, 400, "INVALID_TOPIC")):
             expect_refusal(post(node, target, body, headers=more), status, words)
-        expect_refusal(post(node, "/v1/logs", b'{"resourceLogs":[{"scopeLogs":[{"logRecords":[{}]}]}]}',
-                            "application/json"), 503, "moldau topic create logs")
+        log = b'{"resourceLogs":[{"scopeLogs":[{"logRecords":[{}]}]}]}'
+        expect_refusal(post(node, "/v1/logs", log, "application/json"), 503, "topic create logs")
         expect(records(cluster, "t") == [], "a refused body has written something")
 
         _, binary = post(node, RECORDS + "?key=a%20b&header=h=1=2&header=g=", b"\xff\n\0",
                          "application/octet-stream")
         cluster.run("produce", "t", "--json-lines", text='{"key": "a b", "value": "by Kafka"}\n')
         first, second = records(cluster, "t")
-        expect(first["partition"] == second["partition"] == binary["partition"], "another partitioner")
-        expect(base64.b64decode(first["value_base64"]) == b"\xff\n\0" and first["key"] == "a b", first)
-        expect([list(each.values()) for each in first["headers"]] == [["h", "1=2"], ["g", ""]], first)
+        expect(
+            first["partition"] == second["partition"] == binary["partition"], "another partitioner"
+        )
+        expect(
+            base64.b64decode(first["value_base64"]) == b"\xff\n\0" and first["key"] == "a b", first
+        )
+        expect(
+            [list(each.values()) for each in first["headers"]] == [["h", "1=2"], ["g", ""]], first
+        )
         status, many = post(node, RECORDS, b"a line\n" * 5000, "text/plain")
         expect(status == 200 and len(many["offsets"]) == 5000, "batches are over the topic's limit")
         cluster.create_topic("table", 1, "--config", "cleanup.policy=compact")
@@ -104,10 +112,15 @@ def test_overload_gives_429_and_a_quota_holds(folder):
         node = cluster[1]
         body = b"x" * 300_000
         expect(post(node, RECORDS, body, "text/plain")[0] == 200, "the topic is not created")
-        with socket.create_connection(("127.0.0.1", node.http)) as slow:
-            slow.sendall(f"POST {RECORDS} HTTP/1.1\r\nContent-Type: text/plain\r\n"
-                         "Content-Length: 2000000\r\n\r\n".encode() + b"x" * 900_000)
-            cluster.wait("429", lambda: post(node, RECORDS, body, "text/plain")[0] == 429)
+
+        def is_refused():
+            """If the two overlap otherwise, it is the slow request that is refused."""
+            with socket.create_connection(("127.0.0.1", node.http)) as slow:
+                slow.sendall(f"POST {RECORDS} HTTP/1.1\r\nContent-Type: text/plain\r\n"
+                             "Content-Length: 2000000\r\n\r\n".encode() + b"x" * 900_000)
+                return any(post(node, RECORDS, body, "text/plain")[0] == 429 for _ in range(3))
+
+        cluster.wait("429", is_refused)
         cluster.wait("200", lambda: post(node, RECORDS, body, "text/plain")[0] == 200)
         cluster.run("quota", "set", "--client", "moldau-intake", "producer_byte_rate=100000")
         cluster.wait("a pause", lambda: post(node, RECORDS, body, "text/plain")[0] == 200 and
@@ -131,9 +144,12 @@ def test_opentelemetry(folder):
                 "source": "127.0.0.1", "trace_id": done.stdout.strip(), "event.name": "paid",
                 "otel.scope.name": "cart", "otel.scope.version": "1.2", "f": 0.25, "l": [True],
                 "n": -5, "zone": 3}}, first)
-        expect(json.loads(second["message"]) == {"a": [1, "b"], "raw": "/w=="} and
-               second["severity"] == "critical" and
-               second["time"] > time.strftime("%Y-%m-%dT%H:%M", time.gmtime(time.time() - 600)), second)
+        expect(
+            json.loads(second["message"]) == {"a": [1, "b"], "raw": "/w=="}
+            and second["severity"] == "critical"
+            and second["time"] > time.strftime("%Y-%m-%dT%H:%M", time.gmtime(time.time() - 600)),
+            second,
+        )
 
         logs = [{"body": {"stringValue": text}} for text in ("small", "x" * 1_100_000)]
         status, response = post(node, "/v1/logs", json.dumps(

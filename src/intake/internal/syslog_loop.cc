@@ -78,7 +78,7 @@ rt::Task<> SyslogLoop::serve(rt::ConnectionPtr connection, bool tls) {
     log_.write(base::LogLevel::kWarn, "closing the syslog connection from {}: {}",
                {who.peer.to_string(), trouble});
   } else if (connection != nullptr && !scope_.stop_requested()) {
-    SyslogSender sender(*this, std::move(who));
+    SyslogSender sender(*this, std::move(who), connection.get());
     connections_.insert(connection.get());
     co_await read_stream(connection.get(), &sender);
     connections_.erase(connection.get());
@@ -99,7 +99,7 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
   logformat::SyslogFrames frames(
       static_cast<std::size_t>(options_->settings->syslog_message_bytes_max));
   std::string begun;  // a silent sender holds no other memory
-  for (bool ended = false; !ended && !sender->is_denied();) {
+  for (bool ended = false; !ended;) {
     ended = !co_await connection->receive(base::MutableBytes());
     if (ended && begun.empty()) break;
     co_await sender->prepare();
@@ -125,7 +125,7 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
 rt::Task<> SyslogLoop::read_datagrams(std::unique_ptr<rt::DatagramSocket> socket) {
   broker::LocalClient who{.peer = socket->local()};
   who.principal.name = options_->settings->syslog_user;
-  SyslogSender sender(*this, std::move(who));
+  SyslogSender sender(*this, std::move(who), nullptr);
   base::ByteBuffer buffer(kSyslogReadBytes);
   const base::MutableBytes room = buffer.extend(kSyslogReadBytes);
   while (!scope_.stop_requested()) {

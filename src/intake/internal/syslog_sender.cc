@@ -25,8 +25,11 @@ rt::Task<std::size_t> ask_batch_bytes(broker::Admin* admin, base::TopicName topi
 
 }  // namespace
 
-SyslogSender::SyslogSender(SyslogLoop& home, broker::LocalClient who)
-    : home_(&home), who_(std::move(who)), topic_(home.options_->settings->syslog_topic) {
+SyslogSender::SyslogSender(SyslogLoop& home, broker::LocalClient who, rt::Connection* connection)
+    : home_(&home),
+      who_(std::move(who)),
+      connection_(connection),
+      topic_(home.options_->settings->syslog_topic) {
   who_.client_id = "moldau-syslog";
 }
 
@@ -100,7 +103,7 @@ void SyslogSender::settle(const client::Delivery& delivery) {
 }
 
 void SyslogSender::lose(std::size_t count, const client::ClientError& error) {
-  denied_ = denied_ || is_denial(error);
+  if (connection_ != nullptr && is_denial(error)) connection_->close();
   home_->options_->counters->syslog_refused += count;
   home_->log_.write(base::LogLevel::kWarn, "{} syslog messages of {} from {} are lost: {}",
                     {count, who_.principal.to_string(), who_.peer.host, error.message});

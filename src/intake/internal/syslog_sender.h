@@ -20,7 +20,8 @@ inline constexpr base::Duration kSyslogDeliveryMax = std::chrono::minutes(15);
 
 class SyslogSender {
  public:
-  SyslogSender(SyslogLoop& home, broker::LocalClient who);
+  // It closes the connection, if there is one, when the principal may not write.
+  SyslogSender(SyslogLoop& home, broker::LocalClient who, rt::Connection* connection);
   SyslogSender(const SyslogSender&) = delete;
   SyslogSender& operator=(const SyslogSender&) = delete;
 
@@ -32,7 +33,6 @@ class SyslogSender {
   rt::Task<> write_last();
   // Waits for the fate of all messages. Awaited before destruction.
   rt::Task<> finish();
-  [[nodiscard]] bool is_denied() const { return denied_; }
 
  private:
   rt::Task<> adopt_writer();
@@ -41,13 +41,13 @@ class SyslogSender {
 
   SyslogLoop* home_;
   broker::LocalClient who_;
+  rt::Connection* connection_;
   base::TopicName topic_;
   console::ClientPool::Lease lease_;
   std::shared_ptr<Writer> writer_;
   std::size_t partitions_ = 0;
   base::Instant look_again_;
   client::ClientError unready_ = client::Cluster::stopped();  // why there is no writer
-  bool denied_ = false;
   logformat::SyslogReader reader_;
   // The last message; its tag is its size.
   record::NewRecord record_;
