@@ -47,7 +47,7 @@ class Tab:
 
     def fill(self, **fields):
         for name, value in fields.items():
-            self.page.locator(f"[name={name}]").last.fill(str(value))
+            self.page.locator(f":is(input, textarea)[name={name}]").first.fill(str(value))
 
     def rows(self, label):
         return self.page.get_by_role("region", name=label, exact=True).locator("tbody tr")

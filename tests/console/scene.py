@@ -36,7 +36,7 @@ def produce(cluster, topic, records, *options):
 
 
 def add_hostile_records(cluster):
-    cluster.create_topic("hostile", 1)
+    cluster.create_topic("hostile", 1, "--config", f"message.timestamp.after.max.ms={2**63 - 1}")
     produce(cluster, "hostile", [
         {"key": MARKUP, "value": MARKUP, "headers": [{"key": MARKUP, "value": MARKUP}]},
         {"key": "json", "value": LARGE_NUMBER},

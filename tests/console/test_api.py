@@ -23,7 +23,7 @@ def check_records(cluster, api):
     numbers = [f"n{number}" for number in range(300)]
     scene.produce(cluster, "numbers", [
         {"key": f"k{n % 7}", "value": numbers[n], "timestamp": START + n, "partition": n * n % 3}
-        for n in range(300)], "--compression", "zstd")
+        for n in range(300)], "--codec", "zstd")
     for query, expected in [
             ({"limit": 33}, numbers[::-1]), ({"order": "oldest", "limit": 7}, numbers),
             ({"order": "oldest", "time": START + 290}, numbers[290:]),
@@ -79,9 +79,9 @@ def check_groups(cluster, api):
     cluster.wait("the lag is less", lambda: api.get("/v1/groups/__proto__")["lag"] == 80)
     expect(api.names("/v1/groups", sort="lag", limit=1, topic="numbers") == ["__proto__"], "by lag")
     expect(api.get("/v1/groups", topic="ledger")["total"] == 0, "groups of another topic")
-    rules = [one["rule"] for one in api.get("/v1/cluster")["findings"]]
+    rules = {one["rule"] for one in api.get("/v1/cluster")["findings"]}
     checked = json.loads(cluster.run("check", "--json", status=1).stdout)
-    expect("group-abandoned" in rules and rules == [one["rule"] for one in checked], rules)
+    expect("group-abandoned" in rules and rules == {one["rule"] for one in checked}, rules)
     api.call("DELETE", "/v1/groups/-", name="..", confirm=".", status=428)
     api.call("DELETE", "/v1/groups/-", name="..", confirm="..")
     api.get("/v1/groups/-", name="..", status=404)

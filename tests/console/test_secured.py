@@ -106,7 +106,7 @@ def walk_secured(folder, pictures):
         tab.button("Log in").click()
         tab.shows("for alice")
         tab.open("/acls", "Your ACLs do not allow")
-        tab.open("/", "need the ACL Describe on the cluster")
+        tab.open("/", "need Describe on the cluster")
         tab.inspect("overview-restricted", pictures)
         tab.button("Log out", ".side").click()
         tab.fill(user="admin", password=(node.secrets / "admin-password").read_text().strip())

@@ -10,7 +10,7 @@
 #include "client/reassignment_admin.h"
 #include "rt/work.h"
 #include "survey/cluster_rules.h"
-#include "survey/human_text.h"
+#include "survey/settings_rules.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
 #include "wire/describe_configs_request.h"
@@ -129,7 +129,7 @@ rt::Task<> look_deeply(Call* call, Rights rights, KeptFacts* kept) {
     const auto added = co_await survey::add_broker_settings(*call->cluster, *facts);
     if (!added) facts->not_seen.push_back(added.error().message);
   } else {
-    facts->not_seen.emplace_back("settings: they need the ACL DescribeConfigs on the cluster");
+    facts->not_seen.emplace_back("findings about settings, which need DescribeConfigs on the cluster");
   }
   kept->not_seen_deeply = facts->not_seen;
 }
@@ -223,8 +223,23 @@ std::string health_sentence(const survey::ClusterFacts& cluster, std::size_t to_
   return text + ".";
 }
 
+// Brokers that listen on nothing but loopback addresses, as `moldau start --cluster` makes them,
+// are meant for this machine. Red for good would hide what does go wrong with them.
+void excuse_one_machine(const survey::CheckFacts& facts, survey::Findings& found) {
+  for (const auto& [id, settings] : facts.brokers) {
+    const config::LoadedConfig loaded = config::load(settings.chosen);
+    for (const config::Listener& listener : loaded.config.network.broker_listeners) {
+      if (!survey::is_loopback(listener.host)) return;
+    }
+  }
+  for (survey::Finding& finding : found) {
+    if (finding.rule == "advertised-loopback") finding.gravity = survey::Gravity::kNote;
+  }
+}
+
 json::object cluster_document(const survey::CheckFacts& facts) {
   survey::Findings found = survey::check_cluster(facts);
+  excuse_one_machine(facts, found);
   const auto to_mend = static_cast<std::size_t>(std::ranges::count_if(
       found, [](const survey::Finding& one) { return one.gravity != survey::Gravity::kNote; }));
   // in_order() compares each with each, so it gets only those that are shown.
@@ -328,7 +343,7 @@ rt::Task<Reply> view_cluster(Call* call) {
     if (!added) facts->not_seen.push_back(added.error().message);
     quorum = co_await look_at_quorum(call, facts);
   } else {
-    facts->not_seen.emplace_back("disks and the quorum: they need the ACL Describe on the cluster");
+    facts->not_seen.emplace_back("load, disks and the quorum, which need Describe on the cluster");
   }
   call->pace_by(facts->cluster.partitions().partitions);
   json::object document = co_await rt::run_work(call->loop(), [facts] {

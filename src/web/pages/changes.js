@@ -127,7 +127,10 @@ export function ChangeSetting({ topic, setting }) {
 function produceCommand(topic, { key, value = "", headers, partition, tombstone }) {
   const options = [...option("--key", key), ...option("--partition", partition), ...pairsOf(headers).flatMap((pair) => ["--header", pair.join("=")])];
   if (tombstone) return `echo | ${format.command("produce", [topic], [...options, "--null"])}`;
-  if (value.includes("\n")) return `printf %s ${format.word(value)} | ${format.command("produce", [topic], [...options, "--file", "/dev/stdin"])}`;
+  if (value.includes("\n")) {
+    const line = JSON.stringify({ key: key || null, value, partition: number(partition), headers: Object.fromEntries(pairsOf(headers)) });
+    return `printf '%s\\n' ${format.word(line)} | ${format.command("produce", [topic], ["--json-lines"])}`;
+  }
   return `printf '%s\\n' ${format.word(value)} | ${format.command("produce", [topic], options)}`;
 }
 

@@ -25,7 +25,7 @@ function options({ series, text, bars, height, steps, least = 1 }, onCursor) {
     width: 300,
     height,
     ms: 1,
-    padding: [10, 24, 0, 0],
+    padding: [10, 30, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { show: !bars && undefined } },
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx)] },
@@ -50,7 +50,8 @@ function options({ series, text, bars, height, steps, least = 1 }, onCursor) {
       stroke: () => colour(`--series-${tone}`),
       fill: () => colour(`--series-${tone}`) + (bars ? "" : index === 0 ? "22" : "00"),
       width: bars ? 0 : 1.75,
-      points: { show: false },
+      // A young line is too short to be seen.
+      points: { show: (plot) => !bars && plot.data[0].at(-1) - plot.data[0][0] < SHORTEST_SPAN / 4, size: 5, width: 0, fill: () => colour(`--series-${tone}`) },
       paths: bars ? uPlot.paths.bars({ size: [0.8, 40] }) : undefined,
     }))],
   };
@@ -78,7 +79,7 @@ export function Chart(props) {
   useLayoutEffect(() => plot.current.setData(data), [points]);
   const at = cursor ?? data[0].length - 1;
   const shown = series.map((one, index) => ({ ...one, value: text(data[index + 1][at]) }));
-  const drawn = data[1].filter((value) => value != null).length > 1;
+  const drawn = data[1].some((value) => value != null);
   return html`
     <figure class="chart">
       <figcaption>

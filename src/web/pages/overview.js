@@ -91,7 +91,7 @@ function Load({ load }) {
   return html`
     <div class="pair">
       <${Card}><${Chart} ...${chart} title="Throughput" text=${format.byteRate} least=${1000}
-        waiting="The line begins within 20 seconds."
+        waiting="The line begins within 10 seconds."
         series=${[{ key: "bytes_in", label: "In", tone: 1 }, { key: "bytes_out", label: "Out", tone: 2 }]} /><//>
       <${Card}><${Chart} ...${chart} title="Produce latency" text=${format.micros} least=${1000}
         waiting="The line begins when clients produce."
@@ -113,7 +113,7 @@ export function Overview() {
       ${cluster.topics === 0 && html`<${Card}><${FirstRecord} /><//>`}
       <${Stats} items=${[
         ["Topics", html`<a href="/topics">${format.count(cluster.topics)}</a>`],
-        ["Partitions", format.count(cluster.partitions)],
+        [html`<span title="With those of internal topics">Partitions</span>`, format.count(cluster.partitions)],
         ["Records in", format.recordRate(now.records_in)],
         ["Bytes in", format.byteRate(now.bytes_in)],
         ["Bytes out", format.byteRate(now.bytes_out)],

@@ -67,7 +67,8 @@ function Settings({ name, all }) {
     { head: "Value", cell: (one) => html`<${Value} value=${one.value} />` },
     { head: "Set by", cell: (one) => (one.source === "default" ? html`<span class="muted">default</span>`
       : html`<${Badge} tone=${one.source === "topic" ? "accent" : "plain"}>${one.source}<//>`) },
-    { head: "Otherwise", kind: "minor", cell: (one) => one.source === "topic" && html`<${Value} value=${one.otherwise} />` },
+    { head: "Otherwise", kind: "minor", cell: (one) => one.source === "topic"
+      && (one.otherwise ? html`<${Value} value=${one.otherwise} />` : html`<span class="muted">the default</span>`) },
   ];
   if (session.value.write) {
     columns.push({ head: html`<span class="unseen">Change</span>`, kind: "number", cell: (one) => html`<${ChangeSetting} topic=${name} setting=${one} />` });
