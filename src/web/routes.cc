@@ -47,6 +47,8 @@ constexpr ApiRow kApiRows[] = {
     {"GET", "/v1/topics/{topic}/records", view_records},
     {"GET", "/v1/topics/{topic}/histogram", view_histogram},
     {"POST", "/v1/topics/{topic}/produce", produce_record},
+    {"GET", "/v1/topics/{topic}/lookup", view_key},
+    {"POST", "/v1/topics/{topic}/fork", fork_topic},
     {"GET", "/v1/groups", view_groups},
     {"GET", "/v1/groups/{group}", view_group},
     {"DELETE", "/v1/groups/{group}", delete_group},

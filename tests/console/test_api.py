@@ -114,10 +114,25 @@ def check_topics(cluster, api):
     api.get("/v1/topics/made", status=404)
 
 
+def check_keys_and_forks(cluster, api):
+    api.get("/v1/topics/numbers/lookup", key="k3", status=400)
+    api.call("POST", "/v1/topics/numbers/fork", {"name": "numbers"}, 409)
+    fork = api.call("POST", "/v1/topics/numbers/fork", {"name": "past", "time": START + 9})
+    expect(fork["offsets"] == 10 == len(api.all_records("past")), fork)
+    cluster.run("config", "set", "topic", "past", "moldau.lookup=true")
+    newest = cluster.wait("it has an index", lambda: api.get(
+        "/v1/topics/past/lookup", key="k2", status=None).get("newest"))
+    expect(newest == {"partition": 0, "offset": 3, "time": START + 9, "deleted": False}, newest)
+    expect(api.get("/v1/topics/past/lookup", key="none")["newest"] is None, "a key that is absent")
+    expect(api.raw("GET", "/v1/topics/past/keys/k2")[2] == b"n9", "the value")
+    described.seen.add(("GET", "/v1/topics/{topic}/keys/{key}"))
+
+
 def test_the_description_is_the_server(folder):
     with scene.cluster_of(folder, ("", "")) as cluster:
         api = Api(cluster[2].http)
-        for check in (check_records, check_transactions, check_groups, check_topics):
+        for check in (check_records, check_transactions, check_groups, check_topics,
+                      check_keys_and_forks):
             check(cluster, api)
         for path in ("session", "users", "acls", "moves", "links", "residency"):
             api.get(f"/v1/{path}")

@@ -129,7 +129,8 @@ rt::Task<> look_deeply(Call* call, Rights rights, KeptFacts* kept) {
     const auto added = co_await survey::add_broker_settings(*call->cluster, *facts);
     if (!added) facts->not_seen.push_back(added.error().message);
   } else {
-    facts->not_seen.emplace_back("findings about settings, which need DescribeConfigs on the cluster");
+    facts->not_seen.emplace_back(
+        "findings about settings, which need DescribeConfigs on the cluster");
   }
   kept->not_seen_deeply = facts->not_seen;
 }

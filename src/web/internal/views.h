@@ -28,6 +28,10 @@ rt::Task<Reply> view_transactions(Call* call);
 rt::Task<Reply> view_links(Call* call);
 rt::Task<Reply> view_residency(Call* call);
 
+// lookup_views.cc
+rt::Task<Reply> view_key(Call* call);
+rt::Task<Reply> fork_topic(Call* call);
+
 // access_views.cc
 rt::Task<Reply> view_users(Call* call);
 rt::Task<Reply> view_acls(Call* call);

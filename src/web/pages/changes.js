@@ -156,6 +156,28 @@ export const Produce = ({ topic }) => html`
       },
     })} />`;
 
+export const Fork = ({ topic }) => html`
+  <${Change} label="Fork" title="Fork the topic"
+    fields=${(_, bind, check) => html`
+      <p>A new topic gets the committed records up to a time, at the same offsets. This topic stays as it is.</p>
+      <div class="row">
+        <label>Name<input required maxlength="249" autocomplete="off" spellcheck=${false} ...${bind("name")} /></label>
+        <label><span>Up to <span class="muted">now, if empty</span></span><input type="datetime-local" step="1" ...${bind("time")} /></label>
+      </div>
+      <label class="toggle"><input ...${check("groups")} />With the offsets of its groups</label>
+      <label class="toggle"><input ...${check("force")} />Even if compaction has removed values of that time</label>`}
+    plan=${({ name, time, groups, force }) => ({
+      command: format.command("topic fork", [topic, name || "NEW"], ["--at", time ? new Date(time).toISOString() : "now",
+        ...(groups ? ["--groups"] : []), ...(force ? ["--force"] : [])]),
+      async run() {
+        const body = { name, time: time ? new Date(time).getTime() : undefined, groups, force };
+        const { problems } = await request(`/v1${topicPath(topic, "/fork")}`, { method: "POST", body });
+        if (problems.length) throw { message: `The fork ${name} is made, but some groups have no offsets in it: ${problems.join("; ")}` };
+        go(topicPath(name));
+        return `Forked ${topic} as ${name}.`;
+      },
+    })} />`;
+
 function resetBody({ to, topic, time, offset, shift }) {
   const value = { time: time && new Date(time).getTime(), offset, shift }[to];
   if (to !== "beginning" && to !== "end" && (value == null || value === "")) return null;

@@ -224,6 +224,18 @@ function Progress({ scan }) {
     </div>`;
 }
 
+// Only a topic with an index responds; in any other the search finds the key.
+function Current({ topic, name }) {
+  const { data } = useLive(withQuery(`/v1${topicPath(topic, "/lookup")}`, { key: name }));
+  const { partition, offset, time, deleted } = data?.newest ?? {};
+  const record = useOnce(data?.newest && recordsUrl(topic, { partition, offset, order: "oldest", limit: 1 })).data?.items[0];
+  return data && html`
+    <div class="current">
+      <p><span class="strong">By the index</span>, the key ${!data.newest ? "has no record" : `was ${deleted ? "deleted" : "last written"} at ${format.moment(time)}`}.</p>
+      ${record?.offset === offset && data.newest && html`<${Detail} topic=${topic} record=${record} />`}
+    </div>`;
+}
+
 function Nothing({ topic, query, searches }) {
   if (query.live) return html`<${Empty} icon="overview" title="Waiting for records" />`;
   if (searches) return html`<${Empty} icon="search" title="No record matches" />`;
@@ -258,6 +270,7 @@ export function Records({ topic, style: fixedStyle, missing }) {
     <${Card}>
       <${Filters} partitions=${known.partitions} simple=${fixedStyle} onSame=${() => live || scan.anew()} />
       ${style !== "records" && html`<${Histogram} topic=${topic} />`}
+      ${query.key && html`<${Current} key=${query.key} topic=${topic} name=${query.key} />`}
       ${searches && !live && !shown.error && html`<${Progress} scan=${scan} />`}
       <${NotSeen} reasons=${shown.not_seen} />
       ${shown.error?.status > 0 && records.length > 0 && html`<${Notice}>${format.visible(shown.error.message)}<//>`}

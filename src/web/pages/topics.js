@@ -1,6 +1,6 @@
 // The list of topics, and a topic with its partitions, groups and settings.
 import { session, topicPath, useLive, useQuery, withQuery } from "./api.js";
-import { ChangeSetting, CreateTopic, DeleteTopic, Produce } from "./changes.js";
+import { ChangeSetting, CreateTopic, DeleteTopic, Fork, Produce } from "./changes.js";
 import * as format from "./format.js";
 import { GroupList } from "./groups.js";
 import { FirstRecord } from "./overview.js";
@@ -106,7 +106,7 @@ export const isTopicTab = (tab) => TABS.some(([path]) => path === tab);
 
 export const Topic = ({ name, tab }) => html`
   <${Heading} title=${name} parent=${["Topics", "/topics"]}>
-    ${session.value.write && html`<${Produce} topic=${name} /><${DeleteTopic} topic=${name} />`}
+    ${session.value.write && html`<${Produce} topic=${name} /><${Fork} topic=${name} /><${DeleteTopic} topic=${name} />`}
   <//>
   <nav class="tabs" aria-label="Topic">${TABS.map(([path, label]) => html`
     <a href=${topicPath(name, path && `/${path}`)} aria-current=${path === tab ? "page" : undefined}>${label}</a>`)}
