@@ -1,4 +1,4 @@
-"""The console's API for tests. Every request and response is held against the node's openapi.json."""
+"""The console's API for tests. Requests and responses are held against the node's openapi.json."""
 
 import base64
 import contextlib

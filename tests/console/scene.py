@@ -53,7 +53,7 @@ def add_hostile_records(cluster):
 def order(chance, number):
     return {"key": f"customer-{chance.randrange(400):03}",
             "headers": [{"key": "source", "value": chance.choice(["web", "app"])}],
-            "value": json.dumps({"order": number, "status": chance.choice(["placed", "paid", "sent"]),
+            "value": json.dumps({"order": number, "status": chance.choice(["new", "paid", "sent"]),
                                  "total": chance.randrange(500, 20000) / 100, "currency": "EUR",
                                  "items": [{"sku": f"A-{chance.randrange(9999)}", "count": 1}]})}
 
@@ -75,7 +75,7 @@ def add_shop(cluster, api):
     cluster.run("topic", "create", "payments", "shipments", "stock", "-p", 3)
     produce(cluster, "orders", [order(chance, n) | {"timestamp": now - 600_000 + n * 100}
                                 for n in range(1000)])
-    ages = sorted((int(chance.triangular(0, 3_500_000, 900_000)) for _ in range(1500)), reverse=True)
+    ages = sorted(int(chance.triangular(0, 3_500_000, 900_000)) for _ in range(1500))[::-1]
     produce(cluster, "logs", [log_line(chance, now - age) for age in ages])
     add_group(api, "reports", "orders")
 

@@ -168,7 +168,7 @@ def test_guards(folder):
         status, headers, _ = api.raw("GET", "/topics/orders/records")
         policy = headers["Content-Security-Policy"]
         expect(status == 200 and "default-src 'none'" in policy and "unsafe" not in policy, policy)
-        expect(api.raw("GET", "/", If_None_Match=headers["ETag"])[0] == 304, "the page is sent again")
+        expect(api.raw("GET", "/", If_None_Match=headers["ETag"])[0] == 304, "it is sent again")
         for path in ("/assets/../routes.cc", "/assets/", "/v1/nothing", "/nothing"):
             expect(api.raw("GET", path)[0] == 404, path)
         cluster.run("produce", "orders", text=("x" * 4000 + "\n") * 500)

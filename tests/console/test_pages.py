@@ -1,4 +1,4 @@
-"""Every page in Chromium: on an empty node, on three nodes under load, and with one of them killed."""
+"""Every page in Chromium: on an empty node, on three under load, and with one of them killed."""
 
 import os
 import pathlib
@@ -26,7 +26,8 @@ def walk_empty(tab, pictures):
     for path, text in [("/groups", "No groups"), ("/transactions", "No transaction is open"),
                        ("/moves", "No partition is moving"), ("/users", "No SCRAM users"),
                        ("/links", "No links"), ("/residency", "No topic has a residency rule"),
-                       ("/acls", "ACLs are off"), ("/audit", "There is no audit trail"),
+                       ("/acls", "ACLs are off"),
+                       ("/audit", "There is no audit trail"),
                        ("/topics/none", "The cluster does not have the topic none"),
                        ("/groups/none", "The cluster does not have the group none"),
                        ("/nowhere", "no such page"), ("/", "Send the first record")]:

@@ -53,7 +53,8 @@ class Secured:
                 for topic, lines in (("hers", "for alice\n"), ("secret", "a\nb\n")):
                     self.run("produce", topic, text=lines)
                     for group in ("readers", "secret-readers"):
-                        self.run("group", "reset", group, "-t", topic, "--to", "beginning", "--execute")
+                        self.run("group", "reset", group, "-t", topic, "--to", "beginning",
+                                 "--execute")
                 yield self
             finally:
                 node.terminate()
@@ -64,7 +65,8 @@ def log_in(api):
     """An Api that has only the cookie."""
     status, headers, _ = api.raw("POST", "/v1/session")
     cookie = headers["Set-Cookie"]
-    expect(status == 200 and all(word in cookie for word in ("HttpOnly", "Secure", "Strict")), cookie)
+    expect(status == 200, status)
+    expect(all(word in cookie for word in ("HttpOnly", "Secure", "Strict")), cookie)
     api.headers = {"Cookie": cookie.split(";")[0]}
     return api
 
@@ -83,8 +85,8 @@ def check_what_alice_sees(node):
     expect(seen[-1]["lag"] == 1 and not seen[-1]["history"], seen[-1])
     audit = node.run("consume", "__moldau_audit", "--from", "beginning", "--exit")
     expect('"denial"' not in audit, "what a page shows by itself has made denials")
-    for path in ("topics/secret", "topics/secret/records", "topics/secret/histogram", "load", "acls",
-                 "topics/missing", "topics/hers/settings", "groups/secret-readers", "users",
+    for path in ("topics/secret", "topics/secret/records", "topics/secret/histogram", "load",
+                 "acls", "topics/missing", "topics/hers/settings", "groups/secret-readers", "users",
                  "topics/__moldau_audit/records"):
         alice.get(f"/v1/{path}", status=403)
     alice.call("DELETE", "/v1/topics/hers", confirm="hers", status=403)

@@ -5,7 +5,8 @@ need build browser
 choice=()
 if is_named; then choice=(--all); fi
 timed_build release moldau
-run=("$MOLDAU_BROWSER/bin/python" tests/cluster/run.py "$LOGS" --folder tests/console "${choice[@]}")
+run=("$MOLDAU_BROWSER/bin/python" tests/cluster/run.py "$LOGS" --folder tests/console
+  "${choice[@]}")
 for name in pages api secured; do start "$name" "${run[@]}" "test_$name."; done
 collect
 # It measures, so nothing runs beside it.
