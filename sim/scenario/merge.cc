@@ -176,7 +176,7 @@ class MergeWorld {
   bool lets_tombstones_go() {
     const MergedTable before = table_;
     MergedWrites filler;
-    for (int i = 0; i < 12; ++i) filler["filler" + std::to_string(i)] = std::string(200, 'x');
+    for (int i = 0; i < 12; ++i) filler["filler" + std::to_string(i)] = std::string(50, 'x');
     const auto missing = [&]() -> std::string {
       static_cast<void>(
           world_.run(write_to_table(world_.client_options(0), &world_.loop(), filler)));

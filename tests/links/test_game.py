@@ -9,8 +9,8 @@ import ports
 
 
 def test_three_regions_agree_after_a_cut(folder):
-    done = subprocess.run([ROOT / "examples/game/run", "--folder", folder / "game", "--port",
-                           str(ports.free_ports(24)[0])], capture_output=True, text=True,
-                          timeout=3 * WAIT_SECONDS_MAX, check=False)
+    done = subprocess.run(["timeout", str(3 * WAIT_SECONDS_MAX), ROOT / "examples/game/run",
+                           "--folder", folder / "game", "--port", str(ports.free_ports(24)[0])],
+                          capture_output=True, text=True, check=False)
     (folder / "output").write_text(done.stdout + done.stderr)
     expect(done.returncode == 0 and "All three regions agree" in done.stdout, done.stderr[-2000:])

@@ -72,8 +72,8 @@ def test_a_deleted_key_does_not_return_and_its_tombstone_goes(folder):
     with Region(folder, "eu", settings=eager) as eu, Region(folder, "us", settings=eager) as us:
         regions = (eu, us)
         for region in regions:
-            region.create_topic("scores", 1, *TABLE, "delete.retention.ms=1", "segment.ms=1",
-                                "min.cleanable.dirty.ratio=0")
+            region.create_topic("scores", 1, *TABLE, "-c", "delete.retention.ms=1", "-c",
+                                "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
         merge_all(regions, "scores")
         wait_until_merged(regions, "scores")
         set_links("pause", *regions)

@@ -74,8 +74,13 @@ def test_a_failover_tells_its_loss_and_failing_back_keeps_the_tail(folder):
         us.run("link", "pause", "eu")
         eu.write("orders", ["lost-1", "lost-2", "lost-3"])
         eu.run("consume", "orders", "--group", "billing", "--from", "beginning", "--exit")
-        us.wait("the lag is known", lambda: us.query("link", "list")[0]["lag_records"] == 3)
-        eu[1].kill()
+
+        def knows_its_lag_without_the_source():
+            eu.start()
+            eu[1].kill()
+            return us.query("link", "list")[0]["lag_records"] == 3
+
+        us.wait("the link has heard of the source's end", knows_its_lag_without_the_source)
         (told,) = us.query("link", "failover", "eu")["topics"]
         expect(told["lost_records"] == 3, told)
         us.write("orders", ["c"])
@@ -101,7 +106,7 @@ def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
         for value in "bcd":
             eu.write("trimmed", [value])
         eu.run("topic", "trim", "trimmed", "--partition", 0, "--before", 3, "--execute")
-        eu.run("topic", "delete", "recreated", "--yes")
+        eu.run("topic", "delete", "recreated")
         eu.create_topic("recreated", 1)
         eu.write("recreated", ["x", "y"])
         us.run("link", "resume", "eu")
@@ -159,7 +164,7 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
         for path in (us[1].data / "__cluster_metadata-0").glob("*.log"):
             shown += subprocess.run([MOLDAU, "log", "dump", path], capture_output=True, text=True,
                                     errors="replace", check=True).stdout
-        expect("scram" in shown.lower() and secret not in shown, "the password can be read")
+        expect("sasl.password" in shown and secret not in shown, "the password can be read")
 
 
 @thorough

@@ -50,9 +50,8 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
         world[2].stop()
         world[2].settings["broker.rack"] = "us/b"
         world[2].launch()
-        world[2].process.wait()
-        world[2].process = None
-        expect("moldau.residency" in world[2].log.read_text(), "it has moved abroad with its data")
+        world.wait("it may not move abroad with its replicas",
+                   lambda: "moldau.residency does not allow" in world[2].log.read_text())
 
 
 def test_a_source_refuses_links_topic_by_topic(folder):
@@ -80,7 +79,7 @@ def test_a_source_refuses_links_topic_by_topic(folder):
         tighten = ("config", "set", "topic", "patients", "moldau.residency=eu")
         eu.refuses(f"moldau link forget {uk.id}", *tighten)
         uk.run("link", "delete", "eu")
-        uk.run("topic", "delete", "patients", "--yes")
+        uk.run("topic", "delete", "patients")
         eu.run("link", "forget", uk.id, "--topic", "patients")
         eu.run(*tighten)
 

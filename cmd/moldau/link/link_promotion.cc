@@ -18,8 +18,6 @@ using TopicNames = std::vector<base::TopicName>;
 constexpr base::Duration kPromotionLook = std::chrono::milliseconds(100);
 // Looks for which a state has to last: a broker may not have heard of the command yet.
 constexpr int kLooksUntilBelieved = 15;
-// A source that was heard of so lately is still there.
-constexpr std::int64_t kSourceAliveMs = 2'000;
 
 struct Awaited {
   DescribedLink link;   // only with the topics of the command
@@ -132,9 +130,7 @@ void print_failed_over(const LinkOptions& options, const DescribedLink& link,
     FailoverLoss loss = loss_of(topic, before);
     const std::string ago = human_duration(std::chrono::milliseconds(loss.heard_ms_ago)) + " ago";
     table.add({topic.name.value(), human_count(static_cast<std::uint64_t>(loss.records)),
-               loss.unknown                         ? "not known"
-               : loss.heard_ms_ago < kSourceAliveMs ? "just now"
-                                                    : ago,
+               loss.unknown ? "not known" : ago,
                std::to_string(topic.aborted_transactions)});
     boost::json::object entry{{"name", topic.name.value()},
                               {"lost_records", loss.records},

@@ -16,6 +16,7 @@
 #include "wire/reader.h"
 #include "wire/record_frame.h"
 #include "wire/registry.h"
+#include "config/link_settings.h"
 
 namespace moldau::cmd {
 namespace {
@@ -67,8 +68,14 @@ std::string print_control(base::Bytes key, const base::SharedBytes& value) {
 }
 
 std::string print_metadata(const base::SharedBytes& value) {
-  const auto record = wire::decode_metadata_value(value);
+  auto record = wire::decode_metadata_value(value);
   if (!record) return undecodable(value.span(), to_string(record.error()));
+  // Dumps are passed around, and these are the keys to another cluster.
+  if (auto* setting = std::get_if<wire::ConfigRecord>(&record->record);
+      setting != nullptr && setting->resource_type == config::kLinkResourceType && setting->value &&
+      (setting->name.starts_with("sasl.") || setting->name.starts_with("tls."))) {
+    setting->value = "[hidden]";
+  }
   std::string text;
   wire::Printer printer(text);
   wire::print(record->record, record->version, printer);
