@@ -39,7 +39,7 @@ class MergeWorld {
   WorldReport run() {
     static_cast<void>(world_.heal() && begin() && world_.disturb(5) && cut_off_one() &&
                       world_.disturb(2) && world_.stop_writers() && converge() && has_each_once() &&
-                      last_writes_win() && lets_tombstones_go());
+                      last_writes_win() && deletes_while_cut_off() && lets_tombstones_go());
     return world_.report();
   }
 
@@ -70,12 +70,22 @@ class MergeWorld {
     });
   }
 
-  // For much longer than tombstones are kept. Then the writes end, so none covers up a key that has
-  // come back.
-  bool cut_off_one() {
+  std::size_t cut_off_any() {
     const std::size_t region = world_.rng().below(kRegions);
     world_.cut(region, (region + 1) % kRegions);
     world_.cut(region, (region + 2) % kRegions);
+    return region;
+  }
+
+  bool write(std::size_t region, MergedWrites writes) {
+    return world_.run(write_to_table(world_.client_options(region), &world_.loop(), std::move(writes))) ||
+           world_.fail("the table cannot be written");
+  }
+
+  // For much longer than tombstones are kept. Then the writes end, so none covers up a key that has
+  // come back.
+  bool cut_off_one() {
+    cut_off_any();
     if (!world_.run_for(std::chrono::seconds(8))) return false;
     return world_.rng().chance(1, 3) || world_.stop_writers();
   }
@@ -163,30 +173,43 @@ class MergeWorld {
         writes[key] = std::nullopt;
         if (world_.rng().chance(1, 2)) writes[key] = wanted[key] = kRegionNames.at(region);
       }
-      if (!world_.run(write_to_table(world_.client_options(region), &world_.loop(), writes))) {
-        return world_.fail("the table cannot be written");
-      }
-      if (!converge()) return false;
+      if (!write(region, writes) || !converge()) return false;
       if (table_ != wanted) return world_.fail("a write has lost against one that it had seen");
     }
     return true;
   }
 
-  // They are held only until all regions have them. Compaction needs new records to run again.
-  bool lets_tombstones_go() {
-    const MergedTable before = table_;
+  // Compaction needs new records to run again.
+  bool write_filler(std::size_t region) {
     MergedWrites filler;
     for (int i = 0; i < 12; ++i) filler["filler" + std::to_string(i)] = std::string(50, 'x');
+    return write(region, std::move(filler));
+  }
+
+  bool deletes_while_cut_off() {
+    const std::size_t region = cut_off_any();
+    MergedWrites deletions;
+    for (const auto& [key, value] : table_) {
+      if (deletions.size() < 3) deletions[key] = std::nullopt;
+    }
+    // The first write answers the fetches that wait, and those responses arrive after the cut.
+    if (!write_filler(region) || !world_.run_for(std::chrono::seconds(1)) || !write(region, deletions)) return false;
+    for (int i = 0; i < 8; ++i) {
+      if (!write_filler(region) || !world_.run_for(std::chrono::milliseconds(500))) return false;
+    }
+    return world_.heal() && converge();
+  }
+
+  // They are held only until all regions have them.
+  bool lets_tombstones_go() {
+    const MergedTable before = table_;
     const auto missing = [&]() -> std::string {
-      static_cast<void>(
-          world_.run(write_to_table(world_.client_options(0), &world_.loop(), filler)));
-      static_cast<void>(world_.run_for(std::chrono::seconds(2)));
+      static_cast<void>(write_filler(0) && world_.run_for(std::chrono::seconds(2)));
       std::string why = difference();
       return why.empty() && has_tombstones_ ? "some are left" : why;
     };
     if (!world_.await(missing, "tombstones are kept for ever")) return false;
     world_.loop().mark("tombstones removed everywhere");
-    std::erase_if(table_, [&](const auto& entry) { return filler.contains(entry.first); });
     return table_ == before || world_.fail("a deleted key has come back");
   }
 

@@ -138,8 +138,7 @@ class VersionWindow::Choice final : public record::RecordChoice {
     const base::Hash128 key = base::sip_hash(window_->secret_, *record.key);
     const auto known = window_->versions_.find(key);
     const Version current = known == window_->versions_.end() ? Version() : known->second;
-    if (current < version_ ||
-        (current != version_ && base::planted(base::PlantedBug::kLastArrivalWins))) {
+    if (current < version_) {
       won.push_back(key);
       return true;
     }
@@ -213,7 +212,9 @@ std::expected<Judged, std::string> VersionWindow::judge(const Batches& imports,
   LoserBatches losers(terms, contexts_);
   for (const record::BatchView& batch : imports) {
     const Version version = version_of(batch.header(), terms.peer_origin);
-    Choice choice(*this, version, terms.from);
+    const bool always_wins =
+        base::planted(base::PlantedBug::kLastArrivalWins) && version.origin == terms.peer_origin;
+    Choice choice(*this, always_wins ? Version{.time = base::Timestamp(INT64_MAX)} : version, terms.from);
     TRY(add_chosen(batch, choice, terms, scanned_to_, judged, contexts_));
     for (const base::Hash128& key : choice.won) versions_[key] = version;
     // What the peer only passes on comes from its own region too, and is judged there.
