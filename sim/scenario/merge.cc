@@ -131,10 +131,13 @@ class MergeWorld {
         return false;
       }
     }
-    // Followers hear of the last high watermark with their next fetch.
-    if (!world_.run_for(std::chrono::seconds(2))) return false;
-    const std::string why = difference();
-    return why.empty() || world_.fail("the tables do not converge: " + why);
+    // Followers hear of the last high watermark later.
+    const auto missing = [this] {
+      std::string why = difference();
+      if (!why.empty()) static_cast<void>(world_.run_for(std::chrono::seconds(2)));
+      return why;
+    };
+    return world_.await(missing, "the tables do not converge");
   }
 
   bool has_each_once() {

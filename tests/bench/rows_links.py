@@ -1,4 +1,4 @@
-"""A mirror between two nodes: a link of Moldau, beside MirrorMaker 2 between two of Apache Kafka."""
+"""A mirror between two nodes: Moldau's link, beside MirrorMaker 2 between two of Apache Kafka."""
 
 import contextlib
 import copy
@@ -32,7 +32,7 @@ def mirror_maker_jars(home):
 
 
 class MirrorMaker(brokers.Broker):
-    """In its dedicated mode, with its defaults but for the topics' names and one node's replicas."""
+    """In its dedicated mode, with its defaults but for the topics' names and the replicas."""
 
     name = "MirrorMaker 2"
 

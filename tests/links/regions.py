@@ -6,11 +6,16 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "balancers"))
+sys.path += [str(ROOT / "tests" / folder) for folder in ("", "balancers", "kafka")]
 
-import balancers  # noqa: E402, F401  (it puts the harness on the path)
-from harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect  # noqa: E402
-import segments  # noqa: E402
+import balancers
+import pair
+import segments
+from harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect
+from ports import free_ports
+
+# The tests take these from here, since only this file knows their folders.
+__all__ = ["balancers", "free_ports", "pair"]
 
 # Before the checksum's range stands the leader epoch, which each cluster sets by itself.
 EPOCH_AT = slice(12, 16)

@@ -2,15 +2,13 @@
 
 import subprocess
 
-from regions import ROOT
-
 from harness import WAIT_SECONDS_MAX, expect
-import ports
+from regions import ROOT, free_ports
 
 
 def test_three_regions_agree_after_a_cut(folder):
     done = subprocess.run(["timeout", str(3 * WAIT_SECONDS_MAX), ROOT / "examples/game/run",
-                           "--folder", folder / "game", "--port", str(ports.free_ports(24)[0])],
+                           "--folder", folder / "game", "--port", str(free_ports(24)[0])],
                           capture_output=True, text=True, check=False)
     (folder / "output").write_text(done.stdout + done.stderr)
     expect(done.returncode == 0 and "All three regions agree" in done.stdout, done.stderr[-2000:])

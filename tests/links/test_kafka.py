@@ -2,27 +2,20 @@
 
 import contextlib
 import pathlib
-import sys
 import types
 
-from regions import ROOT, Region
-
-from balancers import moldau
-from harness import expect, kafka_tool, thorough
-import ports
 import verifiable
-
-sys.path.append(str(ROOT / "tests" / "kafka"))
-
-import pair  # noqa: E402
+from harness import expect, kafka_tool, thorough
+from regions import Region, balancers, free_ports, pair
 
 
 @thorough
 def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
-    port = ports.free_ports(2)[0]
+    port = free_ports(2)[0]
     source = types.SimpleNamespace(name="kafka", folder=folder, bootstrap=f"127.0.0.1:{port}")
     with Region(folder, "new") as new, contextlib.ExitStack() as ending:
-        kafka = pair.Kafka(pathlib.Path(kafka_tool("topics")).parents[1], folder / "kafka", port, [])
+        home = pathlib.Path(kafka_tool("topics")).parents[1]
+        kafka = pair.Kafka(home, folder / "kafka", port, [])
         ending.callback(kafka.stop)
         kafka.wait()
 
@@ -38,7 +31,7 @@ def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
         def places(tool, event="record_data"):
             return verifiable.places_of(tool.events(event))
 
-        moldau("topic", "create", "orders", "-p", 3, "--config", "retention.ms=9876543210", "-b",
+        balancers.moldau("topic", "create", "orders", "-p", 3, "--config", "retention.ms=9876543210", "-b",
                source.bootstrap)
         producer = start(source, "verifiable-producer", "producer", verifiable.PRODUCER_SETTINGS,
                          "--acks", -1, "--throughput", 100, "--repeating-keys", 30)

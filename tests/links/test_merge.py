@@ -2,9 +2,8 @@
 
 import collections
 
-from regions import Region, merge_all, numbered, wait_until_merged
-
 from harness import expect, thorough
+from regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
 TABLE = ("--config", "cleanup.policy=compact")

@@ -2,11 +2,8 @@
 
 import subprocess
 
-from regions import Region, numbered
-
-from balancers import Haproxy, add_listener, make_certificates, stores
 from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
-import ports
+from regions import Region, balancers, free_ports, numbered
 
 KEYED = ("-K", ":")
 
@@ -24,7 +21,7 @@ def test_a_mirror_has_the_same_bytes_settings_and_offsets_of_groups(folder):
         expect("not a copy of the source's" in said, said)
         us.wait_for_no_lag("eu", "orders")
         for partition in range(2):
-            expect(us.batches("orders", partition) == eu.batches("orders", partition), "other bytes")
+            expect(us.batches("orders", partition) == eu.batches("orders", partition), "not equal")
         expect(sorted(each["name"] for each in us.link("eu")["topics"]) ==
                ["orders", "orders-taken"], us.link("eu"))
         us.wait("the group's offsets", lambda: us.committed("billing") == eu.committed("billing"))
@@ -124,7 +121,7 @@ def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
 
 
 def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
-    make_certificates(folder, "broker")
+    balancers.make_certificates(folder, "broker")
     secret = "never-to-be-seen"
     (folder / "password").write_text(secret)
     guarded = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -133,8 +130,8 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
           Region(folder, "us", settings=guarded, start=False) as us):
         secured = {}
         for region in (eu, us):
-            (secured[region],) = add_listener(region, "WAN", "SASL_SSL", settings={
-                **stores(folder, "broker"), "sasl.enabled.mechanisms": "SCRAM-SHA-512"}).values()
+            (secured[region],) = balancers.add_listener(region, "WAN", "SASL_SSL", settings={
+                **balancers.stores(folder, "broker"), "sasl.enabled.mechanisms": "SCRAM-SHA-512"}).values()
             region.format()
             region.start()
             region.run("user", "set", "alice", text=secret)
@@ -169,14 +166,14 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
 
 @thorough
 def test_a_link_through_one_address_survives_failover_on_both_sides(folder):
-    port = ports.free_ports(1)[0]
+    port = free_ports(1)[0]
     with Region(folder, "eu", 3, start=False) as eu, Region(folder, "us", 3) as us:
-        fronts = add_listener(eu, "FRONT", advertised=f"127.0.0.1:{port}",
+        fronts = balancers.add_listener(eu, "FRONT", advertised=f"127.0.0.1:{port}",
                               settings={"moldau.routing": "any"})
         eu.format()
         eu.start()
         eu.create_topic("orders", 3)
-        with Haproxy(folder, port, [(fronts[node.id], node.http) for node in eu]) as balancer:
+        with balancers.Haproxy(folder, port, [(fronts[node.id], node.http) for node in eu]) as balancer:
             us.link_from(eu, "orders", address=balancer.address)
             us.wait_for_no_lag("eu", "orders")
             count = 0

@@ -2,10 +2,8 @@
 
 import json
 
-from regions import Region
-
-from balancers import Edge, add_listener, make_certificates, moldau, stores
 from harness import expect
+from regions import Region, balancers
 
 IN_EU = ("--config", "moldau.residency=eu,uk")
 RULE = "moldau.residency=eu,uk of topic patients"
@@ -13,8 +11,8 @@ RULE = "moldau.residency=eu,uk of topic patients"
 
 def test_replicas_entry_nodes_and_edges_obey(folder):
     with Region(folder, "world", 3, start=False, racks=["eu/a", "uk/a", "us/a"]) as world:
-        entries = add_listener(world, "FRONT", settings={"moldau.routing": "any"})
-        for_edges = add_listener(world, "EDGES", settings={
+        entries = balancers.add_listener(world, "FRONT", settings={"moldau.routing": "any"})
+        for_edges = balancers.add_listener(world, "EDGES", settings={
             "moldau.edge.principals": "User:ANONYMOUS"})
         world.format()
         world.start()
@@ -30,22 +28,23 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
                       "anywhere", "moldau.residency=eu,uk")
 
         def produce(topic, address, status):
-            return moldau("produce", topic, "-b", address, text="a\n", status=status).stderr
+            return balancers.moldau("produce", topic, "-b", address, text="a\n", status=status).stderr
 
         produce("patients", f"127.0.0.1:{entries[2]}", 0)
         abroad = f"127.0.0.1:{entries[3]}"
         produce("anywhere", abroad, 0)
         said = produce("patients", abroad, 1)
         expect(RULE in said and "broker 3" in said, said)
-        read = moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e", status=1)
+        read = balancers.moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e", status=1)
         expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
-        with Edge(folder, [for_edges[1]]).start() as edge:
+        with balancers.Edge(folder, [for_edges[1]]).start() as edge:
             said = produce("patients", edge.bootstrap, 1)
             expect(RULE in said and "moldau.residency.principals" in said, said)
             world.run("config", "set", "broker", "all",
                       "moldau.residency.principals=User:ANONYMOUS=uk")
-            world.wait("the edge is in uk", lambda: moldau(
-                "produce", "patients", "-b", edge.bootstrap, text="b\n", status=None).returncode == 0)
+            world.wait("the edge is in uk",
+                       lambda: RULE not in produce("patients", edge.bootstrap, None))
+            produce("patients", edge.bootstrap, 0)
 
         world[2].stop()
         world[2].settings["broker.rack"] = "us/b"
@@ -73,7 +72,8 @@ def test_a_source_refuses_links_topic_by_topic(folder):
 
         (topic,) = eu.query("residency", "report")["topics"]
         copies = [(each["kind"], each["place"], each["region"]) for each in topic["copies"]]
-        expect(copies == [("replica", "broker 1", "eu"), ("mirror", f"cluster {uk.id}", "uk")], topic)
+        expect(copies == [("replica", "broker 1", "eu"), ("mirror", f"cluster {uk.id}", "uk")],
+               topic)
         findings = json.dumps(json.loads(eu.run("check", "--json", status=1).stdout))
         expect("regions-declared" in findings, findings)
         tighten = ("config", "set", "topic", "patients", "moldau.residency=eu")
@@ -85,10 +85,10 @@ def test_a_source_refuses_links_topic_by_topic(folder):
 
 
 def test_the_region_of_a_link_is_bound_to_its_principal(folder):
-    make_certificates(folder, "broker", "london")
+    balancers.make_certificates(folder, "broker", "london")
     with Region(folder, "eu", start=False) as eu, Region(folder, "uk") as uk:
-        (port,) = add_listener(eu, "WAN", "SSL", settings={
-            "ssl.client.auth": "required", **stores(folder, "broker")}).values()
+        (port,) = balancers.add_listener(eu, "WAN", "SSL", settings={
+            "ssl.client.auth": "required", **balancers.stores(folder, "broker")}).values()
         eu.format()
         eu.start()
         eu.create_topic("patients", 1, *IN_EU)
