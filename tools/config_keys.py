@@ -37,6 +37,8 @@ READ_OTHERWISE = {
     "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
     "moldau.memory.bytes": r"apply_memory_budget",
+    "moldau.residency": r"Residency::of_topic",
+    "moldau.residency.principals": r"kRegionBindingsKey",
     "moldau.routing": r"routing\.routed",
     "moldau.routing.view": r"routing\.view",
     "moldau.syslog.listeners": r"syslog_listeners",

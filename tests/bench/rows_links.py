@@ -12,7 +12,7 @@ import types
 import brokers
 from feature_row import FeatureRow, Target
 
-SECONDS, RATE = 8, 5000
+SECONDS, BACKLOG_SECONDS, RATE = 8, 3, 5000
 BACKLOG = types.SimpleNamespace(key="mirrored", load="produce", size=1024, partitions=8, options={})
 COPY_SECONDS_MAX = 600
 THROUGHPUT = "records/s while it catches up"
@@ -46,7 +46,9 @@ class MirrorMaker(brokers.Broker):
             "a->b.topics=bench-.*", f"tasks.max={os.cpu_count()}", "plugin.discovery=service_load",
             "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
             *(f"{prefix}replication.factor=1" for prefix in factors), ""]))
-        home = pathlib.Path(source.home)
+        # The home of the tools: Maven Central has no Connect of the brokers' version.
+        home = pathlib.Path(subprocess.run([brokers.ROOT / "tests/kafka/home.sh"], check=True,
+                                           stdout=subprocess.PIPE, text=True).stdout.split()[-1])
         options = [f"@{home}/config/brief.jvm"] if source.brief_java else []
         with open(self.log, "ab") as out:
             self.process = subprocess.Popen(
@@ -105,7 +107,7 @@ def measure(bench, row):
     at_target = copy.copy(bench)
     at_target.broker = target
     topic = bench.create_topic(BACKLOG)
-    backlog = bench.checked_load(BACKLOG, topic, seconds).written
+    backlog = bench.checked_load(BACKLOG, topic, min(seconds, BACKLOG_SECONDS)).written
     with contextlib.ExitStack() as ending:
         ending.callback(target.destroy)
         target.start()

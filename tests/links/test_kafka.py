@@ -31,8 +31,8 @@ def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
         def places(tool, event="record_data"):
             return verifiable.places_of(tool.events(event))
 
-        balancers.moldau("topic", "create", "orders", "-p", 3, "--config", "retention.ms=9876543210", "-b",
-               source.bootstrap)
+        balancers.moldau("topic", "create", "orders", "-p", 3, "-c", "retention.ms=9876543210",
+                         "-b", source.bootstrap)
         producer = start(source, "verifiable-producer", "producer", verifiable.PRODUCER_SETTINGS,
                          "--acks", -1, "--throughput", 100, "--repeating-keys", 30)
         before = consumer_at(source)

@@ -131,7 +131,8 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
         secured = {}
         for region in (eu, us):
             (secured[region],) = balancers.add_listener(region, "WAN", "SASL_SSL", settings={
-                **balancers.stores(folder, "broker"), "sasl.enabled.mechanisms": "SCRAM-SHA-512"}).values()
+                **balancers.stores(folder, "broker"),
+                "sasl.enabled.mechanisms": "SCRAM-SHA-512"}).values()
             region.format()
             region.start()
             region.run("user", "set", "alice", text=secret)
@@ -169,11 +170,12 @@ def test_a_link_through_one_address_survives_failover_on_both_sides(folder):
     port = free_ports(1)[0]
     with Region(folder, "eu", 3, start=False) as eu, Region(folder, "us", 3) as us:
         fronts = balancers.add_listener(eu, "FRONT", advertised=f"127.0.0.1:{port}",
-                              settings={"moldau.routing": "any"})
+                                        settings={"moldau.routing": "any"})
         eu.format()
         eu.start()
         eu.create_topic("orders", 3)
-        with balancers.Haproxy(folder, port, [(fronts[node.id], node.http) for node in eu]) as balancer:
+        servers = [(fronts[node.id], node.http) for node in eu]
+        with balancers.Haproxy(folder, port, servers) as balancer:
             us.link_from(eu, "orders", address=balancer.address)
             us.wait_for_no_lag("eu", "orders")
             count = 0

@@ -28,14 +28,16 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
                       "anywhere", "moldau.residency=eu,uk")
 
         def produce(topic, address, status):
-            return balancers.moldau("produce", topic, "-b", address, text="a\n", status=status).stderr
+            return balancers.moldau("produce", topic, "-b", address, text="a\n",
+                                    status=status).stderr
 
         produce("patients", f"127.0.0.1:{entries[2]}", 0)
         abroad = f"127.0.0.1:{entries[3]}"
         produce("anywhere", abroad, 0)
         said = produce("patients", abroad, 1)
         expect(RULE in said and "broker 3" in said, said)
-        read = balancers.moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e", status=1)
+        read = balancers.moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e",
+                                status=1)
         expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
         with balancers.Edge(folder, [for_edges[1]]).start() as edge:
             said = produce("patients", edge.bootstrap, 1)
