@@ -78,7 +78,8 @@ class MergeWorld {
   }
 
   bool write(std::size_t region, MergedWrites writes) {
-    return world_.run(write_to_table(world_.client_options(region), &world_.loop(), std::move(writes))) ||
+    return world_.run(
+               write_to_table(world_.client_options(region), &world_.loop(), std::move(writes))) ||
            world_.fail("the table cannot be written");
   }
 
@@ -196,7 +197,9 @@ class MergeWorld {
       if (deletions.size() < 3) deletions[key] = std::nullopt;
     }
     // The first write answers the fetches that wait, and those responses arrive after the cut.
-    if (!write_filler(region) || !world_.run_for(std::chrono::seconds(1)) || !write(region, deletions)) return false;
+    if (!write_filler(region) || !world_.run_for(std::chrono::seconds(1)) ||
+        !write(region, deletions))
+      return false;
     for (int i = 0; i < 8; ++i) {
       if (!write_filler(region) || !world_.run_for(std::chrono::milliseconds(500))) return false;
     }

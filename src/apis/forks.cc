@@ -9,6 +9,7 @@
 #include "apis/broker_services.h"
 #include "apis/fork_stagings.h"
 #include "apis/may.h"
+#include "apis/residency_gate.h"
 #include "controller/topic_name.h"
 #include "replication/topic_lookup.h"
 #include "security/fork_ticket.h"
@@ -146,6 +147,10 @@ wire::ErrorCode check_staging(const ApiContext& shard, const RequestContext& con
   if (controller::topic_name_problem(request.name.view()) ||
       is_internal_topic(request.name.view())) {
     return kInvalidTopicException;
+  }
+  // Who may not read the source from where it is may not have a copy whose rule it could lift.
+  if (!ResidencyGate(shard, context, image).refusal(request.source.view()).empty()) {
+    return kPolicyViolation;
   }
   if (request.broker_id != shard.node_id()) return kBrokerNotAvailable;
   // From then on the files are the topic's.

@@ -9,6 +9,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/broker_services.h"
 #include "apis/may.h"
+#include "apis/residency_gate.h"
 #include "lookup/key_index.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
@@ -135,7 +136,11 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
   const RequestContext& context = request.context;
   const ImagePtr image = shard->image();
   const bool allowed = may(*shard, context, Operation::kRead, asked.topic);
-  const metadata::Topic* topic = allowed ? image->topic(asked.topic.view()) : nullptr;
+  const bool abroad =
+      allowed && !ResidencyGate(*shard, context, *image).refusal(asked.topic.view()).empty();
+  const metadata::Topic* topic = allowed && !abroad ? image->topic(asked.topic.view()) : nullptr;
+  const wire::ErrorCode without_topic =
+      abroad ? wire::ErrorCode::kPolicyViolation : wire::ErrorCode::kUnknownTopicOrPartition;
   SharedLookup shared;
   fill_lookup(*shard, context, asked, shared);
   wire::LookUpKeysResponse response;
@@ -143,10 +148,9 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
     response.partition_count = static_cast<std::int32_t>(topic->partitions.size());
   std::vector<PartitionQuestion<LookedUp, LookupTerms>> questions;
   for (const auto& partition : asked.partitions) {
-    const auto located = locate(*shard, topic,
-                                allowed ? wire::ErrorCode::kUnknownTopicOrPartition
-                                        : wire::ErrorCode::kTopicAuthorizationFailed,
-                                partition.partition_index);
+    const auto located =
+        locate(*shard, topic, allowed ? without_topic : wire::ErrorCode::kTopicAuthorizationFailed,
+               partition.partition_index);
     if (located && std::cmp_less(questions.size(), response.partition_count)) {
       questions.push_back({.at = *located, .terms = {.shared = &shared, .below = partition.below}});
     } else {

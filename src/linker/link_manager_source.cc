@@ -129,10 +129,10 @@ void LinkManager::refuse_unfit_merges(Round& round) const {
     if (why.empty() && source_->cluster_id() == home_->broker().cluster_id()) {
       why = "The source has the id of this cluster. Regions need ids of their own to be merged.";
     }
-    for (const links::Peer& peer :
-         local ? links::peers_of(local->settings()) : std::vector<links::Peer>()) {
-      if (peer.link != link_.name && peer.topic_id == topic.id && !local->peer(link_.name) &&
-          links::find_link(*round.image, peer.link)) {
+    std::vector<links::Peer> others;
+    if (local && !local->peer(link_.name)) others = links::peers_of(local->settings());
+    for (const links::Peer& peer : others) {
+      if (peer.topic_id == topic.id && links::find_link(*round.image, peer.link)) {
         why = "The link " + peer.link + " merges it with that source already.";
       }
     }

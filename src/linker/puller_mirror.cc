@@ -96,6 +96,7 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
   if (stored.empty()) return true;
   const base::Offset next = stored.back().header.next_offset();
   if (!append(pull, *partition, std::move(stored))) return false;
+  partition->log()->bound_fetched_gaps(source_end);
   if (end == base::Offset(0) && pull.cursor > end) pull.new_start = pull.cursor;
   pull.cursor = next;
   return true;

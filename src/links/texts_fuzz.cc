@@ -30,10 +30,10 @@ void read_as_settings(const std::string& text) {
     ASSERT(config::LinkCaller::of(caller->client_id()).value_or(config::LinkCaller()).region ==
            caller->region);
   }
-  static_cast<void>(config::Residency(text).check());
-  static_cast<void>(config::check_region_bindings(text));
+  static_cast<void>(config::Residency(text).check().has_value());
+  static_cast<void>(config::check_region_bindings(text).has_value());
   static_cast<void>(config::bound_region(text, "User:a"));
-  static_cast<void>(links::LinkSpec{.settings = {{"source", text}}}.source());
+  static_cast<void>(links::LinkSpec{.settings = {{"source", text}}}.source().has_value());
 }
 
 }  // namespace

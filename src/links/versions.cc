@@ -214,7 +214,8 @@ std::expected<Judged, std::string> VersionWindow::judge(const Batches& imports,
     const Version version = version_of(batch.header(), terms.peer_origin);
     const bool always_wins =
         base::planted(base::PlantedBug::kLastArrivalWins) && version.origin == terms.peer_origin;
-    Choice choice(*this, always_wins ? Version{.time = base::Timestamp(INT64_MAX)} : version, terms.from);
+    Choice choice(*this, always_wins ? Version{.time = base::Timestamp(INT64_MAX)} : version,
+                  terms.from);
     TRY(add_chosen(batch, choice, terms, scanned_to_, judged, contexts_));
     for (const base::Hash128& key : choice.won) versions_[key] = version;
     // What the peer only passes on comes from its own region too, and is judged there.

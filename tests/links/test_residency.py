@@ -39,6 +39,11 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
         read = balancers.moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e",
                                 status=1)
         expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
+        world.run("config", "set", "topic", "patients", "moldau.lookup=true")
+        world.write("patients", ["ann:well"], "-K", ":")
+        expect(world.run("get", "patients", "ann").stdout.strip() == "well", "no key is found")
+        read = balancers.moldau("get", "patients", "ann", "-b", abroad, status=None)
+        expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
         with balancers.Edge(folder, [for_edges[1]]).start() as edge:
             said = produce("patients", edge.bootstrap, 1)
             expect(RULE in said and "moldau.residency.principals" in said, said)

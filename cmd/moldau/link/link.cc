@@ -70,8 +70,8 @@ std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOpti
   for (const auto& [name, value] : wanted->login.value_or(config::Values())) {
     if (name.starts_with("sasl.")) add_link_setting(request, name, value);
   }
-  if (wanted->login && !wanted->login->contains("sasl.mechanisms") &&
-      !wanted->login->contains("sasl.mechanism")) {
+  if (const auto& login = wanted->login;
+      login && !login->contains("sasl.mechanisms") && !login->contains("sasl.mechanism")) {
     return std::unexpected("the source's settings ask for SASL, and name no sasl.mechanism");
   }
   return request;

@@ -130,8 +130,7 @@ void print_failed_over(const LinkOptions& options, const DescribedLink& link,
     FailoverLoss loss = loss_of(topic, before);
     const std::string ago = human_duration(std::chrono::milliseconds(loss.heard_ms_ago)) + " ago";
     table.add({topic.name.value(), human_count(static_cast<std::uint64_t>(loss.records)),
-               loss.unknown ? "not known" : ago,
-               std::to_string(topic.aborted_transactions)});
+               loss.unknown ? "not known" : ago, std::to_string(topic.aborted_transactions)});
     boost::json::object entry{{"name", topic.name.value()},
                               {"lost_records", loss.records},
                               {"source_heard_seconds_ago", nullptr},

@@ -10,13 +10,13 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/records/record_json.h"
+#include "config/link_settings.h"
 #include "record/control.h"
 #include "record/reader.h"
 #include "wire/printer.h"
 #include "wire/reader.h"
 #include "wire/record_frame.h"
 #include "wire/registry.h"
-#include "config/link_settings.h"
 
 namespace moldau::cmd {
 namespace {
