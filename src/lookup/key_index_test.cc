@@ -107,7 +107,8 @@ class IndexedLog : public ::testing::Test, storage::LogListener {
     std::vector<base::SharedBytes> keys;
     for (int i = 0; i <= kTestKeys; ++i)
       keys.push_back(base::SharedBytes::copy_of(std::to_string(i)));
-    return run(index_->find({.keys = keys, .at = at, .deadline = world_.now() + 1min}));
+    const base::Instant deadline = node_->loop(0).now() + 1min;
+    return run(index_->find({.keys = keys, .at = at, .deadline = deadline}));
   }
   // A record's time is its offset.
   void expect_model(std::optional<base::Timestamp> at = std::nullopt) {
@@ -235,7 +236,8 @@ TEST_F(IndexedLog, WaitsForTheHighWatermarkInsteadOfGivingAnOlderValue) {
   write(3);
   write(1, false);
   const base::SharedBytes key = base::SharedBytes::copy_of(model_.rbegin()->second.first);
-  const auto found = run(index_->find({.keys = {&key, 1}, .deadline = world_.now() + 1s}));
+  const base::Instant deadline = node_->loop(0).now() + 1s;
+  const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
   ASSERT_FALSE(found.has_value());
   EXPECT_TRUE(found.error().passes);
   log_->set_high_watermark(log_->end_offset());
