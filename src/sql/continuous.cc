@@ -77,11 +77,10 @@ class Enrichment {
     for (;;) {
       const Result<bool> finished = term();
       output.clear();
-      client_->run(transactor_.end_term());
-      if (finished && *finished) return {};
-      if (!finished && finished.error().kind != ErrorKind::kTransient) {
-        return std::unexpected(finished.error());
-      }
+      const bool last = finished ? *finished : finished.error().kind != ErrorKind::kTransient;
+      client_->run(transactor_.end_term(last));
+      if (last && finished) return {};
+      if (last) return std::unexpected(finished.error());
       if (client_->cancel_requested()) return cancelled();
       if (finished) continue;
       const std::string& why = finished.error().message;

@@ -81,7 +81,7 @@ def sql_queries(client):
     expect(found == [(2, 100, 302001, "p1", '{"stake": 302}', '{"n":"302"}')], f"{found}")
     found = rows(client, "SELECT count(*) FROM bets WHERE timestamp BETWEEN 4000000 AND 4010000")
     expect(found == [(10,)], f"{found}")
-    client.run("topic", "trim", "bets", "--before", "1000")
+    client.run("topic", "trim", "bets", "--before", "1000", "--execute")
     expect(rows(client, "SELECT min(offset), count(*) FROM bets") == [(1000, 6000)], "trimmed")
 
     put(client, "bets", [{"partition": 1, "key": "=cmd()", "value": "a,\"b\"\n\x1b[2J"}])
@@ -232,7 +232,7 @@ def enrich_with(client, name, *table_options):
     for _ in range(2):
         said = client.run(*command, status=1).stderr
         expect(b"offset 5000 is not JSON; --dead-letter" in said, f"{said}")
-        until("what came before the record is committed", lambda: results() == expected)
+        expect(results() == expected, "what came before the record is not committed")
     first = committed(client, out)[0]
     expect((first["key"], first["timestamp"], first["headers"])
            == ("0", 1, [{"name": "h", "value": "x"}]), f"{first}")
@@ -266,10 +266,9 @@ def sql_begins_where_it_is_told(client):
     client.run("produce", "late", text=b"old\n")
     client.run(*command)
     client.run("produce", "late", text=b"deleted\nx\n" + b"y" * 1500 + b"\n")
-    client.run("topic", "trim", "late", "--before", "2")
+    client.run("topic", "trim", "late", "--before", "2", "--execute")
     said = client.run(*command).stderr
     expect(b"offsets 1 to 1 were deleted" in said and b"max.message.bytes" in said, f"{said}")
-    until_count(client, "later", 1)
     expect([record["value"] for record in committed(client, "later")] == ["xx"], "--from again")
 
 

@@ -140,12 +140,14 @@ rt::Task<Transactor::Done> Transactor::commit() {
   co_return {};
 }
 
-rt::Task<> Transactor::end_term() {
+rt::Task<> Transactor::end_term(bool last) {
   pending_.clear();
   uncommitted_ = {};
   if (producer_ == nullptr) co_return;
   // If it fails, the next term or the timeout ends the transaction.
-  static_cast<void>(co_await producer_->abort());
+  const Done aborted = co_await producer_->abort();
+  // A commit is confirmed before its markers are written, and init() only after.
+  if (aborted && last) static_cast<void>(co_await producer_->init());
   co_await producer_->close();
   producer_.reset();
 }

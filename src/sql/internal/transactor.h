@@ -40,8 +40,8 @@ class Transactor {
   rt::Task<client::ClientResult<Positions>> begin_term(rt::StopToken cancelled);
   // Commits when that is due. False when the partitions are to be dealt anew: all is committed.
   rt::Task<client::ClientResult<bool>> write(const Piece* piece);
-  // Aborts what is not committed.
-  rt::Task<> end_term();
+  // Aborts what is not committed. After the last term, readers see all that is.
+  rt::Task<> end_term(bool last);
   rt::Task<> leave();
 
  private:
