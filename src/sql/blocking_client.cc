@@ -92,9 +92,9 @@ void BlockingClient::run(rt::Task<> task) {
   frame.handle.destroy();
 }
 
-void BlockingClient::pause(base::Duration duration) { run(sleep(duration)); }
+void BlockingClient::pause(base::Duration duration) { run(idle_for(duration)); }
 
-rt::Task<> BlockingClient::sleep(base::Duration duration) {
+rt::Task<> BlockingClient::idle_for(base::Duration duration) {
   co_await rt::sleep_for(*loop_, duration, cancel_token());
 }
 

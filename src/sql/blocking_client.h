@@ -57,7 +57,7 @@ class BlockingClient {
   }
   rt::Task<> open();
   rt::Task<> keep_time();
-  rt::Task<> sleep(base::Duration duration);
+  rt::Task<> idle_for(base::Duration duration);
   rt::Task<> close();
 
   rt::Loop* loop_;
