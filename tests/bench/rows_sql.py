@@ -83,7 +83,7 @@ def join(bench, row):
     data = flights_data()
     text = (data / "flights.jsonl").read_bytes()
     seconds = bench.chosen.seconds or JOIN_SECONDS
-    copies = round(max(seconds, 10) * JOIN_RECORDS_A_SECOND / text.count(b"\n"))
+    copies = round(max(seconds, 5) * JOIN_RECORDS_A_SECOND / text.count(b"\n"))
     bench.client(["topic", "create", "airports", "-c", "cleanup.policy=compact"], 60)
     bench.client(["topic", "create", "joined", "--partitions", "6"], 60)
     write_flights(bench, "flights", text, copies)
