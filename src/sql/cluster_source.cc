@@ -22,7 +22,7 @@ constexpr base::Timestamp kAskStart{-2};
 // A chunk ends with the batch that reaches one of these.
 constexpr std::size_t kChunkRows = 2048;
 constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
-constexpr std::int32_t kFetchBytes = 2 << 20;
+constexpr std::int32_t kFetchBytes = 1 << 20;
 // How soon a cancellation, a commit that is due or another member of the group is noticed.
 constexpr base::Duration kChunkWait = std::chrono::milliseconds(50);
 

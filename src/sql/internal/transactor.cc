@@ -17,7 +17,7 @@ using client::ClientResult;
 // So long a process that died with no successor holds back the readers of its output.
 constexpr base::Milliseconds32 kTransactionTimeout{30'000};
 constexpr base::Duration kHeartbeatInterval = std::chrono::milliseconds(500);
-constexpr std::size_t kUnsentBytesMax = std::size_t{4} << 20;
+constexpr std::size_t kUnsentBytesMax = std::size_t{2} << 20;
 constexpr int kFencesAtOnce = 8;
 
 }  // namespace
