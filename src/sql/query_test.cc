@@ -292,6 +292,7 @@ TEST(ContinuousQuery, MayDoAnythingWithinOneRecord) {
            "SELECT max(offset, 1), 'group by' FROM s WHERE key IN ('a', 'b', 'c');",
            "SELECT s.value FROM s LEFT JOIN t ON t.key = s.key JOIN t u ON u.key = t.value",
            "SELECT s.value FROM s JOIN latest.s l ON l.key = s.value",
+           "SELECT value FROM s WHERE timestamp < 5 OR timestamp > 9 OR timestamp IN (6, 7)",
            "SELECT j.value FROM s, json_each(s.value) j",
            "SELECT (SELECT sum(DISTINCT value) FROM json_each(s.value)) FROM s",
            "SELECT (SELECT value FROM t ORDER BY key LIMIT 1) FROM s",
@@ -327,6 +328,20 @@ TEST(ContinuousQuery, JoinsEachRecordWithTheTableAsItIsThen) {
     source.add("t", 0, "k", std::nullopt);
     EXPECT_EQ(joined("c"), "c|NULL");
     EXPECT_EQ(source.fetched, indexed ? 0U : 4U);
+  }
+}
+
+TEST(ContinuousQuery, DoesNotDropEachRecordForATimeWrittenAsText) {
+  MemorySource source;
+  source.add_topic("s", 1);
+  const Row row = source.add("s", 0, "k", "v");
+  for (const auto& [time, told] : {std::pair("'1970-01-01'", "unixepoch("), std::pair("5", "v")}) {
+    const auto query =
+        Query::prepare(source, source, fmt::format("SELECT value FROM s WHERE timestamp > {}", time),
+                       Query::Mode::kContinuous);
+    ASSERT_TRUE(query);
+    (*query)->begin(row);
+    EXPECT_SAYS(rows_of(**query), told);
   }
 }
 

@@ -28,7 +28,7 @@ Result<std::vector<Instruction>> program_of(sqlite3* database, std::string_view 
     Instruction one{.opcode = std::string(column_text(line, 1)),
                     .cursor = sqlite3_column_int(line, 2),
                     .jump = sqlite3_column_int(line, 3)};
-    one.begins_stream = one.opcode == "VFilter" && column_text(line, 5) == kStreamPlan;
+    one.begins_stream = one.opcode == "VFilter" && column_text(line, 5).ends_with(kStreamPlan);
     program.push_back(std::move(one));
   }
   if (sqlite3_reset(line) != SQLITE_OK) return last_error(database, ErrorKind::kFailed);

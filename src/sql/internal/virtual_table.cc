@@ -64,6 +64,8 @@ Result<bool> narrows(Table& table, sqlite3_index_info* info, int index) {
     return false;
   // SQLite makes a pass for each value of an IN list.
   const bool list = sqlite3_vtab_in(info, index, -1) != 0;
+  // Nothing narrows a stream, but filter_of() looks at what its times are compared with.
+  if (table.kind() == Table::Kind::kStream && column != kTimestamp) return false;
   if (column == kKey) {
     if (comparison != '=' || sqlite3_stricmp(sqlite3_vtab_collation(info, index), "BINARY") != 0) {
       return false;
@@ -79,10 +81,10 @@ int plan_pass(sqlite3_vtab* vtab, sqlite3_index_info* info) {
   auto& handle = *static_cast<TableHandle*>(vtab);
   Table& table = *handle.table;
   const bool stream = table.kind() == Table::Kind::kStream;
-  std::string plan(stream ? kStreamPlan : "");
+  std::string plan;
   // The floor keeps a lookup cheaper than a pass over a table that is still empty.
   double rows = stream ? 1 : std::max(1000.0, static_cast<double>(table.size()));
-  for (int i = 0; !stream && i < info->nConstraint; ++i) {
+  for (int i = 0; i < info->nConstraint; ++i) {
     const Result<bool> used = narrows(table, info, i);
     if (!used) return report(handle, used.error());
     if (!*used) continue;
@@ -101,6 +103,7 @@ int plan_pass(sqlite3_vtab* vtab, sqlite3_index_info* info) {
   }
   info->estimatedRows = static_cast<sqlite3_int64>(std::max(rows, 1.0));
   info->estimatedCost = stream ? 1 : 10 + rows;
+  if (stream) plan += kStreamPlan;
   info->idxStr = sqlite3_mprintf("%s", plan.c_str());
   info->needToFreeIdxStr = 1;
   return info->idxStr != nullptr ? SQLITE_OK : SQLITE_NOMEM;

@@ -12,7 +12,7 @@
 
 namespace moldau::sql::internal {
 
-// What a program of SQLite shows where it begins a pass over a stream.
+// Ends the plan that a program of SQLite shows where it begins a pass over a stream.
 inline constexpr std::string_view kStreamPlan = "stream";
 
 // It outlives the connection.
