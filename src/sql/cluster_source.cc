@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/consumer.h"
+#include "client/settings_admin.h"
 
 namespace moldau::sql {
 namespace {
@@ -29,6 +30,21 @@ constexpr base::Duration kChunkWait = std::chrono::milliseconds(50);
 client::ClientError made_anew(const base::TopicName& topic) {
   return {.kind = client::ClientErrorKind::kUsage,
           .message = "topic " + topic.value() + " was deleted and created again while it was read"};
+}
+
+KeptRow row_of(const base::SharedBytes& key, const client::KeyVersion& version) {
+  const auto bytes = [](const std::optional<base::SharedBytes>& shared) {
+    return shared ? std::optional(shared->span()) : std::nullopt;
+  };
+  std::vector<record::NewHeader> headers;
+  for (const client::KeyVersion::Header& header : version.headers) {
+    headers.push_back({.key = header.key.text(), .value = bytes(header.value)});
+  }
+  return {version.partition, version.offset,
+          {.timestamp = version.timestamp,
+           .key = key.span(),
+           .value = bytes(version.value),
+           .headers = headers}};
 }
 
 }  // namespace
@@ -225,10 +241,49 @@ std::unique_ptr<Reader> ClusterSource::read(const base::TopicName& topic,
   return std::make_unique<RangeReader>(*this, topic, std::move(ranges));
 }
 
-Result<std::optional<std::vector<Versions>>> ClusterSource::look_up(const base::TopicName&,
-                                                                    const std::vector<std::string>&,
-                                                                    const Offsets&) {
-  return std::nullopt;
+// Its settings say it sooner than a lookup that is refused, but not everybody may see them.
+rt::Task<bool> ClusterSource::may_have_index(base::TopicName topic) {
+  if (const auto known = indexed_.find(topic); known != indexed_.end()) co_return known->second;
+  client::SettingsAdmin admin(*client_->cluster());
+  const auto settings = co_await admin.describe_one(client::ConfigResource::kTopic, topic.value());
+  co_return indexed_[topic] =
+      !settings || std::ranges::any_of(settings->configs, [](const auto& config) {
+        return config.name == "moldau.lookup" && config.value == "true";
+      });
+}
+
+rt::Task<ClientResult<std::optional<std::vector<Versions>>>> ClusterSource::ask_index(
+    client::KeyQuery query) {
+  if (!co_await may_have_index(query.topic)) co_return std::optional<std::vector<Versions>>();
+  const auto answers = co_await client::look_up(client_->cluster(), query);
+  if (!answers) {
+    const bool no_index = answers.error().kind == client::ClientErrorKind::kUnsupported ||
+                          answers.error().code == wire::ErrorCode::kInvalidConfig;
+    if (!no_index) co_return std::unexpected(answers.error());
+    indexed_[query.topic] = false;
+    co_return std::optional<std::vector<Versions>>();
+  }
+  std::vector<Versions> all(answers->size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    for (const client::KeyVersion& version : (*answers)[i].versions) {
+      all[i].push_back(row_of(query.keys[i], version));
+    }
+  }
+  co_return std::optional(std::move(all));
+}
+
+Result<std::optional<std::vector<Versions>>> ClusterSource::look_up(
+    const base::TopicName& topic, const std::vector<std::string>& keys, const Offsets& below) {
+  client::KeyQuery query{.topic = topic};
+  for (const std::string& key : keys) query.keys.push_back(base::SharedBytes::copy_of(key));
+  if (!below.empty()) {
+    auto& limits = query.below.emplace();
+    for (std::size_t i = 0; i < below.size(); ++i) {
+      const base::PartitionIndex partition(static_cast<std::int32_t>(i));
+      if (below[i] > base::Offset(0)) limits[partition] = below[i];
+    }
+  }
+  return client_->call(ask_index(std::move(query)));
 }
 
 }  // namespace moldau::sql

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "client/key_lookup.h"
 #include "sql/blocking_client.h"
 #include "sql/source.h"
 
@@ -29,10 +30,14 @@ class ClusterSource final : public Source {
   // Fails when the name has come to mean another topic, whose offsets mean other records.
   rt::Task<client::ClientResult<client::TopicInfo>> same_topic(base::TopicName topic);
   rt::Task<client::ClientResult<Offsets>> list_offsets(base::TopicName topic, base::Timestamp time);
+  rt::Task<bool> may_have_index(base::TopicName topic);
+  rt::Task<client::ClientResult<std::optional<std::vector<Versions>>>> ask_index(
+      client::KeyQuery query);
 
   BlockingClient* client_;
   Observer* observer_;
   std::map<base::TopicName, base::TopicId> ids_;
+  std::map<base::TopicName, bool> indexed_;
 };
 
 }  // namespace moldau::sql
