@@ -41,7 +41,8 @@ def walk_empty(tab, pictures):
 
 def walk_lists(tab, pictures):
     page = tab.page
-    tab.open("/", "All 3 brokers are up, and every partition is in sync", "Region eu", "Region us", "Metadata quorum")
+    tab.open("/", "All 3 brokers are up, and every partition is in sync", "Region eu",
+             "Region us", "Metadata quorum")
     tab.inspect("overview", pictures)
     page.get_by_role("navigation").get_by_role("link", name="Topics").press("Enter")
     see(page.locator("h1")).to_be_focused()

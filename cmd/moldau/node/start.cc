@@ -137,6 +137,8 @@ void add_routes(console::Console& console, broker::Broker& node) {
   std::string bootstrap;
   if (!listeners.empty())
     bootstrap = rt::Endpoint{listeners[0].host, listeners[0].port}.to_string();
+  add_key_route(console);
+  // Last: it takes every GET that no route before it has taken.
   web::add_routes(console, node.loop0(),
                   {.node_id = node.node_id().value(),
                    .version = MOLDAU_VERSION,

@@ -139,7 +139,7 @@ function RecordTable({ topic, records, style }) {
   };
   const columns = [
     { head: "Time", kind: "when", cell: (record) => {
-      const [day, time] = format.moment(record.time).split(" ");
+      const [time, day] = format.moment(record.time).split(" ").reverse();
       return html`<button class="disclose" aria-expanded=${open.has(idOf(record))}>
         <${Icon} name="chevron" /><span class="day">${day} </span>${time}</button>`;
     } },
