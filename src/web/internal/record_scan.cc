@@ -18,7 +18,7 @@ namespace {
 constexpr std::int32_t kFirstFetchBytes = 64 << 10;
 constexpr std::int32_t kScanFetchBytesMax = 1 << 20;
 // A window that has grown across a gap of compaction may reach far into what is dense.
-constexpr std::size_t kWindowBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kWindowBytesMax = std::size_t{3} << 20;
 constexpr std::int64_t kWindowSpanMax = std::int64_t{1} << 40;
 constexpr int kCursorBase = 36;
 
