@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group log moves node records txn usage)
+glob_parts(sources ".cc" admin bench check cluster common group link log logs moves node records sql txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -11,19 +11,20 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  node console edge io sim)
+  survey web node console logformat intake edge sql io sim)
+target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
 
 add_executable(moldau_start EXCLUDE_FROM_ALL
   testing/start_only.cc node/start.cc node/node_options.cc node/settings_file.cc
   node/local_cluster.cc node/local_nodes.cc node/child_process.cc node/security_files.cc
-  common/client_security.cc common/profiles.cc
+  node/key_route.cc common/time_text.cc common/client_security.cc common/profiles.cc
   common/output.cc common/text_escape.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  node console io)
+  survey web node console logformat intake io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 
@@ -33,22 +34,19 @@ add_test_binary(moldau_test TIER unit
     ${PROJECT_SOURCE_DIR}/src/client/testing/fake_broker.cc
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
-    group/group_changes_test.cc group/group_changes.cc group/group_lag_test.cc group/group_lag.cc
+    group/group_changes_test.cc group/group_changes.cc
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
-    group/offsets_file_test.cc group/offsets_file.cc group/first_unread.cc
-  DEPS client sim_runtime)
+    sql/result_text_test.cc sql/result_text.cc
+    group/offsets_file_test.cc group/offsets_file.cc
+  DEPS client survey sim_runtime)
 
-# Rules of `check`, and what else turns text into values.
+# What turns text into values.
 add_test_binary(moldau_rules_test TIER unit
   SOURCES common/profiles_test.cc common/profiles.cc cluster/samples_test.cc cluster/samples.cc
-    common/units_test.cc common/units.cc admin/acl_words_test.cc admin/acl_words.cc
-    check/settings_rules_test.cc check/settings_rules.cc check/file_rules.cc check/finding.cc
-    check/cluster_rules_test.cc check/cluster_rules.cc check/topic_rules.cc
-    cluster/cluster_facts.cc common/output.cc common/text_escape.cc
-    ${PROJECT_SOURCE_DIR}/src/apis/health.cc
-  DEPS client config metadata)
+    admin/acl_words_test.cc admin/acl_words.cc common/output.cc common/text_escape.cc
+  DEPS client config metadata survey)
 
 add_fuzzer(moldau_users_text_fuzz
-  SOURCES common/users_text_fuzz.cc common/time_text.cc common/units.cc group/offsets_file.cc
+  SOURCES common/users_text_fuzz.cc common/time_text.cc group/offsets_file.cc
     common/text_escape.cc common/output.cc
-  DEPS client)
+  DEPS client survey)

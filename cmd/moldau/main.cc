@@ -49,12 +49,17 @@ int main(int argc, char** argv) {
   add_txn(app, action);
   add_produce(app, action);
   add_consume(app, action);
+  add_get(app, action);
+  add_logs(app, action);
+  add_sql(app, action);
   add_config(app, action);
   add_quota(app, action);
   add_user(app, action);
   add_acl(app, action);
   add_security(app, action);
   add_cluster(app, action);
+  add_link(app, action);
+  add_residency(app, action);
   add_quorum(app, action);
   add_metrics(app, action);
   add_check(app, action);

@@ -106,6 +106,17 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kDamagedReplicaStays, "damaged-replica"},
                       Plant{PlantedBug::kSnapshotNotChecked, "damaged-snapshot"}));
 
+INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
+                         ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},
+                                           Plant{PlantedBug::kFenceIgnored, "mirror"},
+                                           Plant{PlantedBug::kTailKept, "mirror"},
+                                           Plant{PlantedBug::kImportedTwice, "merge"},
+                                           Plant{PlantedBug::kLastArrivalWins, "merge"},
+                                           Plant{PlantedBug::kVersionByClockAlone, "merge"},
+                                           Plant{PlantedBug::kTombstonesNotHeld, "merge"},
+                                           Plant{PlantedBug::kReplicasAnywhere, "residency"},
+                                           Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
+
 INSTANTIATE_TEST_SUITE_P(
     OfTransactions, PlantedBugs,
     ::testing::Values(
@@ -116,6 +127,11 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{PlantedBug::kOpenCountsAsStable, "aborted-read", "an aborted read"},
         Plant{PlantedBug::kCompressedAbortsNotListed, "aborted-codecs", "an aborted read"},
         Plant{PlantedBug::kOutdatedMarkerRetried, "unclean-election", "commits nothing"}));
+
+INSTANTIATE_TEST_SUITE_P(
+    OfLookups, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
+                      Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version"}));
 
 }  // namespace
 }  // namespace moldau::sim

@@ -12,6 +12,8 @@
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/linked_regions.h"
+#include "sim/scenario/lookups.h"
 #include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
 #include "sim/scenario/topics.h"
@@ -128,7 +130,16 @@ WorldReport run_any_damage(const WorldOptions& options) {
   return options.nodes > 1 ? run_damaged_replica(options) : run_damage(options);
 }
 
-constexpr std::array<Scenario, 29> kScenarios = {{
+constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const WorldOptions&),
+                              std::span<const std::string_view> marks) {
+  Scenario scenario = of_cluster(name, run, marks);
+  scenario.unit = "records";
+  scenario.acknowledged_min = kLinkedRecordsMin;
+  scenario.crashes_min = 0;
+  return scenario;
+}
+
+constexpr std::array<Scenario, 33> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -197,6 +208,10 @@ constexpr std::array<Scenario, 29> kScenarios = {{
     of_cluster("aborted-read", run_aborted_read, kLeaderMarks, 5),
     of_cluster("aborted-codecs", run_aborted_codecs, kLeaderMarks, 5),
     of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
+    of_regions("mirror", run_mirror, kMirrorMarks),
+    of_regions("merge", run_merge, kMergeMarks),
+    of_regions("residency", run_residency, kResidencyMarks),
+    of_cluster("lookups", run_lookups, kLookupMarks, 20),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

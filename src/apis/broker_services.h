@@ -12,6 +12,7 @@
 #include "controller_server/controller_driver.h"
 #include "membership/metadata_publisher.h"
 #include "membership/producer_ids.h"
+#include "membership/session_lease.h"
 #include "peers/controller_channel.h"
 #include "quorum/raft_driver.h"
 #include "replication/replication_services.h"
@@ -19,7 +20,9 @@
 
 namespace moldau::broker {
 
+class ActivitySource;
 class AuditTrail;
+class LinkServices;
 
 class BrokerServices : public ReplicationServices {
  public:
@@ -34,6 +37,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual base::Offset image_offset() const = 0;
   [[nodiscard]] virtual std::int16_t kraft_level() const = 0;
   [[nodiscard]] virtual bool serving() const = 0;
+  [[nodiscard]] virtual const SessionLease& session_lease() const = 0;
 
   // Loop 0.
   [[nodiscard]] virtual RaftDriver& raft() const = 0;
@@ -45,9 +49,12 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
   [[nodiscard]] virtual AuditTrail& audit_trail() const = 0;
+  // Only with the broker role.
+  [[nodiscard]] virtual LinkServices& links() const = 0;
   [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
   [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
+  [[nodiscard]] virtual ActivitySource& activity() const = 0;
   // Why the listeners could not take the key and trust stores that these layers name.
   [[nodiscard]] virtual rt::Task<std::expected<void, std::string>> try_tls(
       config::Layers layers) = 0;

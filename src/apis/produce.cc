@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/leader_hint.h"
+#include "apis/residency_gate.h"
 #include "apis/txn_verifier.h"
 #include "base/endian.h"
 #include "record/batch.h"
@@ -272,6 +273,10 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
   if (found.name.empty()) return outcome;
   if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
     outcome.error = wire::ErrorCode::kTopicAuthorizationFailed;
+  } else if (passes_others(context) && found.topic != nullptr) {
+    const ImagePtr image = shard.image();
+    outcome.message = ResidencyGate(shard, context, *image).refusal_of_way(found.name);
+    if (!outcome.message.empty()) outcome.error = wire::ErrorCode::kPolicyViolation;
   }
   return outcome;
 }

@@ -32,6 +32,10 @@ std::string explain_refusal(const wire::BrokerRegistrationRequest& request, wire
              ": two data directories, here or on another broker, have the same "
              "directory.id in meta.properties, or this node has none; format a new "
              "directory instead of copying one";
+    case wire::ErrorCode::kPolicyViolation:
+      return refused +
+             ": this broker holds replicas of a topic whose moldau.residency does not allow the "
+             "region in its broker.rack; restore broker.rack, or reassign those replicas first";
     case wire::ErrorCode::kUnsupportedVersion:
       return refused +
              ": the cluster has finalized a feature level that this node or the "
@@ -207,6 +211,8 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
   if (state_ != LifecycleState::kStarting) {
     request.cordoned_log_dirs = options_.cordoned_directories();
   }
+  const base::Instant sent = loop_->now();
+  if (request.want_shut_down && options_.lease != nullptr) options_.lease->give_up(sent);
   const auto answer = co_await controller_->call<wire::BrokerHeartbeatResponse>(request);
   if (!answer) {
     problem("no heartbeat reaches the controller: " + answer.error().message);
@@ -215,6 +221,7 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
   switch (answer->error_code) {
     case wire::ErrorCode::kNone:
       no_problem();
+      keep_lease(*answer, sent);
       act_on(*answer);
       co_return true;
     case wire::ErrorCode::kNotController:
@@ -228,6 +235,16 @@ rt::Task<bool> Lifecycle::heartbeat_once() {
     default:
       problem("the controller refused a heartbeat: " + std::string(name(answer->error_code)));
       co_return true;
+  }
+}
+
+void Lifecycle::keep_lease(const wire::BrokerHeartbeatResponse& response,
+                           base::Instant sent) const {
+  if (options_.lease == nullptr) return;
+  if (response.is_fenced || state_ > LifecycleState::kRunning) {
+    options_.lease->give_up(loop_->now());
+  } else if (options_.follows_metadata()) {
+    options_.lease->renew(sent, loop_->now(), options_.session_timeout);
   }
 }
 

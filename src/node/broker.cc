@@ -7,7 +7,9 @@
 #include "client/login.h"
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
+#include "linker/link_node.h"
 #include "metadata/metadata_version.h"
+#include "node/activity_recorder.h"
 #include "node/load_acls.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
@@ -111,6 +113,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
   }
   for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
   audit_trail_ = std::make_unique<AuditTrail>(*this);
+  activity_ = std::make_unique<ActivityRecorder>(*this);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),
       MetadataPublisher::Options{
@@ -122,6 +125,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
           .applied =
               [this](base::Offset offset) {
                 if (lifecycle_ != nullptr) lifecycle_->applied(offset);
+                if (links_ != nullptr && serving()) links_->image_applied();
               }});
 }
 
@@ -134,6 +138,10 @@ Broker::~Broker() {
     std::construct_at(verifier, *shard, shard->loop());
   }
 }
+
+LinkServices& Broker::links() const { return *links_; }
+
+ActivitySource& Broker::activity() const { return *activity_; }
 
 rt::Task<StartResult<void>> Broker::start() {
   struct Watch {
@@ -405,6 +413,9 @@ rt::Task<StartResult<void>> Broker::start_broker() {
                        .registration = registration(),
                        .offline_directories = [this] { return offline_directories(); },
                        .cordoned_directories = [this] { return cordoned_directories(); },
+                       .follows_metadata = [this] { return raft_->in_touch(); },
+                       .lease = &session_lease_,
+                       .session_timeout = config_.controller.broker_session_timeout,
                        .heartbeat_interval = config_.controller.broker_heartbeat_interval,
                        .start_patience = config_.controller.initial_registration_timeout});
   const auto broker_epoch = [this] { return lifecycle_->broker_epoch(); };
@@ -415,12 +426,14 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   offsets_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kGroups);
   transactions_topic_ =
       std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kTransactions);
+  links_ = std::make_unique<linker::LinkNode>(*this);
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
   stage_ = "opening its partitions, and waiting for the controller to let clients in";
   storage_->start();
   co_await shards_.front()->replicas().clear_strays(publisher_->deleted_topics());
+  shards_.front()->fork_stagings().watch_those_of_last_run();
   publisher_->go_live();
   scope_.spawn(tell_recovery());
   co_await publisher_->wait_applied();
@@ -437,6 +450,8 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   if (listeners_.has_routed()) co_await on_gateways(&warm_gateway);
   serving_.store(true, std::memory_order_release);
   follow_listeners();
+  activity_->start();
+  links_->image_applied();
   if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
   co_return {};
 }
@@ -500,7 +515,9 @@ std::string_view Broker::unready() const {
 rt::Task<> Broker::stop() {
   scope_.stop();
   serving_.store(false, std::memory_order_release);
+  co_await activity_->stop();
   if (!failed()) co_await audit_trail_->flush();
+  if (links_ != nullptr) links_->stop();
   if (audit_collector_ != nullptr) audit_collector_->stop();
   stage_ = "stopping";
   // Clients of one address find another node, while this one can still serve what they have sent.
@@ -521,6 +538,7 @@ rt::Task<> Broker::stop() {
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (channels_ != nullptr) channels_->shut();
   if (audit_collector_ != nullptr) co_await audit_collector_->join();
+  if (links_ != nullptr) co_await links_->join();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
   if (channels_ != nullptr) co_await channels_->close();
   // First the quorum: a leader names its successors before they find its port closed.

@@ -40,8 +40,13 @@
 #include "server/logins.h"
 #include "storage/storage.h"
 
+namespace moldau::linker {
+class LinkNode;
+}
+
 namespace moldau::broker {
 
+class ActivityRecorder;
 class AuditCollector;
 
 template <class T>
@@ -90,6 +95,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::int16_t kraft_level() const override {
     return kraft_level_.load(std::memory_order_acquire);
   }
+  [[nodiscard]] const SessionLease& session_lease() const override { return session_lease_; }
   [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
   [[nodiscard]] const PeerSecurity& peer_security() const override { return security_.peers(); }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
@@ -136,10 +142,12 @@ class Broker final : public BrokerServices {
     replica_directories_->tell(id, directory);
   }
   [[nodiscard]] AuditTrail& audit_trail() const override { return *audit_trail_; }
+  [[nodiscard]] LinkServices& links() const override;
   [[nodiscard]] CoordinatorTopic& offsets_topic() override { return *offsets_topic_; }
   [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
+  [[nodiscard]] ActivitySource& activity() const override;
   // Groups whose offsets this start could not move to their coordinators (move_groups.h).
   [[nodiscard]] const std::vector<base::GroupId>& misplaced_groups() const {
     return misplaced_groups_;
@@ -198,6 +206,7 @@ class Broker final : public BrokerServices {
   Admissions admissions_;   // before the servers, whose connections wait in it
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
+  SessionLease session_lease_;
   ReplicationThrottles throttles_;
   std::unique_ptr<storage::Storage> storage_;
   std::vector<std::unique_ptr<Shard>> shards_;
@@ -216,7 +225,9 @@ class Broker final : public BrokerServices {
   std::unique_ptr<Lifecycle> lifecycle_;
   std::unique_ptr<AuditTrail> audit_trail_;
   std::unique_ptr<AuditCollector> audit_collector_;
+  std::unique_ptr<linker::LinkNode> links_;
   std::vector<base::GroupId> misplaced_groups_;
+  std::unique_ptr<ActivityRecorder> activity_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
   bool changing_listeners_ = false;

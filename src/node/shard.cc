@@ -15,9 +15,10 @@ relay::Links::Options link_options(const BrokerServices& broker, const BrokerCha
     options.client_id = "broker-" + std::to_string(broker.node_id().value()) + "-link";
     return options;
   };
-  return {.locate = channels.locator(), .channel = channel, .cluster_id = [&broker] {
-            return broker.cluster_id();
-          }};
+  return {.locate = channels.locator(),
+          .channel = channel,
+          .cluster_id = [&broker] { return broker.cluster_id(); },
+          .self = broker.node_id()};
 }
 
 }  // namespace
@@ -32,6 +33,7 @@ Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& networ
 
 rt::Task<> Shard::stop() {
   txn_verifier().shut();
+  co_await fork_stagings().stop();
   co_await replica_manager_.stop();
   co_await group_host_.stop();
   co_await transaction_host_.stop();
@@ -40,6 +42,7 @@ rt::Task<> Shard::stop() {
 rt::Task<> Shard::join() {
   co_await txn_verifier().stop();
   co_await transaction_host_.join();
+  co_await gateway_.local_clients().stop();
 }
 
 rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> Shard::unused_producer_id() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lookup/key_index.h"
 #include "replication/replica_manager.h"
 #include "rt/work.h"
 
@@ -122,6 +123,7 @@ void Partition::opened(storage::Log& log) {
                               .min_insync_replicas = config_->min_insync_replicas,
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
       log_offsets());
+  start_or_stop_key_index();
 }
 
 replica::LogOffsets Partition::log_offsets() const {
@@ -174,13 +176,15 @@ void Partition::set_registration(const metadata::Partition& registration) {
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
-  if (log_ != nullptr) log_->set_options(replicas_->log_options(*config_));
+  if (log_ != nullptr) log_->set_options(log_options());
+  start_or_stop_key_index();
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
 
 void Partition::stop(wire::ErrorCode error) {
   stopped_ = true;
+  start_or_stop_key_index();
   opening_done();
   if (replica_) apply(replica_->stop(error));
   wake_watches();
@@ -204,6 +208,7 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
+  if (output.role_changed) version_floor_ = base::kNoTimestamp;
   if (output.role_changed && transactions_ != nullptr) {
     transactions_->verifications.clear();
     if (!is_leader()) transactions_->open_since.clear();
@@ -219,6 +224,7 @@ void Partition::apply(const replica::Output& output) {
   if (observer_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
     observer_->partition_changed();
   }
+  if (key_index_ != nullptr) key_index_->log_changed();
   rearm();
 }
 
@@ -279,6 +285,7 @@ void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
 void Partition::log_failed(storage::Log& log, const storage::Error& error) {
   if (!error.offline && may_withdraw()) return withdraw(error.message);
   if (!error.offline && log.prepared() && replica_ && replica_->is_sole() && !replicated_) {
+    ++tails_lost_;
     apply(replica_->step(replica::AppendsLost{}, now()));
     if (observer_ != nullptr) observer_->records_lost();
     return;
@@ -298,6 +305,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
 
 void Partition::directory_changed(storage::Log& log) {
   replicas_->tell_directory(id_, log.directory_id());
+  if (key_index_ != nullptr) key_index_->log_changed();
 }
 
 wire::ErrorCode Partition::unavailable() const {
@@ -411,7 +419,8 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
-    if (!log_->prepared() || !replicas_->log_store().has_room()) return false;
+    if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor())
+      return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =
@@ -440,6 +449,7 @@ void Partition::next_turn() {
 rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
                                       ParkedProduce& parked) {
   if (!co_await ready_to_append(terms, *parked.outcome)) co_return;
+  if (lacks_version_floor()) co_await load_version_floor();
   if (input.ahead == nullptr) {
     auto validation = co_await validate(std::move(input.records), terms);
     append(std::move(validation), terms, parked);
@@ -460,7 +470,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
     return;
   }
-  if (!may_append(terms, outcome)) return;
+  if (!may_append(terms, outcome) || !admits_client(*validation, terms, outcome)) return;
   const bool verified = is_verified(validation->batch.header, terms.guard);
   if (verified && overtakes_unverified(validation->batch.header)) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
 
@@ -31,6 +32,7 @@ struct LogOptions {
   base::Milliseconds64 min_compaction_lag{0};
   base::Milliseconds64 max_compaction_lag{INT64_MAX};
   base::Milliseconds64 delete_retention{86'400'000};  // of tombstones
+  base::Offset tombstones_kept_from{INT64_MAX};       // other regions may still need those
   std::int64_t retention_bytes = -1;
   base::Milliseconds64 retention_time{604'800'000};
   base::Milliseconds64 file_delete_delay{60'000};
@@ -40,6 +42,9 @@ struct LogOptions {
   std::int64_t flush_messages = INT64_MAX;
   base::Milliseconds64 flush_interval{INT64_MAX};
   bool preallocate = false;  // a segment takes its whole size when it is begun
+  // Offset indexes stay in memory once they were needed: readers come at any offset.
+  bool pins_indexes = false;
+  base::LeaderEpoch fork_epoch{0};  // batches of lower epochs came from another topic
 
   friend bool operator==(const LogOptions&, const LogOptions&) = default;
 };

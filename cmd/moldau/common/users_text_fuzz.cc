@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "base/text_file.h"
 #include "cmd/moldau/common/time_text.h"
-#include "cmd/moldau/common/units.h"
 #include "cmd/moldau/group/offsets_file.h"
+#include "survey/units.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;
@@ -21,11 +21,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   static_cast<void>(cmd::parse_time(text, base::Timestamp(1'700'000'000'000)).has_value());
   for (const std::string_view key : {"retention.ms", "segment.bytes", "producer_byte_rate"}) {
-    const std::string plain = cmd::plain_value(key, std::string(text));
-    const std::string spoken = cmd::spoken_value(key, plain);
+    const std::string plain = survey::plain_value(key, std::string(text));
+    const std::string spoken = survey::spoken_value(key, plain);
     if (spoken.empty() || spoken == "no limit") continue;
     // What the commands show can be typed in again, and then is shown the same.
-    ASSERT(cmd::spoken_value(key, cmd::plain_value(key, spoken)) == spoken);
+    ASSERT(survey::spoken_value(key, survey::plain_value(key, spoken)) == spoken);
   }
   return 0;
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,6 +33,8 @@ struct PlacedPartition {
 struct Placement {
   std::vector<PlacementBroker> brokers;
   std::vector<PlacedPartition> partitions;
+  // The brokers that a topic's moldau.residency keeps it from.
+  std::map<base::TopicName, std::set<base::BrokerId>> barred{};
 };
 
 struct PartitionMove {

@@ -8,10 +8,13 @@
 #include <optional>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/key_route.h"
 #include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
 #include "config/memory_budget.h"
 #include "console/console.h"
+#include "intake/http_intake.h"
+#include "intake/syslog_server.h"
 #include "io/deadline.h"
 #include "io/memory_limit.h"
 #include "io/process_stats.h"
@@ -20,6 +23,7 @@
 #include "node/broker.h"
 #include "node/format_node.h"
 #include "node/node_admin.h"
+#include "web/routes.h"
 
 namespace moldau::cmd {
 namespace {
@@ -121,6 +125,48 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
   co_return !failed;
 }
 
+console::HttpLimits http_limits(const config::IntakeSettings& intake) {
+  return {.connections_max = static_cast<std::size_t>(intake.http_connections_max),
+          .body_bytes_max = static_cast<std::size_t>(intake.http_body_bytes_max),
+          .queued_bytes_max = static_cast<std::size_t>(intake.http_queued_bytes_max)};
+}
+
+// The routes of other modules. Their handlers own what they need.
+void add_routes(console::Console& console, broker::Broker& node) {
+  const auto& listeners = node.config().network.advertised_broker_listeners;
+  std::string bootstrap;
+  if (!listeners.empty())
+    bootstrap = rt::Endpoint{listeners[0].host, listeners[0].port}.to_string();
+  add_key_route(console);
+  // Last: it takes every GET that no route before it has taken.
+  web::add_routes(console, node.loop0(),
+                  {.node_id = node.node_id().value(),
+                   .version = MOLDAU_VERSION,
+                   .bootstrap = std::move(bootstrap),
+                   .write = node.config().access.console_write});
+}
+
+// As serve(), with the syslog listeners open from before the start until before the stop.
+rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions options,
+                                 rt::Event* end, rt::Scope* scope) {
+  rt::Loop& loop = node->loop0();
+  const auto tls = co_await node->security().syslog();
+  if (!tls) {
+    LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
+    co_return false;
+  }
+  if (*tls != nullptr) options.tls = (*tls)->context;
+  options.name_of = [of = *tls](const std::string& subject) {
+    return of->principal_rules.name_of(subject).value_or("");
+  };
+  intake::SyslogServer syslog(std::move(options));
+  const auto listening = co_await syslog.start();
+  if (!listening) LOG_ERROR(loop.log(), "server", "cannot start: {error}", listening.error());
+  const bool well = listening && co_await serve(*node, loop, *end, *scope);
+  co_await syslog.stop();
+  co_return well;
+}
+
 // The console is there first: it tells what a long start is at, and a port that is taken is told
 // before there are clients. It is gone before the node's parts are.
 rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
@@ -132,6 +178,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
     return stats;
   };
   broker::NodeAdmin admin(node);
+  intake::Counters counters;
   std::optional<console::Console> console;
   if (const auto& http = node.config().network.http) {
     const auto tls = co_await node.security().http();
@@ -147,7 +194,11 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .metric_names = node.config().metric_names,
                                             .process = process,
                                             .tls = *tls == nullptr ? nullptr : (*tls)->context,
-                                            .name_of = name_of});
+                                            .name_of = name_of,
+                                            .limits = http_limits(node.config().intake)});
+    add_key_route(*console);  // Before the routes that take every other path.
+    add_routes(*console, node);
+    intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.
@@ -157,7 +208,8 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
       co_return false;
     }
   }
-  const bool well = co_await serve(node, loop, end, scope);
+  const bool well = co_await serve_with_syslog(
+      &node, {&admin, runtime.loops(), &node.config().intake, &counters}, &end, &scope);
   if (console) co_await console->stop();
   co_return well;
 }

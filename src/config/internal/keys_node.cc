@@ -171,6 +171,10 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Principals that may connect as an edge, and so speak for any user but super.users; "
      "semicolons separate them. Only with the prefix listener.name.NAME."},
+    {"moldau.residency.principals", Type::kString, "", any(), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "The regions of the principals of links and edges, such as User:london=uk; semicolons "
+     "separate them. Such a principal reads only topics whose moldau.residency allows its region."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "
@@ -217,6 +221,36 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Whether a node without logins serves the /v1 routes on an HTTP listener that other machines "
      "can reach."},
+    {"moldau.console.write", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "Whether the web console may change topics and groups, as far as the user's ACLs allow."},
+    {"moldau.http.connections.max", Type::kInt, "1024", at_least(16), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "Open connections of the HTTP listener; a new one beyond that ends the one that has waited "
+     "longest for a request."},
+    {"moldau.http.body.bytes", Type::kLong, "16777216", between(1024, 1 << 30), Importance::kLow,
+     Update::kReadOnly, kHonoured, "The largest body of an HTTP request, after gzip is unpacked."},
+    {"moldau.http.queued.bytes", Type::kLong, "67108864", at_least(1024), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "Memory for the bodies of all HTTP requests that are being served; beyond it the status is "
+     "429."},
+    {"moldau.otlp.topic", Type::kString, "logs", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured, "The topic for the logs that are posted to /v1/logs."},
+    {"moldau.syslog.listeners", Type::kList, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured, "Where this node takes syslog: tcp://HOST:PORT, udp://HOST:PORT, tls://HOST:PORT."},
+    {"moldau.syslog.topic", Type::kString, "logs", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured, "The topic for syslog messages."},
+    {"moldau.syslog.principal", Type::kString, "User:ANONYMOUS", any(), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Who writes the syslog messages of senders without a client certificate, for ACLs and "
+     "quotas."},
+    {"moldau.syslog.message.bytes", Type::kInt, "65536", between(1024, 1 << 20), Importance::kLow,
+     Update::kReadOnly, kHonoured, "A longer syslog message on TCP is cut into several records."},
+    {"moldau.syslog.connections.max", Type::kInt, "10000", at_least(1), Importance::kLow,
+     Update::kReadOnly, kHonoured, "Open syslog connections; further ones are closed at once."},
+    {"moldau.syslog.queued.bytes", Type::kLong, "33554432", at_least(1 << 20), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "Memory for syslog messages that are not durable yet; beyond it the node reads no more."},
     {"moldau.http.metrics.login", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Whether /metrics, which names topics and groups, needs a login and Describe on the cluster."},

@@ -95,8 +95,23 @@ constexpr Key kTopicRows[] = {
     {"errors.deadletterqueue.group.enable", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kClusterWide, kNoShareGroups,
      "Whether the topic may take records that share groups gave up."},
+    {"moldau.residency", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
+     kHonoured,
+     "The regions in which the topic's bytes may be; empty for all. A broker's region stands "
+     "before the slash in its broker.rack.",
+     true},
+    {"moldau.link.state", Type::kString, kNull, any(), Importance::kLow, Update::kReadOnly,
+     kHonoured, "Why clients may not write the topic. Only links set it.", true},
+    {"moldau.link.name", Type::kString, kNull, any(), Importance::kLow, Update::kReadOnly,
+     kHonoured, "The link that mirrors the topic, or has mirrored it. Only links set it.", true},
     {"internal.segment.bytes", Type::kInt, kNull, any(), Importance::kMedium, Update::kClusterWide,
      kHonoured, "Size of a segment file, for tests.", true},
+    {"moldau.lookup", Type::kBoolean, "false", any(), Importance::kMedium, Update::kClusterWide,
+     kHonoured, "Whether brokers keep an index of the topic's keys, for moldau get.", true},
+    {"moldau.fork.epoch", Type::kInt, "0", between(0, 1073741824), Importance::kLow,
+     Update::kClusterWide, kHonoured,
+     "The first leader epoch of a fork, set by moldau topic fork; older records are the source's.",
+     true},
 };
 
 }  // namespace

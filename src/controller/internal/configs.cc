@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "config/link_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/topic_config.h"
@@ -92,6 +93,12 @@ ApiError check_values(const View& view, const ConfigResource& resource, const Ch
                       const ConfigValues& next, const ConfigValues& before) {
   switch (resource.type) {
     case ResourceType::kTopic:
+      if (const auto epoch = next.find("moldau.fork.epoch"); epoch != next.end()) {
+        const auto former = before.find(epoch->first);
+        if (former == before.end() || former->second != epoch->second) {
+          return invalid("moldau.fork.epoch is given when a fork is made, and cannot be changed.");
+        }
+      }
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);
@@ -177,7 +184,10 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_name(resource); error.failed()) return error;
   if (auto error = check_values(view, resource, changed, next, before); error.failed())
     return error;
-  return check_existence(view, resource);
+  if (auto error = check_existence(view, resource); error.failed()) return error;
+  if (resource.type != ResourceType::kTopic) return {};
+  if (auto error = check_link_keys(context, next, before); error.failed()) return error;
+  return check_new_residency(view, *view.image().topic(resource.name), next);
 }
 
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,
@@ -266,7 +276,7 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
                                             const Legacy& request) {
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
-    changed[key] = std::nullopt;
+    if (!config::is_link_key(key)) changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
   if (resource.type == ResourceType::kBroker && resource.name.empty() &&

@@ -2,6 +2,7 @@
 #include <set>
 #include <utility>
 
+#include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
 #include "metadata/snapshot.h"
@@ -69,14 +70,19 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   // While it moves, a partition has its old replicas and its new ones.
   const metadata::Partition& model = (*topic->partitions.begin()).value;
   const auto replication_factor = model.replicas.size() - model.removing_replicas.size();
+  const config::Residency rule = residency_of(view, *topic);
   if (!wanted.assignments) {
-    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance);
+    return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance,
+                 rule);
   }
   std::vector<Assignment> assignments;
   std::int32_t index = now;
   for (const auto& manual : *wanted.assignments) {
     auto assignment = check_assignment(view, manual.broker_ids, replication_factor, index++);
     if (!assignment) return std::unexpected(assignment.error());
+    if (auto error = check_residency(view, name, rule, manual.broker_ids); error.failed()) {
+      return std::unexpected(std::move(error));
+    }
     assignments.push_back(std::move(*assignment));
   }
   return assignments;
@@ -103,6 +109,7 @@ std::vector<metadata::Record> partition_records(const View& view, const base::To
     partition.replicas = metadata::Replicas(assignment.replicas);
     partition.isr = metadata::Replicas(assignment.isr);
     partition.leader = assignment.isr.front();
+    partition.leader_epoch = assignment.leader_epoch;
     std::vector<base::DirectoryId> directories;
     for (const BrokerId broker : assignment.replicas) {
       directories.push_back(view.default_directory(broker));
@@ -126,12 +133,20 @@ ApiError check_partition_count(const View& view, std::size_t more) {
 
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
-                                                       base::Rng& chance) {
+                                                       base::Rng& chance,
+                                                       const config::Residency& rule) {
   std::vector<UsableBroker> brokers;
   for (const auto& [id, broker] : view.image().brokers()) {
     const bool leaving = broker.in_controlled_shutdown && !broker.fenced;
     if (leaving || !broker.has_uncordoned_dirs()) continue;
+    if (!rule.allows(config::region_of_rack(broker.rack))) continue;
     brokers.push_back({.id = id, .rack = broker.rack, .fenced = broker.fenced});
+  }
+  if (rule.restricts() && std::cmp_less(brokers.size(), replication_factor)) {
+    return refuse(ErrorCode::kInvalidReplicationFactor,
+                  "Only " + std::to_string(brokers.size()) + " broker(s) are in the regions of " +
+                      std::string(config::kResidencyKey) + "=" + rule.list() +
+                      "; a broker's region stands before the slash in its broker.rack.");
   }
   auto placed = place_replicas(brokers, partitions, replication_factor, chance);
   if (!placed) return refuse(ErrorCode::kInvalidReplicationFactor, placed.error());
@@ -223,6 +238,13 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
     if (!error.failed()) {
       const metadata::Topic* topic = view.image().topic(wanted.name.view());
       const auto first = static_cast<std::int32_t>(topic->partitions.size());
+      // A log takes batches of earlier epochs for those that it shares with the source of a fork.
+      const auto& configs =
+          view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
+      if (configs.contains("moldau.fork.epoch")) {
+        const base::LeaderEpoch epoch(config::resolve_topic(view.layers(), configs).fork_epoch);
+        for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
+      }
       for (auto& record : partition_records(view, topic->id, first, *assignments)) {
         decision.records.push_back(std::move(record));
       }

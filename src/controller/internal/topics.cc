@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "config/describe.h"
+#include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/topic_name.h"
+#include "security/fork_ticket.h"
 
 namespace moldau::controller {
 namespace {
@@ -19,6 +21,7 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 struct Plan {
   std::vector<Assignment> assignments;
   config::Values configs;
+  std::optional<base::TopicId> id = std::nullopt;  // nothing: by chance
 };
 
 Result refusal(const base::TopicName& name, ApiError error) {
@@ -49,6 +52,7 @@ std::expected<config::Values, ApiError> new_configs(const config::Layers& layers
   config::Values values;
   std::string nulls;
   for (const auto& config : topic.configs) {
+    if (config.name == security::kForkTicketKey) continue;
     if (config.value) {
       values[config.name] = *config.value;
     } else {
@@ -105,7 +109,8 @@ std::expected<std::vector<Assignment>, ApiError> manual_assignments(const View& 
 
 std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view,
                                                                 const Context& context,
-                                                                const Creatable& topic) {
+                                                                const Creatable& topic,
+                                                                const config::Residency& rule) {
   if (!topic.assignments.empty()) return manual_assignments(view, topic);
   if (topic.replication_factor < -1 || topic.replication_factor == 0) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
@@ -120,7 +125,7 @@ std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view
       topic.num_partitions == -1 ? defaults.partitions : topic.num_partitions;
   const std::int32_t replication_factor =
       topic.replication_factor == -1 ? defaults.replication_factor : topic.replication_factor;
-  auto placed = place(view, partitions, replication_factor, context.chance);
+  auto placed = place(view, partitions, replication_factor, context.chance, rule);
   if (placed) return placed;
   return refuse(placed.error().code, "Unable to replicate the partition " +
                                          std::to_string(replication_factor) +
@@ -175,6 +180,34 @@ void add_records(const View& view, const base::TopicName& name, const base::Topi
   }
 }
 
+// A fork has the id under which its replicas have staged their files.
+ApiError plan_fork(const View& view, const config::Layers& layers, const Creatable& topic,
+                   Plan& plan) {
+  if (plan.configs.contains("moldau.fork.epoch")) {
+    const base::LeaderEpoch first(config::resolve_topic(layers, plan.configs).fork_epoch);
+    for (Assignment& assignment : plan.assignments) assignment.leader_epoch = first;
+  }
+  const auto given = std::ranges::find_if(
+      topic.configs, [](const auto& config) { return config.name == security::kForkTicketKey; });
+  if (given == topic.configs.end()) return {};
+  const auto ticket = security::parse_fork_ticket(given->value.value_or(""));
+  if (ticket) plan.id = security::fork_topic_id(ticket->secret, topic.name);
+  if (!ticket || !plan.id || view.image().topic(*plan.id) != nullptr) {
+    return {.code = ErrorCode::kInvalidConfig,
+            .message = "Only `moldau topic fork` can set moldau.fork.ticket."};
+  }
+  for (const auto& [partition, broker] : ticket->lacking) {
+    const auto index = static_cast<std::size_t>(partition.value());
+    if (index >= plan.assignments.size()) continue;
+    std::erase(plan.assignments[index].isr, broker);
+    if (!plan.assignments[index].isr.empty()) continue;
+    return {.code = ErrorCode::kInvalidReplicaAssignment,
+            .message = "No broker that has the records of partition " + std::to_string(index) +
+                       " is running."};
+  }
+  return {};
+}
+
 std::expected<Plan, ApiError> plan_topic(const View& view, const Context& context,
                                          const config::Layers& layers, const Creatable& topic) {
   if (auto error = check_new_name(view, topic.name.value()); error.failed()) {
@@ -182,10 +215,24 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   auto configs = new_configs(layers, topic);
   if (!configs) return std::unexpected(configs.error());
-  auto assignments = assignments_of(view, context, topic);
+  if (auto error = check_link_keys(context, *configs, {}); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
+  const config::Residency rule = config::Residency::of_topic(*configs);
+  auto assignments = assignments_of(view, context, topic, rule);
   if (!assignments) return std::unexpected(assignments.error());
+  for (const auto& manual : topic.assignments) {
+    if (auto error = check_residency(view, topic.name.view(), rule, manual.broker_ids);
+        error.failed()) {
+      return std::unexpected(std::move(error));
+    }
+  }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
-  return Plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
+  Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
+  if (auto error = plan_fork(view, layers, topic, plan); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
+  return plan;
 }
 
 // The topics of a request that may be looked at one by one, and the names that may not.
@@ -247,7 +294,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
       continue;
     }
     partitions += plan->assignments.size();
-    const base::TopicId id(base::Uuid::random(context.chance));
+    const base::TopicId id = plan->id.value_or(base::TopicId(base::Uuid::random(context.chance)));
     add_records(view, topic->name, id, *plan, decision.records);
     decision.response.topics.push_back(success(layers, *topic, id, *plan));
   }

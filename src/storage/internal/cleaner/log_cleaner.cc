@@ -15,6 +15,7 @@
 #include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
@@ -76,6 +77,7 @@ CompactionRules LogCleaner::rules() const {
           .secret = fresh_secret(*log_->store->loop),
           .now = now,
           .delete_horizon = now + log_->options->delete_retention.count(),
+          .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
           .producers = last_of_producers(log_->producer_state(), range_.upto)};
 }
@@ -114,10 +116,12 @@ rt::Task<Result<bool>> LogCleaner::clean() {
   CO_TRY(co_await find_keys());
   if (gives_up()) co_return false;
   compaction_->begin_second_pass();
+  CO_TRY(co_await note_compacting(log_, compaction_->end()));
   for (const std::vector<SegmentRef>& group : groups()) {
     if (!CO_TRY(co_await clean_group(group))) co_return false;
   }
   log_->cleaned_upto = compaction_->end();
+  if (log_->listener != nullptr) log_->listener->log_cleaned(*log_->log);
   co_return true;
 }
 

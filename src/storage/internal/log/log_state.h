@@ -143,7 +143,13 @@ struct LogState : TailOwner {
   base::Offset high_watermark{0};
   base::Offset recovered_end{0};  // what is below was there at start
   base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
+  // What compaction may have seen beyond that, here or on a leader: see compaction_note.h.
+  base::Offset cleaning_upto{-1};
+  std::vector<base::Offset> compacting_notes;  // files there are, ascending
+  bool noting_compaction = false;
+  bool fetched_gap = false;  // and nobody has said yet how far the leader was
 
+  bool has_fork_note = false;  // see forked_log.h
   bool is_metadata = false;
   SpaceUse space_use = SpaceUse::kRecords;
   bool prepared = false;
@@ -205,6 +211,7 @@ struct LogState : TailOwner {
   std::optional<base::Instant> last_disk_read;  // when a reader was behind the tail cache
   std::uint32_t reads = 0;                      // tasks of callers that use the log
   std::uint64_t truncations = 0;                // a read that waited compares
+  std::uint64_t past_changes = 0;               // see Log
   std::uint64_t replacements = 0;               // of segments, by compaction: the same
   std::uint32_t moving_start = 0;   // tasks that move log_start and take the segments below
   base::Offset coming_start{0};     // while they do: what checkpoints have before readers see it

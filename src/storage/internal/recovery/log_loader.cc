@@ -9,6 +9,8 @@
 #include "logstate/producer_snapshot.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/compaction_note.h"
+#include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/space_ahead.h"
@@ -16,6 +18,7 @@
 #include "storage/internal/own_file.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/store_state.h"
+#include "storage/key_files.h"
 #include "storage/snapshot_files.h"
 
 namespace moldau::storage::internal {
@@ -98,7 +101,8 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     }
     co_return Result<void>();
   }
-  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp")) {
+  const bool unused_keys = name.ends_with(kKeyRunSuffix) && !log.options->pins_indexes;
+  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp") || unused_keys) {
     co_return co_await remove_file(std::move(name));
   }
   if (const auto refused = offset_of_file(name, kRefusedSuffix); refused.has_value()) {
@@ -108,7 +112,16 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
                         " on that were acknowledged and do not fit its segments. Restore those, or "
                         "remove the file to give up what it holds");
   }
+  if (name == kForkNoteName) {
+    CO_TRY(co_await read_fork_note(log_, &found_));
+    dense_ = dense_ && !found_.cleaned_upto.has_value();
+  }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
+  if (const auto noted = offset_of_file(name, kCompactingSuffix); noted.has_value()) {
+    log.cleaning_upto = std::max(log.cleaning_upto, *noted);
+    if (std::ranges::count(log.compacting_notes, *noted) == 0)
+      log.compacting_notes.push_back(*noted);
+  }
   if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
     log.losses.push_back(*lost);
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
@@ -116,6 +129,7 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     segment->size = file.info.size;
     segment->written = file.info.size;
     segment->exists = true;
+    segment->shared = file.info.shared;
     segment->created = file.info.modified;
     segment->modified = file.info.modified;
     log.segments.push_back(std::move(segment));
@@ -580,6 +594,7 @@ bool LogLoader::visit(const ScannedBatch& batch) {
   }
   if (batch.marker && !batch.marker->committed) newest_abort_ = header.base_offset;
   if (header.base_offset >= log.producers->end_offset()) {
+    forget_inherited_producers(log, header);
     if (header.attributes.control() && header.magic == record::kMagic2) {
       log.producers->replay_control(header, batch.marker);
     } else {
@@ -633,6 +648,7 @@ rt::Task<Result<void>> LogLoader::cut(std::size_t index, ScanEnd end) {
 
 rt::Task<Result<void>> LogLoader::cut_file(SegmentRef segment, std::uint64_t position) {
   LogState& log = *log_;
+  CO_TRY(co_await make_private(log_, segment));
   const auto file = CO_TRY(co_await open_segment(log, segment));
   const auto truncated = co_await disk_of(log).truncate(file, position);
   if (!truncated) co_return io_error("truncate", file->path(), truncated.error());
@@ -726,7 +742,10 @@ rt::Task<Result<void>> LogLoader::finish() {
   log.producers->advance_log_start(log.log_start);
   if (log.epochs.truncate_from_end(next_offset_)) ++log.epochs_version;
   if (log.epochs.truncate_from_start(log.log_start)) ++log.epochs_version;
-  if (!log.segments.empty()) CO_TRY(co_await load_first_timestamp());
+  if (!log.segments.empty()) {
+    CO_TRY(co_await make_private(log_, log.segments.back()));
+    CO_TRY(co_await load_first_timestamp());
+  }
   for (const SegmentRef& segment : log.segments) {
     if (segment == log.segments.back() || !segment->index_dirty) continue;
     std::vector<rt::FileRef> to_sync;
