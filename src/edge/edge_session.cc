@@ -26,6 +26,10 @@ struct Carried {
 
   explicit Carried(rt::Loop& loop) : changed(loop) {}
 
+  [[nodiscard]] bool awaits_introduction() const {
+    return !ended && !waiters.empty() && waiters.front() == nullptr;
+  }
+
   relay::StreamPtr stream;
   const relay::Link* link = nullptr;
   broker::ClientConnection* connection = nullptr;  // null once the session is gone
@@ -160,7 +164,12 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   relay::Stream* stream = carried_->stream.get();
   const CloseStreamOnStop guard(*edge_, *stream, context.peer_gone);
   stream->send_frame(base::ByteChain(request.frame));
-  if (!has_response(request)) co_return co_await stream->drained() ? broker::Answer() : hang_up();
+  if (!has_response(request)) {
+    // The client may leave at once. A broker that then cannot respond to the introduction would
+    // close the stream, and drop the requests behind it.
+    while (carried_->awaits_introduction()) co_await carried_->changed.wait();
+    co_return co_await stream->drained() ? broker::Answer() : hang_up();
+  }
   if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
     request.share->park();
   }

@@ -2,12 +2,16 @@
 
 import concurrent.futures
 import random
+import socket
+import struct
 import subprocess
+import time
 
 from balancers import (ROOT, Edge, add_listener, make_certificates, moldau, scram_client, stores,
                        stream_through, wait_until, write_properties)
 from harness import WAIT_SECONDS_MAX, Cluster, expect, thorough
 import ports
+import segments
 
 OPEN_TO_EDGES = {"moldau.edge.principals": "User:ANONYMOUS"}
 RECEIVED = "moldau_edge_link_received_bytes_total"
@@ -35,9 +39,32 @@ def test_ten_consumers_cost_the_link_little_more_than_one(folder):
                                      text=True, check=True, timeout=WAIT_SECONDS_MAX).stdout
             named = {word for word in listing.split() if word.startswith("127.0.0.1:")}
             expect({each.split("/")[0] for each in named} == {edge.bootstrap}, listing)
-            moldau("produce", "t", "-b", edge.bootstrap, "--acks", 0, "--no-idempotence",
-                   "--linger", 0, "--batch-bytes", 2000, text="\n".join(lines[:100]) + "\n")
-            moldau("consume", "t", "-b", edge.bootstrap, "--from", "beginning", "-n", 3100)
+
+
+def test_a_client_that_sends_with_acks_0_and_leaves_at_once_loses_nothing(folder):
+    with Cluster(folder, 1, start=False) as cluster:
+        servers = add_listener(cluster, "EDGES", settings=OPEN_TO_EDGES).values()
+        cluster.format()
+        cluster.start()
+        cluster.create_topic("t", 1)
+        cluster.run("produce", "t", "--no-idempotence", text="a\n")
+        segment = next((cluster[1].data / "t-0").glob("*.log"))
+        batch = segment.read_bytes()[:next(segments.batches(segment)).size]
+        versions = struct.pack(">hhih", 18, 0, 1, -1)
+        produce = struct.pack(">hhihhhi", 0, 3, 2, -1, -1, 0, 30000)
+        produce += struct.pack(">ih1siii", 1, 1, b"t", 1, 0, len(batch)) + batch
+        with Edge(folder, servers).start() as edge:
+            # The broker finds the requests and the end of their stream together.
+            cluster[1].pause()
+            with socket.create_connection(("127.0.0.1", edge.port), WAIT_SECONDS_MAX) as client:
+                client.sendall(b"".join(struct.pack(">i", len(request)) + request
+                                        for request in [versions] + 20 * [produce]))
+                client.shutdown(socket.SHUT_WR)
+                expect(client.recv(1), "the edge does not respond to ApiVersions")
+                time.sleep(0.5)
+            cluster[1].resume()
+            cluster.wait("21 records", lambda: cluster.run(
+                "consume", "t", "--from", "beginning", "--exit").stdout == 21 * "a\n")
 
 
 def test_killing_the_edge_or_its_broker_loses_nothing(folder):
