@@ -181,6 +181,11 @@ def codecs(commands):
     commands.run("produce", "c-none", "--file", str(blob))
     expect(commands.output("consume", "c-none", "--from", "-1", "--exit", "--format", "%s")
            == blob.read_bytes(), "a file as one record")
+    for name in ("/dev/stdin", "-"):
+        piped = b"\xef\xbb\xbf" + name.encode() + bytes(range(256)) * 1000
+        commands.run("produce", "c-none", "--file", name, text=piped)
+        expect(commands.output("consume", "c-none", "--from", "-1", "--exit", "--format", "%s")
+               == piped, f"a pipe as one record, by --file {name}")
     blob.write_bytes(bytes(2_000_000))
     refused = commands.run("produce", "c-none", "--file", str(blob), status=1)
     expect(b"MESSAGE_TOO_LARGE" in refused.stderr, "the refusal is not named")

@@ -98,13 +98,29 @@ rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) 
     co_return std::unexpected(path_ + " has a line of more than " + std::to_string(kLineBytesMax) +
                               " bytes; use --file to send a whole file as one record");
   }
+  CO_TRY(co_await read_piece(&loop));
+  co_return !ended_ || at_ < end_;
+}
+
+rt::Task<std::expected<std::string_view, std::string>> LineInput::read_all(rt::Loop* loop,
+                                                                           std::size_t bytes_max) {
+  while (!ended_) {
+    CO_TRY(co_await read_piece(loop));
+    if (end_ - at_ <= bytes_max) continue;
+    co_return std::unexpected(path_ + " has more than " + std::to_string(bytes_max) +
+                              " bytes, which is the most for one record; send it in parts");
+  }
+  co_return std::string_view(buffer_.get() + at_, end_ - at_);
+}
+
+rt::Task<std::expected<void, std::string>> LineInput::read_piece(rt::Loop* loop) {
   make_room();
   struct Piece {
     ssize_t bytes = 0;
     int error = 0;
   };
   const Piece piece =
-      co_await rt::run_work(loop, [descriptor = descriptor_, into = buffer_.get() + end_] {
+      co_await rt::run_work(*loop, [descriptor = descriptor_, into = buffer_.get() + end_] {
         Piece read;
         do {
           read.bytes = ::read(descriptor, into, kInputPieceBytes);
@@ -116,8 +132,7 @@ rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) 
     co_return std::unexpected("cannot read " + path_ + ": " + std::strerror(piece.error));
   }
   ended_ = piece.bytes == 0;
-  CO_TRY(decode(std::exchange(end_, end_ + static_cast<std::size_t>(piece.bytes))));
-  co_return !ended_ || at_ < end_;
+  co_return decode(std::exchange(end_, end_ + static_cast<std::size_t>(piece.bytes)));
 }
 
 }  // namespace moldau::cmd

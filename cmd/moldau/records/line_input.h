@@ -38,6 +38,9 @@ class LineInput {
   [[nodiscard]] std::optional<std::string_view> next_line() [[clang::lifetimebound]];
   // Reads more; false at the end. What the last line, without an end, holds is then next_line().
   rt::Task<std::expected<bool, std::string>> read_more(rt::Loop& loop);
+  // All that is left, uncut. A pipe has no size to go by, so this reads until the end.
+  rt::Task<std::expected<std::string_view, std::string>> read_all(rt::Loop* loop,
+                                                                  std::size_t bytes_max);
 
   // "orders.txt, line 17": of the line that next_line() gave last.
   [[nodiscard]] std::string place() const;
@@ -46,6 +49,7 @@ class LineInput {
   LineInput(int descriptor, std::string path, LineOptions options)
       : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
   void make_room();
+  rt::Task<std::expected<void, std::string>> read_piece(rt::Loop* loop);
   // Converts the bytes from `fresh` on, which were just read.
   std::expected<void, std::string> decode(std::size_t fresh);
 

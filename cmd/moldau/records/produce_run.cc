@@ -8,7 +8,6 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
-#include "rt/disk.h"
 #include "rt/sleep.h"
 
 namespace moldau::cmd {
@@ -136,13 +135,12 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
 rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   if (plan_.rate > 0) co_await keep_rate();
   look_at_clock();
-  const auto content = co_await rt::read_file(loop_->disk(), path, plan_.producer.record_bytes_max);
-  if (!content) {
-    co_return client::fail(ClientErrorKind::kUsage,
-                           "cannot read " + path + ": " + content.error().to_string());
-  }
+  auto input = LineInput::open(path, {.raw = true});
+  if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
+  const auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
+  if (!content) co_return client::fail(ClientErrorKind::kUsage, content.error());
   const std::string name = std::filesystem::path(path).filename();
-  InputRecord record{.record = {.timestamp = now_, .value = content->span()},
+  InputRecord record{.record = {.timestamp = now_, .value = base::as_bytes(*content)},
                      .partition = plan_.partition};
   if (plan_.key) record.record.key = base::as_bytes(*plan_.key);
   if (plan_.names_are_keys) record.record.key = base::as_bytes(name);
