@@ -115,12 +115,17 @@ TEST_F(Forked, ATruncationOfOneLeavesTheOtherAlone) {
 TEST_F(Forked, MendingOneLeavesTheOthersBytes) {
   begin(20);
   ASSERT_TRUE(stage(100));
+  auto sound = source_below(100);
+  sound.erase(sound.begin(), sound.find(Offset(5)));
   ASSERT_TRUE(world_.stop());
   world_.start();
   Log* fork = open_fork();
   turn_bits(world_, "s-0/00000000000000000000.log", 100);
   const std::string damaged = world_.file("s-0/00000000000000000000.log");
-  EXPECT_EQ(world_.read_all(*fork).size(), 95U);
+  auto read = world_.read_all(*fork);
+  EXPECT_EQ(read.size(), 96U) << "one record pads the place of the first five";
+  read.erase(read.begin());
+  EXPECT_EQ(read, sound);
   EXPECT_TRUE(world_.file("s-0/00000000000000000000.log") == damaged);
 }
 
@@ -129,12 +134,14 @@ TEST_F(Forked, ACrashLeavesItWholeOrAbsent) {
   const auto wanted = source_below(58);
   const auto make = [](Log* source, LogStore* store, DataDirectory* directory) -> rt::Task<> {
     ForkProgress progress;
-    if (!co_await stage_fork(source, terms(58), &progress, {})) co_return;
+    const auto staged = co_await stage_fork(source, terms(58), &progress, {});
+    EXPECT_TRUE(staged.has_value()) << staged.error().message;
     std::ignore = co_await store->open(*directory, fork_spec(), nullptr);
   };
   int whole = 0;
   int absent = 0;
   for (base::Duration after = 100us; whole < 12; after += after / 8) {
+    ASSERT_LT(after, 10s) << "no fork gets whole";
     DataDirectory* directory = world_.storage->directories().front().get();
     world_.crash_during(make(source_, &world_.storage->store(0), directory), after,
                         sim::CrashKind::kPower);

@@ -17,8 +17,10 @@ base::Offset Log::cleaned_upto() const { return state_->cleaned_upto; }
 
 base::Offset Log::compacted_upto() const {
   const internal::LogState& log = *state_;
-  // The gaps came from a leader, which did not say how far it had got.
-  const bool unbounded = log.cleaned_upto == base::Offset(0) && log.cleaning_upto < base::Offset(0);
+  // The gaps came from a leader, which did not say how far it had got. A lost recovery point leaves
+  // the same mark on every log, so it means nothing where compaction is off.
+  const bool unbounded = log.options->cleanup_compact && log.cleaned_upto == base::Offset(0) &&
+                         log.cleaning_upto < base::Offset(0);
   if (unbounded || log.fetched_gap) return log.high_watermark;
   return std::min(std::max(log.cleaned_upto, log.cleaning_upto), log.high_watermark);
 }
