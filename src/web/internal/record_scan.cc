@@ -111,6 +111,10 @@ void RecordScan::close_window(Lane& lane) const {
       lane.span = 2 * (before - lane.unread.to);
     } else if (lane.window_bytes < kWindowBytesMax / 4) {
       lane.span = std::min(4 * lane.span, kWindowSpanMax);
+      const std::int64_t half = (lane.unread.to - lane.crowded) / 2;
+      if (lane.crowded != base::kNoOffset && std::cmp_greater(half, lane.keep)) {
+        lane.span = std::min(lane.span, half);
+      }
     }
   }
   if (lane.found.size() >= lane.keep) lane.keep = std::min(options_.limit, 2 * lane.keep);
@@ -149,6 +153,7 @@ bool RecordScan::take(std::size_t index, const wire::FetchResponse::PartitionDat
     close_window(lane);
   } else if (lane.window_bytes > kWindowBytesMax && std::cmp_greater(left, 2 * lane.keep)) {
     lane.span = left / 2;
+    lane.crowded = lane.at;
     open_window(lane);
   }
   return moved;

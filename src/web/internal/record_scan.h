@@ -97,6 +97,7 @@ class RecordScan {
     bool dropped = false;  // it has older matches than `found`
     std::size_t window_bytes = 0;
     std::int64_t span = 0;
+    base::Offset crowded = base::kNoOffset;  // where the last window was given up as too long
     std::size_t keep = 0;
     std::int32_t fetch_bytes = 0;
     base::Timestamp reached = base::kNoTimestamp;

@@ -155,7 +155,7 @@ TEST(RecordScan, TheNewestRecordsBehindAGapCostLittleOfALongLog) {
   EXPECT_EQ(records[2].offset, base::Offset(998));
   EXPECT_EQ(records[2].value->size, 100'000U);
   EXPECT_EQ(records[2].value->first.size(), 4096U);
-  EXPECT_LT(logs[0].fetched_bytes, 70'000'000U);
+  EXPECT_LT(logs[0].fetched_bytes, 40'000'000U);
 }
 
 TEST(RecordScan, ADamagedBatchEndsItsPartitionAndIsNamed) {
