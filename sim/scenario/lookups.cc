@@ -29,7 +29,9 @@ namespace {
 using namespace std::chrono_literals;
 using KeyFate = LookupLedger::Fate;
 
-constexpr std::string_view kTableTopic = "table";
+// The beginning of the name tells ReplicaWatch that the topic may be compacted.
+constexpr std::string_view kTableTopic = "keyed-table";
+static_assert(kTableTopic.starts_with(kCompactedTopic));
 constexpr std::size_t kTablePartitions = 2;
 // The last one writes in transactions.
 constexpr std::size_t kTableWriters = 3;
@@ -325,7 +327,7 @@ rt::Task<> TableLoad::fork_some(base::Rng rng) {
     co_await rt::sleep_for(loop(), up_to(rng, 6s));
     if (closing_) break;
     Fork* fork = forks_.emplace_back(std::make_unique<Fork>()).get();
-    fork->name = base::TopicName("fork" + std::to_string(forks_.size()));
+    fork->name = base::TopicName(std::string(kTableTopic) + "-fork" + std::to_string(forks_.size()));
     fork->tick = ledger_.now();
     fork->of_now = rng.chance(1, 2);
     client::ForkOptions wanted{

@@ -40,7 +40,7 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
 // The scenarios name the topics that are compacted at some time so.
 bool is_ever_compacted(std::string_view topic) {
   return topic == "__consumer_offsets" || topic == "__transaction_state" ||
-         topic == kCompactedTopic;
+         topic.starts_with(kCompactedTopic);
 }
 
 }  // namespace

@@ -369,6 +369,12 @@ constexpr std::string_view kShownElsewhere[] = {
     // tests/sasl/test_logins.py
     "sasl.enabled.mechanisms",
     "sasl.jaas.config",
+    // tests/links/test_residency.py
+    "moldau.residency",
+    "moldau.residency.principals",
+    // tests/cluster/test_lookup.py and test_fork.py
+    "moldau.lookup",
+    "moldau.fork.epoch",
 };
 
 const std::map<std::string, std::string> kSettings{{"log.retention.check.interval.ms", "1000"}};
