@@ -102,7 +102,6 @@ struct TlsPeer {
   std::string server_name;
   std::string version;
   std::string cipher;
-  base::Timestamp valid_until = base::kNoTimestamp;  // the first end in its chain
   // Why TLS ended the connection. In TLS 1.3 a client learns only here that it was refused.
   std::string failure;
 };

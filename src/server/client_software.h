@@ -2,10 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
+#include <utility>
 
 #include "wire/reader.h"
 
 namespace moldau::broker {
+
+struct ClientSoftware {
+  std::string_view name;
+  std::pair<int, int> release;  // major and minor; zeros when the version has no such form
+};
+// A binding that tells the version of its librdkafka counts as that library.
+[[nodiscard]] ClientSoftware client_software(std::string_view name, std::string_view version);
 
 // Whether the client is librdkafka 2.10 or later, which ends its use of a broker as soon as one
 // Metadata response lacks it. `body` is that of an ApiVersions request.

@@ -17,7 +17,6 @@
 #include "security/sasl_login.h"
 
 namespace moldau::cmd {
-namespace {
 
 std::expected<std::string, std::string> read_credential_file(const std::string& path,
                                                              const std::string& name) {
@@ -34,7 +33,6 @@ std::expected<std::string, std::string> read_credential_file(const std::string& 
   return bytes;
 }
 
-// Its first line.
 std::expected<std::string, std::string> read_secret_line(const std::string& flag,
                                                          const std::string& path) {
   const std::string name = flag + " " + path;
@@ -44,6 +42,8 @@ std::expected<std::string, std::string> read_secret_line(const std::string& flag
   if (line.empty()) return std::unexpected(name + " begins with an empty line");
   return line;
 }
+
+namespace {
 
 std::string setting_in_capitals(const config::Properties& settings, std::string_view key) {
   std::string text(config::trim(settings.get(key).value_or("")));

@@ -23,7 +23,14 @@ struct SecurityFlags {
   std::string token_file;
 };
 
-// The same as values, with the content of the files, for whoever passes them on.
+// `name` is what an error calls the file.
+[[nodiscard]] std::expected<std::string, std::string> read_credential_file(const std::string& path,
+                                                                           const std::string& name);
+// The first line of the file, however it was saved. An error calls it `flag` and its path.
+[[nodiscard]] std::expected<std::string, std::string> read_secret_line(const std::string& flag,
+                                                                       const std::string& path);
+
+// The settings and flags as values, with the content of the files, for whoever passes them on.
 struct WantedSecurity {
   std::optional<rt::TlsSettings> tls;
   std::optional<config::Values> login;  // a client's settings

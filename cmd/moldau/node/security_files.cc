@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "cmd/moldau/common/client_security.h"
 #include "config/access_settings.h"
 #include "io/certificates.h"
 #include "security/jaas.h"
@@ -20,22 +20,16 @@ constexpr std::string_view kPlainModule =
     "org.apache.kafka.common.security.plain.PlainLoginModule required";
 constexpr int kAuthorityDays = 7300;
 
-// Empty when it cannot be read.
-std::string security_file_text(const std::string& path) {
-  const std::ifstream file(path, std::ios::binary);
-  std::ostringstream text;
-  if (file) text << file.rdbuf();
-  return text.str();
-}
-
 std::expected<io::IssuedCertificate, std::string> find_authority(const SecurityFolder& folder) {
   if (folder.is_new) {
     // The random part tells two clusters' authorities apart in a trust store.
     const std::string name = "Moldau authority " + io::random_password().substr(0, 8);
     return io::make_authority({.common_name = name, .days = kAuthorityDays});
   }
-  io::IssuedCertificate found{.key = security_file_text(folder.path + "/ca-key.pem"),
-                              .certificate = security_file_text(folder.path + "/ca.pem")};
+  const auto text_of = [&](const std::string& name) {
+    return read_credential_file(folder.path + "/" + name, name).value_or("");
+  };
+  io::IssuedCertificate found{.key = text_of("ca-key.pem"), .certificate = text_of("ca.pem")};
   if (!found.key.empty() && !found.certificate.empty()) return found;
   return std::unexpected(folder.path +
                          " has an authority, and its ca.pem or ca-key.pem cannot be read; put "
@@ -44,8 +38,7 @@ std::expected<io::IssuedCertificate, std::string> find_authority(const SecurityF
 
 std::expected<void, std::string> write_admin(SecurityFolder& folder, const std::string& bootstrap) {
   const std::string path = folder.path + "/admin-password";
-  const std::string kept = security_file_text(path);
-  folder.admin_password = kept.substr(0, kept.find_first_of("\r\n"));
+  folder.admin_password = read_secret_line("the password file", path).value_or("");
   if (folder.admin_password.empty()) {
     if (!folder.is_new) {
       return std::unexpected("cannot read " + path + "; write the password of admin into it");

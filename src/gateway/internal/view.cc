@@ -2,12 +2,12 @@
 #include "gateway/internal/view.h"
 
 #include <array>
-#include <charconv>
 #include <system_error>
 
 #include "apis/api_context.h"
 #include "gateway/internal/frames.h"
 #include "gateway/internal/rewrite.h"
+#include "server/client_software.h"
 #include "wire/api_versions_response.h"
 #include "wire/describe_cluster_response.h"
 #include "wire/describe_quorum_response.h"
@@ -30,17 +30,6 @@ constexpr std::array<GoodSoftware, 5> kGoodSoftware = {{{"apache-kafka-java", {0
                                                         {"librdkafka", {2, 10}},
                                                         {"kgo", {1, 21}},
                                                         {"sarama", {1, 46}}}};
-
-// "v1.46.3" gives {1, 46}; what has no such form gives {0, 0}.
-std::pair<int, int> major_and_minor(std::string_view text) {
-  if (text.starts_with('v')) text.remove_prefix(1);
-  std::pair<int, int> numbers;
-  const char* end = text.data() + text.size();
-  const auto major = std::from_chars(text.data(), end, numbers.first);
-  if (major.ec != std::errc() || major.ptr == end || *major.ptr != '.') return {};
-  if (std::from_chars(major.ptr + 1, end, numbers.second).ec != std::errc()) return {};
-  return numbers;
-}
 
 template <class Broker>
 void show_brokers(const View& view, std::vector<Broker>& brokers, base::BrokerId Broker::* id) {
@@ -129,14 +118,9 @@ Answer rewrite_as(const Sight& sight, const RequestContext& context, Answer orig
 }  // namespace
 
 bool copes_with_real_view(std::string_view software, std::string_view version) {
-  // confluent-kafka-python tells the version of its librdkafka too: "2.12.0-rdkafka-2.12.1".
-  constexpr std::string_view kLibrary = "-rdkafka-";
-  if (const std::size_t at = version.find(kLibrary); at != std::string_view::npos) {
-    software = "librdkafka";
-    version.remove_prefix(at + kLibrary.size());
-  }
-  const auto* good = std::ranges::find(kGoodSoftware, software, &GoodSoftware::name);
-  return good != kGoodSoftware.end() && major_and_minor(version) >= good->since;
+  const ClientSoftware told = client_software(software, version);
+  const auto* good = std::ranges::find(kGoodSoftware, told.name, &GoodSoftware::name);
+  return good != kGoodSoftware.end() && told.release >= good->since;
 }
 
 void keep_common_versions(wire::ApiVersionsResponse& ours,

@@ -104,6 +104,12 @@ std::vector<std::string> alternative_names(const X509* certificate) {
   return names;
 }
 
+base::Timestamp certificate_time(const ASN1_TIME* time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return base::kNoTimestamp;
+  return base::Timestamp(std::int64_t{::timegm(&parts)} * 1000);
+}
+
 }  // namespace
 
 std::string java_name(const X509_NAME* name) {
@@ -120,12 +126,6 @@ std::string java_name(const X509_NAME* name) {
     end = begin;
   }
   return text;
-}
-
-base::Timestamp certificate_time(const ASN1_TIME* time) {
-  std::tm parts{};
-  if (ASN1_TIME_to_tm(time, &parts) != 1) return base::kNoTimestamp;
-  return base::Timestamp(std::int64_t{::timegm(&parts)} * 1000);
 }
 
 rt::Certificate describe_certificate(const X509* certificate) {

@@ -10,7 +10,6 @@ namespace moldau::io::internal {
 
 // As Java's X500Principal.getName(): ACLs and mapping rules are written against that spelling.
 [[nodiscard]] std::string java_name(const X509_NAME* name);
-[[nodiscard]] base::Timestamp certificate_time(const ASN1_TIME* time);
 [[nodiscard]] rt::Certificate describe_certificate(const X509* certificate);
 
 }  // namespace moldau::io::internal

@@ -144,11 +144,8 @@ void TlsSession::learn_peer() {
     peer.server_name = name;
   }
   const STACK_OF(X509)* chain = SSL_get0_verified_chain(ssl_.get());
-  for (int i = 0; chain != nullptr && i < sk_X509_num(chain); ++i) {
-    const X509* certificate = sk_X509_value(chain, i);
-    const base::Timestamp until = certificate_time(X509_get0_notAfter(certificate));
-    if (i == 0) peer.subject = java_name(X509_get_subject_name(certificate));
-    if (i == 0 || until < peer.valid_until) peer.valid_until = until;
+  if (chain != nullptr && sk_X509_num(chain) > 0) {
+    peer.subject = java_name(X509_get_subject_name(sk_X509_value(chain, 0)));
   }
 }
 
