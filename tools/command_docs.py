@@ -22,8 +22,9 @@ from written_page import cell  # noqa: E402
 PAGE = "docs/commands.md"
 # The commands in the order of the page.
 SECTIONS = [
-    ("Records", ["produce", "consume"]),
+    ("Records", ["produce", "consume", "get", "logs", "sql"]),
     ("Topics and groups", ["topic", "group", "txn"]),
+    ("Other clusters and regions", ["link", "residency"]),
     ("Security", ["security", "user", "acl"]),
     ("Settings and quotas", ["config", "quota"]),
     ("What a cluster does", ["cluster", "quorum", "metrics", "check"]),
