@@ -327,7 +327,8 @@ rt::Task<> TableLoad::fork_some(base::Rng rng) {
     co_await rt::sleep_for(loop(), up_to(rng, 6s));
     if (closing_) break;
     Fork* fork = forks_.emplace_back(std::make_unique<Fork>()).get();
-    fork->name = base::TopicName(std::string(kTableTopic) + "-fork" + std::to_string(forks_.size()));
+    fork->name =
+        base::TopicName(std::string(kTableTopic) + "-fork" + std::to_string(forks_.size()));
     fork->tick = ledger_.now();
     fork->of_now = rng.chance(1, 2);
     client::ForkOptions wanted{

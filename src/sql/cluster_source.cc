@@ -40,7 +40,8 @@ KeptRow row_of(const base::SharedBytes& key, const client::KeyVersion& version) 
   for (const client::KeyVersion::Header& header : version.headers) {
     headers.push_back({.key = header.key.text(), .value = bytes(header.value)});
   }
-  return {version.partition, version.offset,
+  return {version.partition,
+          version.offset,
           {.timestamp = version.timestamp,
            .key = key.span(),
            .value = bytes(version.value),

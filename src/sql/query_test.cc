@@ -336,9 +336,9 @@ TEST(ContinuousQuery, DoesNotDropEachRecordForATimeWrittenAsText) {
   source.add_topic("s", 1);
   const Row row = source.add("s", 0, "k", "v");
   for (const auto& [time, told] : {std::pair("'1970-01-01'", "unixepoch("), std::pair("5", "v")}) {
-    const auto query =
-        Query::prepare(source, source, fmt::format("SELECT value FROM s WHERE timestamp > {}", time),
-                       Query::Mode::kContinuous);
+    const auto query = Query::prepare(source, source,
+                                      fmt::format("SELECT value FROM s WHERE timestamp > {}", time),
+                                      Query::Mode::kContinuous);
     ASSERT_TRUE(query);
     (*query)->begin(row);
     EXPECT_SAYS(rows_of(**query), told);
