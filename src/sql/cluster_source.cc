@@ -205,11 +205,11 @@ rt::Task<ClientResult<client::TopicInfo>> ClusterSource::same_topic(base::TopicN
 }
 
 rt::Task<ClientResult<Offsets>> ClusterSource::list_offsets(base::TopicName topic,
-                                                            base::Timestamp time) {
+                                                            base::Timestamp time, bool committed) {
   client::Admin admin(*client_->cluster());
   client::TopicInfo info = CO_TRY(co_await same_topic(topic));
   Offsets offsets;
-  for (const auto& offset : co_await admin.offsets_at(std::move(info), time, true)) {
+  for (const auto& offset : co_await admin.offsets_at(std::move(info), time, committed)) {
     if (!offset) client_->cluster()->mark_stale(topic);
     offsets.push_back(CO_TRY(offset).value_or(base::kNoOffset));
   }
@@ -231,6 +231,10 @@ Result<Offsets> ClusterSource::starts(const base::TopicName& topic) {
 
 Result<Offsets> ClusterSource::ends(const base::TopicName& topic) {
   return client_->call(list_offsets(topic, kAskEnd));
+}
+
+Result<Offsets> ClusterSource::high_watermarks(const base::TopicName& topic) {
+  return client_->call(list_offsets(topic, kAskEnd, false));
 }
 
 Result<Offsets> ClusterSource::offsets_at(const base::TopicName& topic, base::Timestamp time) {

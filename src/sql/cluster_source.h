@@ -18,6 +18,7 @@ class ClusterSource final : public Source {
   Result<std::vector<base::TopicName>> topics() override;
   Result<Offsets> starts(const base::TopicName& topic) override;
   Result<Offsets> ends(const base::TopicName& topic) override;
+  Result<Offsets> high_watermarks(const base::TopicName& topic) override;
   Result<Offsets> offsets_at(const base::TopicName& topic, base::Timestamp time) override;
   std::unique_ptr<Reader> read(const base::TopicName& topic, std::vector<Range> ranges) override;
   Result<std::optional<std::vector<Versions>>> look_up(const base::TopicName& topic,
@@ -29,7 +30,8 @@ class ClusterSource final : public Source {
 
   // Fails when the name has come to mean another topic, whose offsets mean other records.
   rt::Task<client::ClientResult<client::TopicInfo>> same_topic(base::TopicName topic);
-  rt::Task<client::ClientResult<Offsets>> list_offsets(base::TopicName topic, base::Timestamp time);
+  rt::Task<client::ClientResult<Offsets>> list_offsets(base::TopicName topic, base::Timestamp time,
+                                                       bool committed = true);
   rt::Task<bool> may_have_index(base::TopicName topic);
   rt::Task<client::ClientResult<std::optional<std::vector<Versions>>>> ask_index(
       client::KeyQuery query);

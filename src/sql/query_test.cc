@@ -331,6 +331,23 @@ TEST(ContinuousQuery, JoinsEachRecordWithTheTableAsItIsThen) {
   }
 }
 
+TEST(ContinuousQuery, SeesALookupTableChangeBehindAnOpenTransaction) {
+  MemorySource source;
+  source.add_topic("s", 1);
+  source.add_topic("t", 1, true);
+  source.held_ends = Offsets(1);
+  const auto query = Query::prepare(source, source, "SELECT t.value FROM s JOIN t ON t.key = s.key",
+                                    Query::Mode::kContinuous);
+  ASSERT_TRUE(query);
+  for (const char* value : {"first", "second", "third"}) {
+    source.add("t", 0, "k", value);
+    const Chunk chunk{.rows = {source.add("s", 0, "k", "v")}};
+    ASSERT_TRUE((*query)->prepare_for(chunk));
+    (*query)->begin(chunk.rows[0]);
+    EXPECT_EQ(rows_of(**query), value);
+  }
+}
+
 TEST(ContinuousQuery, DoesNotDropEachRecordForATimeWrittenAsText) {
   MemorySource source;
   source.add_topic("s", 1);

@@ -48,6 +48,8 @@ class Source {
   [[nodiscard]] virtual Result<Offsets> starts(const base::TopicName& topic) = 0;
   // A partition ends where its first open transaction begins.
   [[nodiscard]] virtual Result<Offsets> ends(const base::TopicName& topic) = 0;
+  // These move with each write, also behind an open transaction.
+  [[nodiscard]] virtual Result<Offsets> high_watermarks(const base::TopicName& topic) = 0;
   // Of the first record that is not older; kNoOffset where all are.
   [[nodiscard]] virtual Result<Offsets> offsets_at(const base::TopicName& topic,
                                                    base::Timestamp time) = 0;

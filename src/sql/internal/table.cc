@@ -244,6 +244,14 @@ Result<void> Table::refresh() {
     cache_bytes_ = 0;
     copy_complete_ = false;
   }
+  // The index sees behind an open transaction, where the ends stand still.
+  if (!cache_.empty()) {
+    const Offsets written = TRY(context_->source->high_watermarks(topic_));
+    if (std::exchange(cached_at_, written) != written) {
+      cache_.clear();
+      cache_bytes_ = 0;
+    }
+  }
   // Now, and not when it is needed: by then compaction may have removed a tombstone.
   return copy_ != nullptr ? update_copy() : Result<void>();
 }

@@ -86,6 +86,7 @@ class Table {
   std::optional<bool> indexed_;
   std::map<std::string, Found, std::less<>> cache_;
   std::size_t cache_bytes_ = 0;
+  Offsets cached_at_;  // high watermarks from before all that the cache has
   std::set<std::string> noted_;
 
   std::unique_ptr<LocalCopy> copy_;

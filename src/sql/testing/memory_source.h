@@ -47,6 +47,10 @@ class MemorySource final : public Source, public Observer {
     return Offsets(topics_.at(topic).partitions.size());
   }
   Result<Offsets> ends(const base::TopicName& topic) override {
+    if (held_ends) return *held_ends;
+    return high_watermarks(topic);
+  }
+  Result<Offsets> high_watermarks(const base::TopicName& topic) override {
     Offsets offsets;
     for (const auto& log : topics_.at(topic).partitions) offsets.emplace_back(std::ssize(log));
     return offsets;
@@ -91,6 +95,7 @@ class MemorySource final : public Source, public Observer {
   std::size_t fetched = 0;  // records
   std::size_t lookups = 0;  // requests
   std::optional<Error> read_failure;
+  std::optional<Offsets> held_ends;  // by an open transaction
   std::int64_t checks_left = 1'000'000'000;
   std::vector<std::string> notices;
 
