@@ -66,6 +66,7 @@ class Enrichment {
     if (options_->dead_letter) {
       const internal::Target dead =
           TRY(client_->call(transactor_.describe(*options_->dead_letter)));
+      dead_bytes_max_ = dead.batch_bytes_max;
       if (dead.compacted) {
         return fail(ErrorKind::kQuery, "the dead-letter topic " + dead.topic.value() +
                                            " is compacted, and would drop records; name another");
@@ -150,7 +151,7 @@ class Enrichment {
       if (Result<void> made = output_->add_rows_of(row); made) {
         piece_.counts.written += output_->records().size() - before;
       } else if (made.error().kind == ErrorKind::kRecord && options_->dead_letter) {
-        output_->add_dead_letter(row, made.error().message);
+        output_->add_dead_letter(row, made.error().message, dead_bytes_max_);
         ++piece_.counts.dead;
         if (!std::exchange(told_of_dead_, true)) {
           observer_->notice(made.error().message + "; such records go to " +
@@ -192,6 +193,7 @@ class Enrichment {
   Transactor::Piece piece_;
   Offsets first_offsets_;
   Offsets ends_;
+  std::size_t dead_bytes_max_ = 0;
   bool write_failed_ = false;
   bool told_of_dead_ = false;
 };

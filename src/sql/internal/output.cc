@@ -173,27 +173,33 @@ Result<void> Output::add_rows_of(const Row& source) {
   }
 }
 
-void Output::add_dead_letter(const Row& source, const std::string& reason) {
+void Output::add_dead_letter(const Row& source, const std::string& reason, std::size_t bytes_max) {
   const auto kept = [this](const std::optional<base::Bytes>& bytes) {
     return bytes ? std::optional(keep(*bytes)) : std::nullopt;
   };
   std::vector<record::NewHeader>& headers = headers_.emplace_back();
-  for (const record::HeaderView& header : source.record.headers()) {
-    headers.push_back(
-        {.key = base::as_text(keep(base::as_bytes(header.key))), .value = kept(header.value)});
-  }
   const std::initializer_list<std::pair<std::string_view, std::string>> about{
       {"moldau.error", reason.substr(0, kReasonBytesMax)},
       {"moldau.topic", query_->stream().value()},
       {"moldau.partition", std::to_string(source.partition.value())},
       {"moldau.offset", std::to_string(source.record.offset.value())}};
+  std::size_t bytes = kFramingBytes + source.record.size;
+  for (const auto& [name, text] : about) bytes += kHeaderFramingBytes + name.size() + text.size();
+  // The topic would refuse it at each start, and the query would never get past it.
+  const bool fits = bytes <= bytes_max;
+  for (const record::HeaderView& header : source.record.headers()) {
+    if (!fits) break;
+    headers.push_back(
+        {.key = base::as_text(keep(base::as_bytes(header.key))), .value = kept(header.value)});
+  }
+  if (!fits) headers.push_back({.key = "moldau.omitted", .value = keep(base::as_bytes("true"))});
   for (const auto& [name, text] : about) {
     headers.push_back({.key = name, .value = keep(base::as_bytes(text))});
   }
   records_.push_back({.dead = true,
                       .record = {.timestamp = source.record.timestamp,
-                                 .key = kept(source.record.key),
-                                 .value = kept(source.record.value),
+                                 .key = fits ? kept(source.record.key) : std::nullopt,
+                                 .value = fits ? kept(source.record.value) : std::nullopt,
                                  .headers = headers}});
 }
 

@@ -36,8 +36,10 @@ class Output {
 
   // Runs the query for this record, and adds all of its rows or none.
   [[nodiscard]] Result<void> add_rows_of(const Row& source);
-  // The record itself, with its place and the reason in further headers.
-  void add_dead_letter(const Row& source, const std::string& reason);
+  // The record itself, with its place and the reason in further headers. Only those headers
+  // when all of it would be over `bytes_max`.
+  void add_dead_letter(const Row& source, const std::string& reason,
+                       std::size_t bytes_max = SIZE_MAX);
 
   [[nodiscard]] const std::vector<OutputRecord>& records() const { return records_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
