@@ -59,11 +59,12 @@ void add_versions(lookup::Found found, LookedUp& into) {
 // Whether a key without a record until then may have had one.
 rt::Task<storage::Result<bool>> past_is_removed(storage::Log* log, base::Timestamp at) {
   const base::Offset none(0);
-  if (log->log_start_offset() == none && log->compacted_upto() <= none) co_return false;
+  // Nobody knows when those records were deleted, so they may have counted at any time.
+  if (log->log_start_offset() > none) co_return true;
+  if (log->compacted_upto() <= none) co_return false;
   const auto point = co_await log->point_in_time(at);
   if (!point) co_return std::unexpected(point.error());
-  const base::Offset start = log->log_start_offset();
-  co_return point->compacted || (start > none && point->offset <= start);
+  co_return point->compacted;
 }
 
 rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, LookupTerms terms) {

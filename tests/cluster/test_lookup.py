@@ -116,6 +116,11 @@ def test_only_committed_values_count_and_the_past_ends_at_compaction(folder):
         expect(get(cluster, "prices", "tea", "--at", f"@{then + 20}") == "3\n", "what is left")
         expect(node.get(page("prices", "none", at="now"))[0] == 404, "the present is not removed")
 
+        cluster.create_topic("trimmed", 1, *LOOKUP)
+        put(cluster, "trimmed", ("a", "1", then), ("b", "2", then + 10))
+        cluster.run("topic", "trim", "trimmed", "--before", f"@{then + 5}", "--execute")
+        expect(node.get(page("trimmed", "a", at=then + 20))[0] == 410, "it had a value then")
+
         binary = bytes(range(256))
         (folder / "binary").write_bytes(binary)
         cluster.run("produce", "prices", "-k", "\x01é", "--file", folder / "binary")
