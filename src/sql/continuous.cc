@@ -207,14 +207,25 @@ Result<void> follow(Source& source, Observer& observer, Query& query, client::St
     const base::PartitionIndex partition(static_cast<std::int32_t>(ranges.size()));
     ranges.push_back({.partition = partition, .from = offset});
   }
-  const std::unique_ptr<Reader> reader = source.read(query.stream(), std::move(ranges));
-  for (int quiet = 0; observer.carry_on(query.progress());) {
+  std::unique_ptr<Reader> reader = source.read(query.stream(), ranges);
+  for (int quiet = 0, chunks = 0; observer.carry_on(query.progress());) {
     const Chunk chunk = TRY(reader->next());
     TRY(prepare_if_due(query, chunk, quiet));
     for (const Row& row : chunk.rows) {
       query.begin(row);
       while (TRY(query.step())) on_row();
     }
+    if (++chunks < kQuietChunks) continue;
+    chunks = 0;
+    // Partitions may have been added. After a failure the next look finds them.
+    const std::size_t count = source.ends(query.stream()).value_or(Offsets()).size();
+    if (count <= chunk.rest.size()) continue;
+    ranges = chunk.rest;
+    while (ranges.size() < count) {
+      const base::PartitionIndex partition(static_cast<std::int32_t>(ranges.size()));
+      ranges.push_back({.partition = partition, .from = base::Offset(0)});
+    }
+    reader = source.read(query.stream(), ranges);
   }
   return cancelled();
 }
