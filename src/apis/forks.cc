@@ -183,6 +183,10 @@ rt::Task<wire::StageForkResponse> stage_fork(ApiContext* shard, RequestContext c
     if (!located) {
       response.partitions.push_back(
           {.partition_index = partition.partition_index, .error_code = located.error()});
+      if (refusal == wire::ErrorCode::kPolicyViolation) {
+        response.partitions.back().error_message =
+            ResidencyGate(*shard, context, *image).refusal(request.source.view());
+      }
       continue;
     }
     questions.push_back({.at = *located,

@@ -137,8 +137,9 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
   const RequestContext& context = request.context;
   const ImagePtr image = shard->image();
   const bool allowed = may(*shard, context, Operation::kRead, asked.topic);
-  const bool abroad =
-      allowed && !ResidencyGate(*shard, context, *image).refusal(asked.topic.view()).empty();
+  const std::string rule =
+      allowed ? ResidencyGate(*shard, context, *image).refusal(asked.topic.view()) : std::string();
+  const bool abroad = !rule.empty();
   const metadata::Topic* topic = allowed && !abroad ? image->topic(asked.topic.view()) : nullptr;
   const wire::ErrorCode without_topic =
       abroad ? wire::ErrorCode::kPolicyViolation : wire::ErrorCode::kUnknownTopicOrPartition;
@@ -157,6 +158,7 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
     } else {
       response.partitions.push_back(refused_lookup(
           partition.partition_index, located ? wire::ErrorCode::kInvalidRequest : located.error()));
+      if (abroad) response.partitions.back().error_message = rule;
     }
   }
   questions = co_await ask_partitions(*shard, std::move(questions), &ask_key_index);

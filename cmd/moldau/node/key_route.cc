@@ -22,6 +22,7 @@ int lookup_status(const client::ClientError& error) {
     case wire::ErrorCode::kUnknownTopicOrPartition:
       return 404;
     case wire::ErrorCode::kTopicAuthorizationFailed:
+    case wire::ErrorCode::kPolicyViolation:
       return 403;
     case wire::ErrorCode::kInvalidConfig:
       return 409;
