@@ -20,7 +20,8 @@ def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
     with Cluster(folder, 3, start=False) as cluster:
         single = add_listener(cluster, "SINGLE", settings={"moldau.routing": "any",
                                                            "moldau.routing.view": "single"})
-        edges = add_listener(cluster, "EDGES", settings={"moldau.edge.principals": "User:ANONYMOUS"})
+        edges = add_listener(cluster, "EDGES",
+                             settings={"moldau.edge.principals": "User:ANONYMOUS"})
         cluster.format()
         cluster.start()
         cluster.create_topic("t", 6, "--config", "moldau.lookup=true")

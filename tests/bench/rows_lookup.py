@@ -92,12 +92,13 @@ def measure_fork(bench, row):
                   str(size // 10_000), "--keep"], 900)
     bench.wait_until_quiet()
     began = time.monotonic()
-    made = json.loads(bench.client(["topic", "fork", "bench-source", "bench-fork", "--json"], 600)[0])
+    said, _ = bench.client(["topic", "fork", "bench-source", "bench-fork", "--json"], 600)
     bench.add(row, FORK, time.monotonic() - began)
-    bench.add(row, "copied, MB", made["copied_bytes"] / 10**6)
+    bench.add(row, "copied, MB", json.loads(said)["copied_bytes"] / 10**6)
 
 
-ROWS = [FeatureRow("lookup", "key lookups among 10 million keys", measure_lookups, moldau_alone=True,
+ROWS = [FeatureRow("lookup", "key lookups among 10 million keys", measure_lookups,
+                   moldau_alone=True,
                    targets=(Target(MEMORY, at_most=200, by_kafka=False),
                             Target(P99, at_most=1, by_kafka=False),
                             Target(RATE, at_least=20_000, by_kafka=False),
