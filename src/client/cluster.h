@@ -97,6 +97,8 @@ class Cluster {
   [[nodiscard]] const TopicInfo* fresh_topic(const base::TopicName& name) const;
   // The next topic() asks again: some answer said that a leader moved.
   void mark_stale(const base::TopicName& name);
+  // As ClusterOptions::create_topics, for the holder of a client that somebody else has made.
+  void allow_topic_creation() { options_.create_topics = true; }
   [[nodiscard]] std::vector<BrokerInfo> brokers() const;
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
 

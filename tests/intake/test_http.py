@@ -158,3 +158,11 @@ def test_opentelemetry(folder):
         expect(entries(cluster, 3, "otel")[2]["message"] == "small", "the small one is lost")
         status, response = post(node, "/v1/logs", b'{"resourceLogs": 1}', "application/json")
         expect(status == 400 and "resourceLogs is no array" in response["message"], response)
+
+
+def test_a_topic_that_is_deleted_under_a_sender_comes_back(folder):
+    with Cluster(folder, 1) as cluster:
+        expect(post(cluster[1], RECORDS, "1")[0] == 200, "the first record")
+        cluster.run("topic", "delete", "t")
+        response = post(cluster[1], RECORDS, "2")
+        expect(response[0] == 200, response)

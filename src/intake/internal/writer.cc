@@ -40,6 +40,8 @@ rt::Task<std::shared_ptr<Writer>> Writer::of(console::PooledClient* pooled, base
 
 rt::Task<client::ClientResult<std::size_t>> count_partitions(client::Cluster* cluster,
                                                              base::TopicName topic) {
+  // Else records for a topic that was deleted since the last look wait out their delivery timeout.
+  cluster->allow_topic_creation();
   if (const client::TopicInfo* fresh = cluster->fresh_topic(topic))
     co_return fresh->partitions.size();
   wire::MetadataRequest request;
