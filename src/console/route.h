@@ -60,6 +60,8 @@ class Exchange {
   [[nodiscard]] std::optional<std::string> query(std::string_view name) const;
   // Stops when the peer has closed its side, and when the node stops.
   [[nodiscard]] virtual rt::StopToken token() = 0;
+  // No response can be sent any more. Unlike token(), false for a peer that only sends no more.
+  [[nodiscard]] virtual bool closed() const = 0;
 
   // What admit() is going to tell the node. A route with logins of its own changes it first.
   [[nodiscard]] virtual broker::HttpCaller& caller() = 0;

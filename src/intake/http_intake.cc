@@ -161,6 +161,7 @@ rt::Task<Refusable<std::vector<std::string_view>>> HttpIntake::split(Exchange* e
     values = work();
   } else {
     const auto turn = co_await parsing_.lock();
+    if (exchange->closed()) co_return refusal(503, "The connection is closed.");
     values = co_await rt::run_work(exchange->loop(), work);
   }
   if (!values) co_return refuse_body(values.error());
@@ -212,6 +213,8 @@ rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> HttpIntake::read_logs(
                                        .now = exchange->loop().wall_now().value() * 1000,
                                        .bytes_max = made_bytes_max()};
   const auto turn = co_await parsing_.lock();
+  // A small body can take long, and a stop would otherwise wait for each one in the queue.
+  if (exchange->closed()) co_return refusal(503, "The connection is closed.");
   auto entries =
       co_await rt::run_work(exchange->loop(), [&request] { return logformat::read_otlp(request); });
   if (!entries) co_return refuse_body(entries.error());

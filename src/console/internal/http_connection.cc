@@ -324,6 +324,8 @@ rt::Task<Refusable<std::string>> HttpConnection::read_body(std::size_t bytes_max
   std::string body = CO_TRY(co_await read_raw_body(bytes_max));
   if (!packed) co_return body;
   const auto turn = co_await server_->unpacking_.lock();
+  // A stop would otherwise wait for every body in the queue.
+  if (closed_) co_return refusal(503, "The connection is closed.");
   auto content =
       co_await rt::run_work(loop(), [&body, bytes_max] { return gunzip(body, bytes_max); });
   if (!content && content.error() == GunzipError::kTooLarge) co_return body_too_large(bytes_max);

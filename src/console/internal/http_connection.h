@@ -34,6 +34,7 @@ class HttpConnection final : public Exchange {
   [[nodiscard]] const HttpRequest& request() const override { return now_.request; }
   [[nodiscard]] const std::string& parameter(std::string_view name) const override;
   [[nodiscard]] rt::StopToken token() override { return scope_.token(); }
+  [[nodiscard]] bool closed() const override { return closed_; }
   [[nodiscard]] broker::HttpCaller& caller() override { return now_.caller; }
   [[nodiscard]] rt::Task<Refusable<broker::Principal>> admit(
       std::vector<broker::HttpRight> rights) override;
