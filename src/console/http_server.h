@@ -24,6 +24,8 @@ namespace moldau::console {
 inline constexpr std::size_t kRequestBytesMax = 8192;  // of the head
 inline constexpr std::size_t kConnectionsMax = 64;
 inline constexpr std::size_t kStreamsMax = 64;
+// Of each vital route. /metrics needs no login, and a response holds many MB until it is read.
+inline constexpr std::size_t kVitalRequestsMax = 64;
 // For a handshake, for the head of a request, and for each 64 KiB of a body or a response.
 inline constexpr base::Duration kRequestTimeMax = std::chrono::seconds(5);
 // Between two requests. Above the 60 and 90 s of most clients, which so close first.
@@ -68,6 +70,7 @@ class HttpServer {
   struct Entry {
     Route route;
     bool vital = false;
+    mutable std::size_t under_way = 0;
   };
   struct Match {
     const Entry* entry = nullptr;

@@ -148,6 +148,10 @@ rt::Task<bool> HttpConnection::serve_request() {
         refusal(429, "The node serves as many requests as moldau.http.connections.max allows.")
             .error());
   }
+  if (entry->vital && entry->under_way >= kVitalRequestsMax) {
+    co_return co_await respond(
+        refusal(429, "The node serves as many requests for this path as it can.").error());
+  }
   now_.parameters = std::move(match->parameters);
   const rt::TlsPeer* tls = connection_->tls();
   now_.caller = {.peer = connection_->peer(),
@@ -159,6 +163,7 @@ rt::Task<bool> HttpConnection::serve_request() {
                  .host = std::string(head.header("host")),
                  .origin = std::string(head.header("origin"))};
   server_->busy_ += entry->vital ? 0 : 1;
+  ++entry->under_way;
   now_.handled = true;
   Outcome outcome = co_await entry->route.handler(this);
   release();
@@ -167,6 +172,7 @@ rt::Task<bool> HttpConnection::serve_request() {
     open = co_await respond(outcome ? std::move(*outcome) : std::move(outcome).error());
   }
   now_.handled = false;
+  --entry->under_way;
   server_->busy_ -= entry->vital ? 0 : 1;
   co_return open;
 }
