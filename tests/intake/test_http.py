@@ -40,6 +40,16 @@ def curl(node, *arguments):
                           capture_output=True, text=True, timeout=WAIT_SECONDS_MAX).stdout
 
 
+def test_an_image_of_another_site_gets_no_key(folder):
+    with Cluster(folder, 1) as cluster:
+        status = subprocess.run(
+            ["curl", "-sS", "--noproxy", "*", "-o", folder / "body", "-w", "%{http_code}",
+             "-H", "Sec-Fetch-Site: cross-site",
+             f"http://localhost:{cluster[1].http}/v1/topics/t/keys/a"],
+            check=True, capture_output=True, text=True, timeout=WAIT_SECONDS_MAX).stdout
+        expect(status == "403", status)
+
+
 def test_records_are_durable_when_their_offsets_come(folder):
     with Cluster(folder, 1) as cluster:
         node = cluster[1]
