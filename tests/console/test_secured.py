@@ -123,6 +123,40 @@ def test_a_login_shows_what_its_acls_allow(folder):
     walk_secured(folder, pictures=False)
 
 
+def test_records_logs_and_keys_need_a_login_and_an_acl(folder):
+    logs = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": [{}]}]}]})
+    requests = (("POST", "/v1/topics/users/records?key=k", '"v"'), ("POST", "/v1/logs", logs),
+                ("GET", "/v1/topics/users/keys/k", None))
+
+    def statuses(api, **headers):
+        return [api.raw(*request, Content_Type="application/json", **headers)[0]
+                for request in requests]
+
+    with Secured(folder).serving() as node:
+        node.run("topic", "create", "logs")
+        node.run("topic", "create", "users", "--config", "cleanup.policy=compact",
+                 "--config", "moldau.lookup=true")
+        alice = node.api(f"alice:{PASSWORD}")
+        # These routes take no session's cookie.
+        for api in (node.api(), node.api("alice:wrong"), log_in(node.api(f"alice:{PASSWORD}"))):
+            expect((got := statuses(api)) == [401] * 3, got)
+        expect((got := statuses(alice)) == [403] * 3, got)
+        for topic in ("users", "logs"):
+            node.run("acl", "allow", "alice", "write", f"topic:{topic}")
+        expect((got := statuses(alice)) == [200, 200, 403], got)
+        node.run("acl", "allow", "alice", "read", "topic:users")
+        expect((got := statuses(alice, Origin="https://other.example")) == [403] * 3, got)
+        status, headers, value = alice.raw(*requests[2])
+        # At offset 0, so no refused request has written.
+        expect((status, value, headers["Kafka-Offset"]) == (200, b'"v"', "0"), (status, value))
+        lines = node.run("consume", "logs", "--from", "beginning", "--exit").splitlines()
+        expect(len(lines) == 1, lines)
+        admin = node.api("admin:" + (node.secrets / "admin-password").read_text().strip())
+        forged = admin.raw("POST", "/v1/topics/__moldau_audit/records", "x",
+                           Content_Type="text/plain")
+        expect(forged[0] in (400, 403), forged)
+
+
 @thorough
 def test_pictures_of_a_secured_cluster(folder):
     walk_secured(folder, pictures=True)
