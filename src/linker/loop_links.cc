@@ -27,6 +27,17 @@ std::size_t index_of(const PullTarget& target) {
   return static_cast<std::size_t>(target.id.partition.value());
 }
 
+// A mirror takes its source's rule even when replicas lie outside of it.
+bool has_replica_abroad(const metadata::Image& image, const links::LocalTopic& topic,
+                        const PullTarget& target) {
+  const config::Residency rule = config::Residency::of_topic(topic.settings());
+  for (const base::BrokerId id : topic.topic().partitions.find(target.id.partition)->replicas) {
+    const metadata::BrokerRegistration* broker = image.broker(id);
+    if (!rule.allows(broker == nullptr ? "" : config::region_of_rack(broker->rack))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 struct LoopLinks::Wanted {
@@ -92,6 +103,7 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
   const std::string_view tail_of = topic.get(config::kLinkTailOfKey);
   const links::Offsets boundary = config::offsets_of(topic.get(config::kLinkCutKey));
   for (PullTarget& target : led_of(topic)) {
+    if (has_replica_abroad(*wanted.image, topic, target)) continue;
     target.source_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
     target.synced =
         base::Timestamp(config::whole_number_of(topic.get(config::kLinkSyncedKey)).value_or(0));

@@ -91,6 +91,18 @@ def test_a_source_refuses_links_topic_by_topic(folder):
         eu.run(*tighten)
 
 
+def test_a_later_rule_stops_the_mirror_of_a_mirror(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        eu.create_topic("patients", 1)
+        eu.write("patients", ["before"])
+        for region, source in ((uk, eu), (us, uk)):
+            region.link_from(source, "patients")
+            region.wait_for_no_lag(source.name, "patients")
+        eu.run("config", "set", "topic", "patients", "moldau.residency=eu,uk")
+        us.wait("uk refuses", lambda: "moldau.residency" in json.dumps(us.link("uk")))
+        uk.run("residency", "report", status=1)
+
+
 def test_the_region_of_a_link_is_bound_to_its_principal(folder):
     balancers.make_certificates(folder, "broker", "london")
     with Region(folder, "eu", start=False) as eu, Region(folder, "uk") as uk:
