@@ -20,8 +20,15 @@ Plan merge_goes_on(Change change) {
 }
 
 // A new step, so that no manager goes on with what it knew of the former peers.
-Change meet_peer(const LocalTopic& local, const Peer& peer) {
+Change meet_peer(const LocalTopic& local, Peer peer) {
   Change change = local.step_to(config::LinkState::kOpen);
+  // The link had another name before. Read from the beginning, the peer's log would bring back
+  // values whose tombstones are gone here.
+  for (const Peer& former : peers_of(local.settings())) {
+    if (former.topic_id != peer.topic_id) continue;
+    peer.checkpoint = former.checkpoint;
+    set(change, former.key(), std::nullopt);
+  }
   set(change, config::kLinkMergedKey, "true");
   set(change, peer.key(), peer.value());
   set(change, config::kLinkSettledKey, std::nullopt);

@@ -98,6 +98,18 @@ TEST_F(LinkPlan, ATopicThatIsNoCopyIsLeftAlone) {
   EXPECT_TRUE(mirror().changes.empty());
 }
 
+TEST_F(LinkPlan, AMergeGoesOnWhereItWasUnderAnotherName) {
+  const Peer former{
+      .link = "old", .cluster_id = "c", .topic_id = source_.id, .checkpoint = {Offset(7)}};
+  put(former.key(), former.value());
+  MergeMemory memory;
+  store(plan_merge(situation(), link_, source_, "c", memory).changes.at(0));
+  const std::vector<Peer> peers = peers_of(local().settings());
+  ASSERT_EQ(peers.size(), 1U);
+  EXPECT_EQ(peers[0].link, link_.name);
+  EXPECT_EQ(peers[0].checkpoint, former.checkpoint);
+}
+
 TEST_F(LinkPlan, AMirrorFollowsAnotherCopyOfItsSource) {
   make_mirror(LinkState::kMirror);
   source_.linked.emplace(config::kLinkTermKey, source_.id.to_string());
