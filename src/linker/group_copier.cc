@@ -156,8 +156,9 @@ rt::Task<ClientResult<bool>> commit_for(client::Cluster* own, base::BrokerId coo
 }
 
 // What a consumer has committed here is not taken back: its group has moved here, and has read on.
+// Not every client commits an epoch, so only an offset that is still as `copied` may move back.
 rt::Task<ClientResult<bool>> commit_news(client::Cluster* own, base::GroupId group,
-                                         GroupOffsets news) {
+                                         GroupOffsets news, GroupOffsets copied) {
   const base::BrokerId coordinator = CO_TRY(co_await coordinator_of(own, group));
   OffsetsByGroup here;
   std::vector<base::GroupId> asked{group};
@@ -165,8 +166,11 @@ rt::Task<ClientResult<bool>> commit_news(client::Cluster* own, base::GroupId gro
   const GroupOffsets& known = here[group];
   std::erase_if(news, [&](const auto& one) {
     const auto at = known.find(one.first);
-    return at != known.end() && (at->second == one.second ||
-                                 (at->second.has_epoch && at->second.offset >= one.second.offset));
+    if (at == known.end()) return false;
+    const auto last = copied.find(one.first);
+    const bool ours =
+        !at->second.has_epoch && last != copied.end() && last->second.offset == at->second.offset;
+    return at->second == one.second || (!ours && at->second.offset >= one.second.offset);
   });
   co_return co_await commit_for(own, coordinator, std::move(group), std::move(news));
 }
@@ -183,6 +187,7 @@ base::Offset end_among(const links::EndsByTopic& ends, const base::TopicPartitio
 
 rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
                                         links::Pattern groups, links::EndsByTopic ends) {
+  const bool all = std::exchange(recheck_, false);
   OffsetsByGroup at_source;
   const ClientResult<void> fetched = co_await fetch_all_committed(source, &groups, &at_source);
   std::string problem =
@@ -196,12 +201,12 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
       const GroupOffset capped{.offset = std::min(committed.offset, end),
                                .metadata = std::move(committed.metadata)};
       const auto known = before.find(id);
-      if (end >= base::Offset(0) && (known == before.end() || known->second != capped)) {
+      if (end >= base::Offset(0) && (all || known == before.end() || known->second != capped)) {
         news.emplace(id, capped);
       }
     }
     if (news.empty()) continue;
-    const ClientResult<bool> done = co_await commit_news(own, group, news);
+    const ClientResult<bool> done = co_await commit_news(own, group, news, before);
     if (!done && problem.empty()) {
       problem = "Offsets cannot be committed here: " + done.error().message;
     }

@@ -28,10 +28,11 @@ class GroupCopier {
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, links::Pattern groups,
                              links::EndsByTopic ends);
   // The next copy looks at every offset again, also those that have not changed at the source.
-  void forget() { copied_.clear(); }
+  void forget() { recheck_ = true; }
 
  private:
   std::map<base::GroupId, GroupOffsets> copied_;
+  bool recheck_ = false;
 };
 
 // Moves the offsets of the cluster's groups back that lie behind these ends. Yields as copy().

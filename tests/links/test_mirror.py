@@ -62,6 +62,20 @@ def test_a_switchover_loses_nothing_and_goes_back(folder):
         expect(len(set(eu.values("orders"))) == len(eu.values("orders")) == 500, "records are lost")
 
 
+def test_a_group_that_has_read_further_in_the_mirror_stays_there(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        read = ("consume", "orders", "--group", "billing", "--from", "beginning", "--exit")
+        eu.create_topic("orders", 1)
+        eu.write("orders", ["a"])
+        eu.run(*read)
+        eu.write("orders", ["b"])
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        us.run(*read)
+        us.run("link", "switchover", "eu")
+        expect(us.committed("billing") == {("orders", 0): 2}, "the group would repeat a record")
+
+
 def test_a_failover_tells_its_loss_and_failing_back_keeps_the_tail(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)
