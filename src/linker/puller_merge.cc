@@ -233,6 +233,12 @@ rt::Task<bool> Puller::keep_losers(PullRef pull, std::vector<record::StoredBatch
     retry(*pull, "Its losing writes cannot be written to " + name.value() + ": " + why);
     return false;
   };
+  // Pulls go on whatever the manager plans, and anybody may create a topic of that name.
+  const broker::ImagePtr image = replicas_->image();
+  const config::Values& settings = image->configs(metadata::ResourceType::kTopic, name.view());
+  if (config::text_at(settings, config::kLinkConflictsOfKey) != pull->target.source_name.view()) {
+    co_return refused("the link has not created it");
+  }
   client::Cluster* cluster = own_->get();
   if (cluster == nullptr) co_return refused("this broker is fenced");
   const auto info = co_await cluster->topic(name);

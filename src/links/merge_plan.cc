@@ -194,6 +194,14 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
     return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
   }
   if (link.is_on(wire::link_setting::kConflicts) && source.compacted()) {
+    // Its readers may have no right to the table, and its settings are not the link's to change.
+    const auto taken = LocalTopic::find(*situation.image, conflict_topic_name(local.name()));
+    if (taken && taken->get(config::kLinkConflictsOfKey) != local.name()) {
+      return {.state = wire::link_word::kRefused,
+              .problem = "The topic " + taken->name() +
+                         " exists and is not this table's conflict topic. Delete it, or create "
+                         "the link without --conflicts."};
+    }
     if (std::optional<Change> change = keep_conflict_topic(*situation.image, local)) {
       return {.state = wire::link_word::kStarting, .changes = {std::move(*change)}};
     }
