@@ -344,6 +344,12 @@ rt::Task<> Puller::return_into_range(PullRef pull) {
                                 "resume " +
                                 link_.name + " --skip-lost");
     }
+    if (start > needed && !has_nothing && !link_.settings.empty()) {
+      // --skip-lost stays in force, so nothing else would tell of a later gap.
+      log_.write(base::LogLevel::kWarn,
+                 "link {link} passes over deleted records of {topic}-{partition} from {offset} on",
+                 {link_.name, pull->target.source_name, pull->target.id.partition, at});
+    }
     pull->cursor = start;
     pull->unverified.reset();
     pull->fetched_epoch = base::kNoLeaderEpoch;
