@@ -232,6 +232,8 @@ rt::Task<std::string> cap_group_offsets(client::Cluster* own, links::EndsByTopic
     if (!coordinator) co_return coordinator.error().message;
     const auto done = co_await commit_for(own, *coordinator, group, std::move(capped));
     if (!done) co_return done.error().message;
+    // Its offsets would lie among the new writer's records, and it would pass over those.
+    if (!*done) co_return "the group " + group.value() + " has members; stop them";
   }
   co_return "";
 }
