@@ -36,6 +36,8 @@ READ_OTHERWISE = {
     "max.connections.per.ip.overrides": r"per_address_overrides",
     "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
+    "moldau.link.name": r"kLinkNameKey",
+    "moldau.link.state": r"kLinkStateKey",
     "moldau.memory.bytes": r"apply_memory_budget",
     "moldau.proxy.protocol": r"relay\.proxy_required",
     "moldau.proxy.trusted": r"\.proxy_trusted",

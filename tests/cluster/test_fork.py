@@ -13,7 +13,8 @@ SMALL_SEGMENTS = ("--config", "internal.segment.bytes=8192")
 
 def records(cluster, topic):
     return sorted(cluster.run("consume", topic, "--from", "beginning", "--exit", "--isolation",
-                              "read_committed", "--format", "%p %o %T %k %s\\n").stdout.splitlines())
+                              "read_committed", "--format",
+                              "%p %o %T %k %s\\n").stdout.splitlines())
 
 
 def fork(cluster, *words, status=0):
@@ -38,12 +39,15 @@ def test_a_bad_deployment_is_undone(folder):
         expect(made["shared_bytes"] > made["copied_bytes"] > 0, made)
         expect(all(each["copying_replicas"] == [away.id] for each in made["partitions"]), made)
         expect(get(cluster, "before", "k0") == "good-2000\n", "settings are inherited")
-        for old, new in zip(cluster.partitions("orders"), cluster.partitions("before"), strict=True):
+        for old, new in zip(cluster.partitions("orders"), cluster.partitions("before"),
+                            strict=True):
             expect(new["leader_epoch"] > old["leader_epoch"], f"{old}, {new}")
         for group, count in ("billing", 0), ("slow", len(good) - 15):
-            read = cluster.run("consume", "before", "--group", group, "--from", "beginning", "--exit")
+            read = cluster.run("consume", "before", "--group", group, "--from", "beginning",
+                               "--exit")
             expect(len(read.stdout.split()) == count, f"{group} reads {len(read.stdout.split())}")
-        expect("already exists" in cluster.run("topic", "fork", "orders", "before", status=1).stderr,
+        again = cluster.run("topic", "fork", "orders", "before", status=1)
+        expect("already exists" in again.stderr,
                "a name that is taken")
 
         cluster.start()
@@ -55,7 +59,8 @@ def test_a_bad_deployment_is_undone(folder):
         for node in cluster:
             node.kill()
         cluster.start()
-        expect([line for line in records(cluster, "before") if "mended" not in line] == good, "lost")
+        expect([line for line in records(cluster, "before") if "mended" not in line] == good,
+               "lost")
         expect(get(cluster, "before", "k0") == "mended\n", "the fork takes no records")
         expect(not list(folder.glob("**/*-fork-*")), "staged files are left")
 
@@ -90,7 +95,8 @@ def test_open_transactions_and_compaction(folder):
         cluster.create_topic("empty", 2)
         expect(not fork(cluster, "empty", "never", "--dry-run")["done"], "a dry run")
         fork(cluster, "empty", "never")
-        for wrong, status in (("none", "x"), 1), (("empty", "a/b"), 1), (("empty", "x", "--at", "?"), 2):
+        for wrong, status in ((("none", "x"), 1), (("empty", "a/b"), 1),
+                              (("empty", "x", "--at", "?"), 2)):
             cluster.run("topic", "fork", *wrong, status=status)
         expect(not list(folder.glob("**/*-fork-*")), "staged files are left")
 
@@ -103,7 +109,8 @@ def test_a_crash_leaves_a_fork_whole_or_absent(folder):
         whole = records(cluster, "orders")
         for number, pattern in enumerate(("*-fork-delete", "*-fork-stray", "fork2-?")):
             name = f"fork{number}"
-            with subprocess.Popen([MOLDAU, "topic", "fork", "orders", name, "-b", cluster.bootstrap],
+            with subprocess.Popen([MOLDAU, "topic", "fork", "orders", name,
+                                   "-b", cluster.bootstrap],
                                   stdout=subprocess.DEVNULL) as command:
                 before = set(cluster[1].data.glob(pattern))
                 while command.poll() is None and set(cluster[1].data.glob(pattern)) <= before:

@@ -21,7 +21,8 @@ def put(cluster, topic, *records):
     """Each record is a key, a value and, if given, a timestamp."""
     lines = [json.dumps(dict(zip(("key", "value", "timestamp"), each, strict=False)))
              for each in records]
-    cluster.run("produce", topic, "--json-lines", "--batch-bytes", 2000, text="\n".join(lines) + "\n")
+    cluster.run("produce", topic, "--json-lines", "--batch-bytes", 2000,
+                text="\n".join(lines) + "\n")
 
 
 def get(cluster, *words, status=0):
@@ -53,14 +54,16 @@ def test_every_node_has_each_acknowledged_value_also_after_a_failover(folder):
             said = cluster[1 + number % 3].get(page("users", "a/b c"))
             expect(said == (200, f"new-{number}"), said)
         # librdkafka's partitioner is not Java's, so some of these keys are in two partitions now.
-        subprocess.run(["kcat", "-P", "-b", cluster.bootstrap, "-t", "users", "-K:", "-H", "by=kcat"],
+        subprocess.run(["kcat", "-P", "-b", cluster.bootstrap, "-t", "users", "-K:",
+                        "-H", "by=kcat"],
                        input="".join(f"user-{n}:kcat-{n}\n" for n in range(20)), text=True,
                        check=True, timeout=WAIT_SECONDS_MAX)
         put(cluster, "users", ("user-20", None))
         keys = [f"user-{n}" for n in range(500) if n != 20]
         wanted = [f"kcat-{n}" if n < 20 else f"old-{2500 + n}" for n in range(500) if n != 20]
         record = json.loads(get(cluster, "users", "user-3", "--json"))
-        expect(record["headers"] == [{"name": "by", "value": "kcat"}] and record["offset"] > 0, record)
+        expect(record["headers"] == [{"name": "by", "value": "kcat"}] and record["offset"] > 0,
+               record)
         expect("was deleted" in get(cluster, "users", "user-20", status=1), "a tombstone")
         expect("is not in topic" in get(cluster, "users", "user-1", "nobody", status=1), "absent")
         expect("did you mean" in get(cluster, "user", "a", status=1), "no similar topic")
@@ -102,10 +105,12 @@ def test_only_committed_values_count_and_the_past_ends_at_compaction(folder):
 
         cluster.create_topic("prices", 1, *LOOKUP)
         then = int(time.time() * 1000) - 60_000
-        put(cluster, "prices", ("tea", "1", then), ("tea", None, then + 10), ("tea", "3", then + 20))
+        put(cluster, "prices", ("tea", "1", then), ("tea", None, then + 10),
+            ("tea", "3", then + 20))
         for at, value in (then, "1\n"), (then + 9, "1\n"), (then + 20, "3\n"):
             expect(get(cluster, "prices", "tea", "--at", f"@{at}") == value, f"as of {at - then}")
-        expect("deleted" in get(cluster, "prices", "tea", "--at", f"@{then + 15}", status=1), "gone")
+        expect("deleted" in get(cluster, "prices", "tea", "--at", f"@{then + 15}", status=1),
+               "gone")
         expect(node.get(page("prices", "tea", at=then + 5)) == (200, "1"), "the past over HTTP")
         expect(node.get(page("prices", "tea", at=then - 1))[0] == 404, "before the first record")
         cluster.run("config", "set", "topic", "prices", *COMPACTED[1::2])

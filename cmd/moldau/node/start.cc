@@ -196,7 +196,6 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .tls = *tls == nullptr ? nullptr : (*tls)->context,
                                             .name_of = name_of,
                                             .limits = http_limits(node.config().intake)});
-    add_key_route(*console);  // Before the routes that take every other path.
     add_routes(*console, node);
     intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();
