@@ -27,17 +27,6 @@ std::size_t index_of(const PullTarget& target) {
   return static_cast<std::size_t>(target.id.partition.value());
 }
 
-// A mirror takes its source's rule even when replicas lie outside of it.
-bool has_replica_abroad(const metadata::Image& image, const links::LocalTopic& topic,
-                        const PullTarget& target) {
-  const config::Residency rule = config::Residency::of_topic(topic.settings());
-  for (const base::BrokerId id : topic.topic().partitions.find(target.id.partition)->replicas) {
-    const metadata::BrokerRegistration* broker = image.broker(id);
-    if (!rule.allows(broker == nullptr ? "" : config::region_of_rack(broker->rack))) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 struct LoopLinks::Wanted {
@@ -76,9 +65,10 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image) {
   Wanted wanted{.image = image.get(), .specs = links::links_in(*image)};
   wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    if (links::is_in_transition(topic.state())) take_step(topic);
+    if (!links::replica_abroad(*image, topic).empty()) continue;
     if (config::is_copying(topic.state())) want_mirror(wanted, topic);
     if (topic.state() == config::LinkState::kOpen && topic.merged()) want_merges(wanted, topic);
-    if (links::is_in_transition(topic.state())) take_step(topic);
   }
   tables_ = std::move(wanted.tables);
   for (const auto& [id, table] : tables_) {
@@ -103,7 +93,6 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
   const std::string_view tail_of = topic.get(config::kLinkTailOfKey);
   const links::Offsets boundary = config::offsets_of(topic.get(config::kLinkCutKey));
   for (PullTarget& target : led_of(topic)) {
-    if (has_replica_abroad(*wanted.image, topic, target)) continue;
     target.source_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
     target.synced =
         base::Timestamp(config::whole_number_of(topic.get(config::kLinkSyncedKey)).value_or(0));

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/residency.h"
+
 namespace moldau::links {
 
 std::string Peer::value() const {
@@ -101,6 +103,22 @@ std::vector<LocalTopic> linked_topics(const metadata::Image& image) {
       topics.emplace_back(image, *topic);
   }
   return topics;
+}
+
+std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic) {
+  const config::Residency rule = config::Residency::of_topic(topic.settings());
+  if (!rule.restricts()) return {};
+  for (const auto& [index, partition] : topic.topic().partitions) {
+    for (const base::BrokerId id : partition.replicas) {
+      const metadata::BrokerRegistration* broker = image.broker(id);
+      // One that is unregistered gets no records.
+      if (broker == nullptr || rule.allows(config::region_of_rack(broker->rack))) continue;
+      return "Partition " + std::to_string(index.value()) + " has a replica on broker " +
+             std::to_string(id.value()) + ", against the rule " + rule.rule_of(topic.name()) +
+             ". Move it.";
+    }
+  }
+  return {};
 }
 
 void set(Change& change, std::string_view key, std::optional<std::string_view> value) {

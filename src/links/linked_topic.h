@@ -96,6 +96,10 @@ class LocalTopic {
 [[nodiscard]] std::vector<LocalTopic> linked_topics(const metadata::Image& image
                                                     [[clang::lifetimebound]]);
 
+// A topic takes its source's rule even when its replicas lie outside of it, and then gets no more
+// records. This is the sentence that says so; empty when all replicas are inside.
+[[nodiscard]] std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic);
+
 // Nothing removes the key.
 void set(Change& change, std::string_view key, std::optional<std::string_view> value);
 

@@ -193,6 +193,9 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
     set(change, config::kResidencyKey, both->list());
     return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
   }
+  if (std::string abroad = replica_abroad(*situation.image, local); !abroad.empty()) {
+    return {.state = wire::link_word::kRefused, .problem = std::move(abroad)};
+  }
   if (link.is_on(wire::link_setting::kConflicts) && source.compacted()) {
     // Its readers may have no right to the table, and its settings are not the link's to change.
     const auto taken = LocalTopic::find(*situation.image, conflict_topic_name(local.name()));

@@ -252,7 +252,12 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
     return mirror_ends_in(wire::link_word::kStandby,
                           "It is mirrored by the link " + std::string(local->link()) + ".");
   }
-  if (config::is_copying(state)) return follow_source(situation, link, *local, source);
+  if (config::is_copying(state)) {
+    Plan plan = follow_source(situation, link, *local, source);
+    std::string abroad = replica_abroad(*situation.image, *local);
+    if (abroad.empty() || !plan.changes.empty()) return plan;
+    return mirror_ends_in(wire::link_word::kRefused, std::move(abroad));
+  }
   const bool promoting = state == LinkState::kSealing || state == LinkState::kClosing;
   return mirror_ends_in(promoting ? wire::link_word::kPromoting : wire::link_word::kFailingBack);
 }

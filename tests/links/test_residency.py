@@ -103,6 +103,19 @@ def test_a_later_rule_stops_the_mirror_of_a_mirror(folder):
         uk.run("residency", "report", status=1)
 
 
+def test_a_later_rule_stops_a_merge_two_links_away(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        for region in (eu, uk, us):
+            region.create_topic("scores", 1, "--config", "cleanup.policy=compact")
+        for region, source in ((uk, eu), (us, uk)):
+            region.run("link", "create", source.name, "--source", source.bootstrap, "--mode",
+                       "merge", "--topics", "scores")
+            region.wait_for_no_lag(source.name, "scores")
+        eu.run("config", "set", "topic", "scores", "moldau.residency=eu,uk")
+        us.wait("uk refuses", lambda: "moldau.residency" in json.dumps(us.link("uk")))
+        uk.run("residency", "report", status=1)
+
+
 def test_the_region_of_a_link_is_bound_to_its_principal(folder):
     balancers.make_certificates(folder, "broker", "london")
     with Region(folder, "eu", start=False) as eu, Region(folder, "uk") as uk:

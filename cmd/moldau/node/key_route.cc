@@ -78,7 +78,8 @@ rt::Task<console::Outcome> serve_key(console::Exchange* exchange) {
       {metadata::AclOperation::kRead, metadata::AclResource::kTopic, exchange->parameter("topic")});
   CO_TRY(co_await exchange->admit(std::move(rights)));
   client::KeyQuery query = CO_TRY(key_query_in(*exchange));
-  client::Cluster* cluster = CO_TRY(exchange->kafka());
+  // Not the client of the routes that write: that one creates the topics which it misses.
+  client::Cluster* cluster = CO_TRY(exchange->kafka("moldau-lookup"));
   const auto answers = co_await client::look_up(cluster, std::move(query));
   if (!answers) co_return console::refusal(lookup_status(answers.error()), answers.error().message);
   co_return value_response(answers->front());

@@ -187,9 +187,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_existence(view, resource); error.failed()) return error;
   if (resource.type != ResourceType::kTopic) return {};
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;
-  // The source has the rule already. Without it a mirror would go on passing records to forbidden
-  // regions; with it those links are refused, and the report shows their copies.
-  if (context.by_link && before.contains(config::kLinkSourceKey)) return {};
+  // A link brings the rule that its source has already. Without it this topic would go on passing
+  // records to forbidden regions; with it those links are refused, and the report shows the copies.
+  if (context.by_link) return {};
   return check_new_residency(view, *view.image().topic(resource.name), next);
 }
 
