@@ -133,7 +133,8 @@ class Page:
     def __init__(self, commands):
         self.commands = {command["name"]: command for command in commands}
         counts = collections.Counter(
-            json.dumps(option) for command in commands for option in command["options"])
+            json.dumps(option) for command in commands for option in command["options"]
+            if not option["positional"])
         self.shared = [text for text, count in counts.items() if count >= SHARED_MIN]
 
     def family(self, name):

@@ -38,6 +38,7 @@ TOKEN = re.compile(r'\s+|//[^\n]*|"(?P<text>(?:[^"\\]|\\.)*)"|(?P<word>-?[\w:.\'
 
 
 def tokens(source):
+    source = re.sub(r"\b1 << (\d+)", lambda shift: str(1 << int(shift[1])), source)
     at = 0
     while at < len(source):
         found = TOKEN.match(source, at)
