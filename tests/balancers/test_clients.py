@@ -40,7 +40,7 @@ def run_matrix(folder, clients):
     def run(client):
         settings = dict(each.split("=") for each in matrix.OVERRIDES)
         with Balanced(folder / client.name, settings) as front:
-            client.command = front.prefix + client.command
+            client.command = [*front.prefix, "env", "MATRIX_CLUSTER=1", *client.command]
             client.talk(AsOneNode(front), front.folder / "client.log")
             client.look_at_codecs(AsOneNode(front))
         return [f"{client.name} {check}: {why}" for check, why in client.failures()]

@@ -233,7 +233,7 @@ def mistakes(commands):
     for line, told, command in (
             ("", "`moldau` is followed by start, edge, storage, ", ""),
             ("consum orders", "there is no `moldau consum`; did you mean `moldau consume`?", ""),
-            ("topic", "`moldau topic` is followed by create, list, describe, alter, trim or delete",
+            ("topic", "`moldau topic` is followed by create, list, describe, alter, trim, fork or ",
              " topic"),
             ("topic rename a b", "there is no `moldau topic rename`; it can be create, ", " topic"),
             ("cluster disk", "did you mean `moldau cluster disks`?", " cluster"),

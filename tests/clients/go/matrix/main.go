@@ -157,11 +157,23 @@ func same(got, sent []record) error {
 	return nil
 }
 
+// settled looks once at a single node. In a cluster the next request may reach a node that has not
+// yet read the change from the metadata log, so there it looks until the check's time is over.
+func settled(ctx context.Context, look func() error) error {
+	for {
+		err := look()
+		if err == nil || os.Getenv("MATRIX_CLUSTER") == "" || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
 func create(ctx context.Context, c client) error {
 	if err := c.create(ctx, "create", 3); err != nil {
 		return err
 	}
-	return hasPartitions(ctx, c, "create", 3)
+	return settled(ctx, func() error { return hasPartitions(ctx, c, "create", 3) })
 }
 
 func hasPartitions(ctx context.Context, c client, topic string, expected int) error {
@@ -439,16 +451,18 @@ func alter(ctx context.Context, c client) error {
 	if err := c.setConfig(ctx, "create", "retention.ms", "3600000"); err != nil {
 		return err
 	}
-	return hasConfig(ctx, c, "create", "retention.ms", "3600000")
+	return settled(ctx, func() error { return hasConfig(ctx, c, "create", "retention.ms", "3600000") })
 }
 
 func remove(ctx context.Context, c client) error {
 	if err := c.remove(ctx, "create"); err != nil {
 		return err
 	}
-	topics, err := c.topics(ctx)
-	if err == nil && slices.Contains(topics, "create") {
-		err = errors.New("the topic is still listed")
-	}
-	return err
+	return settled(ctx, func() error {
+		topics, err := c.topics(ctx)
+		if err == nil && slices.Contains(topics, "create") {
+			err = errors.New("the topic is still listed")
+		}
+		return err
+	})
 }
