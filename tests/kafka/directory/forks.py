@@ -36,6 +36,9 @@ def hand_over(place):
     place.stop()
     place.start("moldau")
     expect_both("Moldau after Kafka")
+    # Apache Kafka leaves settings that it does not know out of its snapshots.
+    for topic in (TOPIC, "fork"):
+        moldau("config", "set", "topic", topic, "moldau.lookup=true")
     values = moldau("get", TOPIC, "key") + moldau("get", "fork", "key")
     if values.split() != [place.expected[-1], "more"] or not staged.exists():
         raise Failure(f"after Kafka the keys have the values {values.split()}")
