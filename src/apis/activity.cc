@@ -131,9 +131,10 @@ Activity Activity::in(const wire::UnknownTags& tags) {
     } else if (kind == "unstable") {
       activity.unstable.emplace_back(line.name(0));
     } else if (kind == "lag") {
+      const std::int64_t partition = std::min<std::int64_t>(line.number(3), INT32_MAX);
       activity.lags.push_back({base::GroupId(line.name(0)), base::TopicName(line.name(1)),
                                line.number(0), line.number(1), line.number(2),
-                               base::PartitionIndex(static_cast<std::int32_t>(line.number(3))),
+                               base::PartitionIndex(static_cast<std::int32_t>(partition)),
                                base::Offset(line.number(4)), base::Offset(line.number(5))});
     } else if (kind == "lagged") {
       activity.lag_history.push_back(
