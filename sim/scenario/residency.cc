@@ -2,6 +2,8 @@
 // cluster stands in us.
 #include "config/residency.h"
 
+#include <algorithm>
+
 #include "rt/disk.h"
 #include "sim/scenario/linked_regions.h"
 #include "sim/scenario/regions.h"
@@ -48,7 +50,8 @@ class ResidencyWorld {
 
   WorldReport run() {
     static_cast<void>(world_.heal() && begin() && world_.disturb(3) && move_outside() &&
-                      world_.disturb(3) && world_.stop_writers() && judge());
+                      world_.disturb(3) && world_.run_for(std::chrono::seconds(4)) &&
+                      world_.stop_writers() && judge());
     return world_.report();
   }
 
@@ -99,7 +102,8 @@ class ResidencyWorld {
         !world_.await_state(kAllowed, kHome, "weather", wire::link_word::kMirroring)) {
       return false;
     }
-    if (!holds_secret(world_.machines(kAllowed).front())) {
+    const auto holds = [this](Node* machine) { return holds_secret(machine); };
+    if (std::ranges::none_of(world_.machines(kAllowed), holds)) {
       return world_.fail("the topic's bytes are not found even where they are");
     }
     std::vector<Node*> outside = world_.machines(kForbidden);
