@@ -294,5 +294,16 @@ TEST(Follower, WhoseDirectoryIsMissingHasLostAll) {
   EXPECT_EQ(log->end_offset(), Offset(0));
 }
 
+TEST(Follower, AReadInAGapFindsTheBatchThatIsNotWrittenYet) {
+  World world(1);
+  world.start();
+  Log* log = world.open("t", 0, kFollowerOptions);
+  ASSERT_TRUE(log->append_as_follower({fetched(40)}).has_value());
+  const auto read = world.run(0, log->read({.from = Offset(0), .upto = log->end_offset()}));
+  ASSERT_TRUE(read.has_value()) << read.error().message;
+  EXPECT_EQ(read->next_offset, log->end_offset());
+  EXPECT_TRUE(values_of(read->batches).contains(Offset(40)));
+}
+
 }  // namespace
 }  // namespace moldau::storage

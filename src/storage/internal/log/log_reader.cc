@@ -205,6 +205,10 @@ base::Offset limit_of(const LogState& log, const SegmentRef& segment) {
 
 // Means nothing when the log was truncated or the segment replaced meanwhile.
 rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequest request) {
+  // Its file, and even the log's directory, may not exist yet.
+  if (segment->written == 0 && !log.dense()) {
+    co_return Slice{.next_offset = request.from, .next_position = 0, .reached_end = true};
+  }
   const std::uint64_t truncations = log.truncations;
   ReadStart start = CO_TRY(co_await find_start(log, segment, request.from));
   const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
@@ -387,6 +391,14 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
     log.last_disk_read = log.store->loop->now();
     if (slice->reached_end) {
       const Segment* above = log.segment_after(segment);
+      // The offset lies in a gap, and the batch behind it is not written yet.
+      if (!log.dense() && !log.tail().empty()) {
+        const base::Offset cached = log.tail().front().base_offset;
+        if (cached > request.from && (above == nullptr || cached < above->base_offset)) {
+          request.from = cached;
+          continue;
+        }
+      }
       if (above == nullptr) co_return ReadResult{.next_offset = request.from};
       const base::Offset next = above->base_offset;
       if (request.from < next && log.dense()) {
