@@ -36,6 +36,12 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
     co_return plan;
   }
   Partition* partition = *ready;
+  // A deposed leader would plan a fork without the records that its successor has acknowledged.
+  if (!partition->replica()->is_sole() &&
+      !shard->broker().session_lease().holds(shard->loop().now())) {
+    plan.error_code = wire::ErrorCode::kLeaderNotAvailable;
+    co_return plan;
+  }
   const Partition::Use use(*partition);
   storage::Log* log = partition->log();
   plan.leader_epoch = partition->replica()->leader_epoch();
