@@ -85,11 +85,14 @@ class MirrorWorld {
       for (const ReplicaLog& copy : copies) {
         // A new leader's high watermark may lag behind what its predecessor has served.
         const base::Offset upto = std::min(copy.end, originals.front().end);
-        if (batches_of(copy, originals.front().start, upto) !=
-            batches_of(originals.front(), copy.start, upto)) {
-          return world_.fail(fmt::format("{}-{} in {} is no prefix of its source", topic_,
-                                         partition, kRegionNames.at(mirror)));
-        }
+        const auto here = batches_of(copy, originals.front().start, upto);
+        const auto there = batches_of(originals.front(), copy.start, upto);
+        if (here == there) continue;
+        return world_.fail(fmt::format(
+            "{}-{} in {} is no prefix of its source: of its {} records and the source's {} below "
+            "offset {}, the first {} are equal",
+            topic_, partition, kRegionNames.at(mirror), here.size(), there.size(), upto.value(),
+            std::ranges::mismatch(here, there).in1 - here.begin()));
       }
     }
     return true;
@@ -148,8 +151,12 @@ class MirrorWorld {
 
   bool switch_over() {
     const base::GroupId group("readers");
-    const std::vector<ReplicaLog> logs = world_.logs(kFirstWriter, topic_, 1);
-    if (logs.empty()) return world_.fail("a partition has no leader");
+    std::vector<ReplicaLog> logs;
+    const auto led = [&] {
+      logs = world_.logs(kFirstWriter, topic_, 1);
+      return logs.empty() ? "it has none" : "";
+    };
+    if (!world_.await(led, "a partition gets no leader")) return false;
     const std::vector<client::CommittedOffset> committed{
         {{base::TopicName(topic_), base::PartitionIndex(1)}, logs.front().end}};
     client::GroupAdmin before(world_.cluster(kFirstWriter));
