@@ -92,10 +92,11 @@ class Figures:
         return statistics.median(found) if found else None
 
     def keep_pairs(self):
-        """Drops what lacks the other half of its pair, and rounds of which nothing is left."""
+        """Drops rows that ran on only one of their systems, and rounds of which nothing is left."""
         for at, each in enumerate(self.rounds):
+            paired = {row for (row, _), pair in each.items() if len(pair) == len(SYSTEMS)}
             self.rounds[at] = {key: pair for key, pair in each.items()
-                               if len(pair) == len(SYSTEMS) or key[0] in MOLDAU_ALONE}
+                               if key[0] in paired or key[0] in MOLDAU_ALONE}
         self.rounds = [each for each in self.rounds if each]
 
     def cells(self):

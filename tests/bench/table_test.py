@@ -128,6 +128,12 @@ class Promises(unittest.TestCase):
             figures.keep_pairs()
             self.assertEqual(self.met(figures), [met])
 
+    def test_a_figure_of_moldau_alone_is_kept_in_a_row_of_both(self):
+        figures = figures_of((1, 2))
+        figures.add(ROW, "through the balancer", "Moldau", 3)
+        figures.keep_pairs()
+        self.assertEqual(figures.median(ROW, "through the balancer", "Moldau"), 3)
+
     def test_what_did_not_run_is_not_judged(self):
         self.assertEqual(self.met(figures_of((1, 1))), [])
         self.assertEqual(self.met(figures_of((None, 5), metric=table.CPU)), [])
