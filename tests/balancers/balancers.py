@@ -26,6 +26,9 @@ HOLD_NETWORK = """
 import fcntl, socket, struct, sys
 with socket.socket() as any_socket:
     fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS: up
+    # getaddrinfo() with AI_ADDRCONFIG resolves nothing while 127.0.0.1 is the only IPv4 address.
+    second = struct.pack("16sH2x4s16x", b"lo:1", socket.AF_INET, socket.inet_aton("127.0.1.1"))
+    fcntl.ioctl(any_socket, 0x8916, second)  # SIOCSIFADDR
 parent = socket.socket(fileno=0)
 with socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=512) as listener:
     socket.send_fds(parent, [b"x"], [listener.fileno()])
