@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "apis/ask_partitions.h"
-#include "apis/broker_services.h"
 #include "apis/fork_stagings.h"
 #include "apis/may.h"
 #include "apis/residency_gate.h"
@@ -37,8 +36,7 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
   }
   Partition* partition = *ready;
   // A deposed leader would plan a fork without the records that its successor has acknowledged.
-  if (!partition->replica()->is_sole() &&
-      !shard->broker().session_lease().holds(shard->loop().now())) {
+  if (may_be_deposed(*shard, *partition)) {
     plan.error_code = wire::ErrorCode::kLeaderNotAvailable;
     co_return plan;
   }

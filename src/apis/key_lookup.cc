@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "apis/ask_partitions.h"
-#include "apis/broker_services.h"
 #include "apis/may.h"
 #include "apis/residency_gate.h"
 #include "lookup/key_index.h"
@@ -78,8 +77,7 @@ rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, Lo
   }
   lookup::KeyIndex* index = partition->key_index();
   if (index == nullptr) co_return refused_lookup(id.partition, kLeaderNotAvailable);
-  if (!partition->replica()->is_sole() &&
-      !shard->broker().session_lease().holds(shard->loop().now())) {
+  if (may_be_deposed(*shard, *partition)) {
     co_return refused_lookup(id.partition, kLeaderNotAvailable,
                              "the leader does not hear from the controller, so another broker "
                              "may lead by now");

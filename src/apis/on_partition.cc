@@ -36,4 +36,9 @@ rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
   co_return partition;
 }
 
+bool may_be_deposed(ApiContext& shard, Partition& partition) {
+  return !partition.replica()->is_sole() &&
+         !shard.broker().session_lease().holds(shard.loop().now());
+}
+
 }  // namespace moldau::broker
