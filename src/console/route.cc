@@ -22,6 +22,13 @@ std::optional<std::string> Exchange::query(std::string_view name) const {
   return std::nullopt;
 }
 
+// Browsers send no Origin with the GET of an image or a script, and tell the page if it has loaded.
+Refusable<void> Exchange::check_site() const {
+  const std::string_view site = request().header("sec-fetch-site");
+  if (site != "cross-site" && site != "same-site") return {};
+  return refusal(403, "Pages of other sites may not ask this node.");
+}
+
 Refusable<client::Cluster*> Exchange::kafka(std::string_view client_id) {
   return &TRY(pooled_client(client_id))->cluster;
 }

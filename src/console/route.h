@@ -58,6 +58,8 @@ class Exchange {
   [[nodiscard]] virtual const std::string& parameter(std::string_view name) const = 0;
   // The first value of a parameter of the query, decoded; query_pairs() has them all.
   [[nodiscard]] std::optional<std::string> query(std::string_view name) const;
+  // Refuses what a page of another site has asked for. admit() does so by itself.
+  [[nodiscard]] Refusable<void> check_site() const;
   // Stops when the peer has closed its side, and when the node stops.
   [[nodiscard]] virtual rt::StopToken token() = 0;
   // No response can be sent any more. Unlike token(), false for a peer that only sends no more.

@@ -231,11 +231,7 @@ const std::string& HttpConnection::parameter(std::string_view name) const {
 
 rt::Task<Refusable<broker::Principal>> HttpConnection::admit(
     std::vector<broker::HttpRight> rights) {
-  // Browsers send no Origin with the GET of an image, and tell the page whether it has loaded.
-  const std::string_view site = now_.request.header("sec-fetch-site");
-  if (site == "cross-site" || site == "same-site") {
-    co_return refusal(403, "Pages of other sites may not ask this node.");
-  }
+  CO_TRY(check_site());
   broker::HttpCaller asking = now_.caller;
   if (!asking.known && login_ && login_->authorization == asking.authorization &&
       loop().now() < login_->until) {

@@ -12,11 +12,7 @@ namespace {
 using Admitted = console::Refusable<broker::Principal>;
 
 rt::Task<Admitted> admit_caller(console::Exchange* exchange, broker::HttpCaller caller) {
-  // Browsers send no Origin with the GET of an image or a script.
-  const std::string_view site = exchange->request().header("sec-fetch-site");
-  if (site == "cross-site" || site == "same-site") {
-    co_return console::refusal(403, "Pages of other sites may not ask this node.");
-  }
+  CO_TRY(exchange->check_site());
   auto admitted = co_await exchange->admin().admit(std::move(caller), broker::HttpRoute::kData, {});
   if (admitted) co_return std::move(*admitted);
   auto refused = console::refusal(admitted.error().status, admitted.error().text);
