@@ -169,10 +169,10 @@ class Balanced(contextlib.AbstractContextManager):
     """Three nodes behind round-robin HAProxy with PROXY headers. Clients that are started with
     `prefix` reach `bootstrap`, and nothing else."""
 
-    def __init__(self, folder, settings=None):
+    def __init__(self, folder, settings=None, first_id=1):
         self.folder, self.port = folder, ports.free_ports(1)[0]
         self.bootstrap = f"127.0.0.1:{self.port}"
-        self.cluster = Cluster(folder, 3, settings, start=False)
+        self.cluster = Cluster(folder, 3, settings, start=False, first_id=first_id)
         self.ports = add_listener(self.cluster, "FRONT", advertised=self.bootstrap,
                                   settings={"moldau.routing": "any", **PROXIED})
         if "authorizer.class.name" in self.cluster.settings:

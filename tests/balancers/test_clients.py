@@ -80,7 +80,8 @@ def run_suite(folder, suite):
     files = (here / "node.properties", here / suite / "node.properties")
     settings = dict(each.split("=", 1) for file in files for each in judge.read_list(file))
     tests = judge.read_list(here / suite / "quick")
-    with Balanced(folder, settings) as front:
+    first_id = int(settings.pop("node.id", 1))
+    with Balanced(folder, settings, first_id) as front:
         def run(prefix, names):
             return subprocess.run([*prefix, here / "run.py", suite, folder, "--broker",
                                    front.bootstrap, "--only", *names], capture_output=True,
