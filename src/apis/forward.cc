@@ -66,23 +66,35 @@ rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeReq
   }
 }
 
+// The high watermark of the metadata log, as the quorum's leader has it.
+rt::Task<std::optional<base::Offset>> committed_end(BrokerServices* broker) {
+  if (broker->raft().leader_and_epoch().leader == broker->config().node_id) {
+    co_return broker->raft().high_watermark();
+  }
+  wire::DescribeQuorumRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_name = base::TopicName("__cluster_metadata");
+  topic.partitions.emplace_back();
+  const auto quorum =
+      co_await broker->controller_channel().call<wire::DescribeQuorumResponse>(std::move(request));
+  if (!quorum || quorum->topics.empty() || quorum->topics.front().partitions.empty()) {
+    co_return std::nullopt;
+  }
+  const auto& log = quorum->topics.front().partitions.front();
+  const bool known = log.error_code == wire::ErrorCode::kNone && log.high_watermark.value() >= 0;
+  co_return known ? std::optional(log.high_watermark) : std::nullopt;
+}
+
 }  // namespace
 
-rt::Task<> catch_up(BrokerServices* broker) {
-  if (broker->raft().leader_and_epoch().leader != broker->config().node_id) {
-    wire::DescribeQuorumRequest request;
-    auto& topic = request.topics.emplace_back();
-    topic.topic_name = base::TopicName("__cluster_metadata");
-    topic.partitions.emplace_back();
-    const auto quorum = co_await broker->controller_channel().call<wire::DescribeQuorumResponse>(
-        std::move(request));
-    if (quorum && !quorum->topics.empty() && !quorum->topics.front().partitions.empty()) {
-      co_await broker->publisher().wait_read(
-          quorum->topics.front().partitions.front().high_watermark,
-          broker->loop0().now() + kCatchUpTimeMax);
-    }
+rt::Task<bool> catch_up(BrokerServices* broker) {
+  const std::optional<base::Offset> end = co_await committed_end(broker);
+  bool read = false;
+  if (end) {
+    read = co_await broker->publisher().wait_read(*end, broker->loop0().now() + kCatchUpTimeMax);
   }
   co_await broker->publisher().wait_applied();
+  co_return read;
 }
 
 wire::EnvelopeRequest envelope_of(const RequestContext& context, base::SharedBytes frame) {

@@ -24,8 +24,9 @@ namespace moldau::broker {
                                                 base::SharedBytes frame);
 
 // Returns when this broker has applied what the controller had committed at the call, so that a
-// client that has created a topic finds it here at once. Loop 0.
-rt::Task<> catch_up(BrokerServices* broker);
+// client that has created a topic finds it here at once. False when the controller did not tell how
+// much that is, or this broker lags too far. Loop 0.
+rt::Task<bool> catch_up(BrokerServices* broker);
 
 // The controller's answer to a frame, header and body, or why there is none, which the log tells:
 // kRequestTimedOut when no controller was found until the deadline or within request.timeout.ms,

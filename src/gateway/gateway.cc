@@ -37,7 +37,7 @@ class Gateway::Guest final : public Session {
         connection_(&connection),
         place_(gateway.guests_.insert(gateway.guests_.end(), this)),
         came_(gateway.shard_->loop().now()),
-        router_(*gateway.shard_, gateway.links_, connection) {}
+        router_(*gateway.shard_, gateway.links_, gateway.newest_, connection) {}
   Guest(const Guest&) = delete;
   Guest& operator=(const Guest&) = delete;
   ~Guest() override {
@@ -77,6 +77,7 @@ class Gateway::Guest final : public Session {
 Gateway::Gateway(ApiContext& shard, relay::Links::Options links)
     : shard_(&shard),
       links_(shard.loop(), std::move(links)),
+      newest_(shard),
       local_clients_(shard, links_),
       left_(shard.loop()),
       scope_(shard.loop()) {}

@@ -12,6 +12,7 @@
 #include "apis/routing.h"
 #include "base/time.h"
 #include "gateway/local_clients.h"
+#include "gateway/newest_metadata.h"
 #include "relay/links.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -61,6 +62,7 @@ class Gateway {
 
   ApiContext* shard_;
   relay::Links links_;
+  gateway::NewestMetadata newest_;
   LocalClients local_clients_;
   std::list<Guest*> guests_;
   bool watching_ = false;

@@ -139,12 +139,13 @@ rt::Task<> MetadataPublisher::wait_applied() {
   }
 }
 
-rt::Task<> MetadataPublisher::wait_read(base::Offset end, base::Instant deadline) {
-  if (end <= read_end_) co_return;
+rt::Task<bool> MetadataPublisher::wait_read(base::Offset end, base::Instant deadline) {
+  if (end <= read_end_) co_return true;
   rt::TimedEvent read(*loop_, deadline);
   const auto at = readers_.emplace(end, &read);
   co_await read.wait(scope_.token());
   readers_.erase(at);
+  co_return end <= read_end_;
 }
 
 void MetadataPublisher::read_up_to(base::Offset end) {

@@ -68,8 +68,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
 
   // Returns when the loops have done what the current image asks of them. Loop 0.
   rt::Task<> wait_applied();
-  // Returns when the records below `end` are read, or at the deadline. Loop 0.
-  rt::Task<> wait_read(base::Offset end, base::Instant deadline);
+  // Returns when the records below `end` are read, or with false at the deadline. Loop 0.
+  rt::Task<bool> wait_read(base::Offset end, base::Instant deadline);
 
   // Any loop.
   [[nodiscard]] ImagePtr image() const { return image_.load(); }

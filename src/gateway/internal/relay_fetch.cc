@@ -32,18 +32,16 @@ class RelayedFetch {
       : router_(&router),
         shard_(&router.shard()),
         request_(&request),
+        image_(shard_->image()),
         plan_(std::move(plan)),
         data_(plan_.targets.size()),
         first_(shard_->loop()) {
     bytes_max_ = static_cast<std::size_t>(
         std::clamp(message.max_bytes, 0, shard_->broker().config().fetch.bytes_max));
-    const ImagePtr image = shard_->image();
-    const Places places(*image, shard_->node_id());
-    const bool by_id = request.context.api_version >= kFetchTopicIdVersion;
+    const Places places(*image_, shard_->node_id());
     for (std::size_t i = 0; i < plan_.targets.size(); ++i) {
       const FetchTarget& target = plan_.targets[i];
-      const auto* topic = find_topic(*image, target.topic, target.topic_id, by_id).topic;
-      add(leg_of(places.leader(topic, target.partition), message), i);
+      add(leg_of(places.leader(topic_of(target), target.partition), message), i);
     }
     share_bytes();
   }
@@ -60,9 +58,7 @@ class RelayedFetch {
       co_await polls.stop_and_join();
     }
     if (!why_.empty()) co_return router_->give_up(context, failed_, why_);
-    // Some clients fetch again at once.
-    if (doubt_ranges())
-      co_await rt::sleep_for(shard_->loop(), kUnreachablePause, context.peer_gone);
+    if (!out_of_range_.empty()) co_await confirm_ranges();
     wire::FetchResponse response = whole_response();
     Answer whole = throttled_answer(*shard_, context, response, throttle_);
     whole.waiting = shard_->loop().now() - began;
@@ -77,6 +73,17 @@ class RelayedFetch {
     std::vector<std::size_t> positions{};  // in the plan
     std::size_t bytes_asked = 0;
   };
+
+  // A partition for which a node has responded OFFSET_OUT_OF_RANGE.
+  struct OutOfRange {
+    std::size_t position = 0;  // in the plan
+    base::BrokerId node;
+  };
+
+  [[nodiscard]] const metadata::Topic* topic_of(const FetchTarget& target) const {
+    const bool by_id = request_->context.api_version >= kFetchTopicIdVersion;
+    return find_topic(*image_, target.topic, target.topic_id, by_id).topic;
+  }
 
   // The rack is left out. With it a leader would name a replica to read from, and the client's next
   // fetch would reach the leader again, for ever.
@@ -125,6 +132,7 @@ class RelayedFetch {
     std::optional<wire::FetchResponse> response;
     if (leg->node != shard_->node_id()) response = co_await poll_remote(leg, enough);
     if (!response) {
+      leg->node = shard_->node_id();
       RequestContext context = request_->context;
       context.peer_gone = enough;
       response = co_await handle_fetch(*shard_, context, std::move(leg->request), nullptr);
@@ -170,26 +178,33 @@ class RelayedFetch {
             plan_.targets[*position].partition != data.partition_index) {
           return fail(leg.node, kPartUnreadable);
         }
+        if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
+          out_of_range_.push_back({.position = *position, .node = leg.node});
+        }
         data_[*position++] = std::move(data);
       }
     }
   }
 
-  // Whether it has held back an error.
-  bool doubt_ranges() {
-    bool any = false;
-    for (std::size_t i = 0; i < data_.size(); ++i) {
-      std::optional<FetchData>& data = data_[i];
-      const FetchTarget& target = plan_.targets[i];
-      if (!data || data->error_code != wire::ErrorCode::kOffsetOutOfRange) continue;
-      if (!router_->range_doubts().doubts({target.topic, target.topic_id, target.partition},
-                                          target.fetch_offset, shard_->loop().now())) {
+  rt::Task<> confirm_ranges() {
+    const ImagePtr newest = co_await router_->newest_metadata().image();
+    bool held_back = false;
+    for (const OutOfRange& refused : out_of_range_) {
+      const FetchTarget& target = plan_.targets[refused.position];
+      const metadata::Topic* topic = topic_of(target);
+      if (topic != nullptr &&
+          still_leads(refused.node, {.topic_id = topic->id, .partition = target.partition}, *image_,
+                      newest)) {
         continue;
       }
-      data->error_code = wire::ErrorCode::kNotLeaderOrFollower;
-      any = true;
+      if (std::optional<FetchData>& data = data_[refused.position]) {
+        data->error_code = wire::ErrorCode::kNotLeaderOrFollower;
+      }
+      held_back = true;
     }
-    return any;
+    if (!held_back) co_return;
+    shard_->loop().mark("range error of a deposed leader held back");
+    co_await rt::sleep_for(shard_->loop(), kUnreachablePause, request_->context.peer_gone);
   }
 
   // Each leader may have sent one batch beyond its part. Clients have room for one in all.
@@ -252,9 +267,11 @@ class RelayedFetch {
   Router* router_;
   ApiContext* shard_;
   const Request* request_;
+  ImagePtr image_;  // by which it is routed
   FetchPlan plan_;
   std::vector<std::optional<FetchData>> data_;  // for each target of the plan
   std::vector<Leg> legs_;
+  std::vector<OutOfRange> out_of_range_;
   std::size_t bytes_max_ = 0;
   base::Milliseconds32 throttle_{0};
   rt::Event first_;  // a leader has responded

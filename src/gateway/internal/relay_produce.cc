@@ -63,7 +63,7 @@ class RelayedProduce {
     Answer here;
     if (own) here = co_await shard_->serve_request(std::move(*own));
     const bool all_here = !refused_ && legs_.size() == 1 && !legs_.front().sent;
-    if (all_here && here.errors.empty() && router_->sequence_doubts().empty()) co_return here;
+    if (all_here && here.errors.empty()) co_return here;
     const base::Instant began = shard_->loop().now();
     for (Leg& leg : legs_) {
       if (leg.sent) {
@@ -78,7 +78,7 @@ class RelayedProduce {
       here.close = here.close || refused_;
       co_return here;
     }
-    for (Item& item : items_) doubt_sequence(item);
+    if (std::ranges::any_of(items_, &Item::is_out_of_order)) co_await confirm_sequences();
     wire::ProduceResponse response = whole_response();
     Answer whole = throttled_answer(*shard_, context, response, throttle_);
     whole.committing = here.committing + (shard_->loop().now() - began);
@@ -92,6 +92,10 @@ class RelayedProduce {
     const wire::ProduceRequest::PartitionProduceData* data = nullptr;
     base::BrokerId node = base::kNoBroker;  // none: the entry refuses it
     ProduceResult result{};
+
+    [[nodiscard]] bool is_out_of_order() const {
+      return topic != nullptr && result.error_code == wire::ErrorCode::kOutOfOrderSequenceNumber;
+    }
   };
   // The items of one node.
   struct Leg {
@@ -117,15 +121,14 @@ class RelayedProduce {
     if (std::ranges::count(legs_, item.node, &Leg::node) == 0) legs_.push_back({.node = item.node});
   }
 
-  void doubt_sequence(Item& item) {
-    Doubts& doubts = router_->sequence_doubts();
-    wire::ErrorCode& error = item.result.error_code;
-    const bool out_of_order = error == wire::ErrorCode::kOutOfOrderSequenceNumber;
-    if (item.topic == nullptr || (!out_of_order && doubts.empty())) return;
-    const Doubts::Partition partition{item.topic->name, item.topic->id, item.data->index};
-    if (error == wire::ErrorCode::kNone) doubts.forget(partition);
-    if (out_of_order && doubts.doubts(partition, base::kNoOffset, shard_->loop().now())) {
-      error = wire::ErrorCode::kNotLeaderOrFollower;
+  rt::Task<> confirm_sequences() {
+    const ImagePtr newest = co_await router_->newest_metadata().image();
+    for (Item& item : items_) {
+      if (!item.is_out_of_order()) continue;
+      const base::TopicIdPartition id{.topic_id = item.topic->id, .partition = item.data->index};
+      if (still_leads(item.node, id, *image_, newest)) continue;
+      shard_->loop().mark("sequence error of a deposed leader held back");
+      item.result.error_code = wire::ErrorCode::kNotLeaderOrFollower;
       item.result.error_message.reset();
     }
   }

@@ -41,8 +41,9 @@ rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
 }  // namespace
 
-Router::Router(ApiContext& shard, relay::Links& links, ClientConnection& connection)
-    : shard_(&shard), links_(&links), targets_(shard.loop(), links, connection) {}
+Router::Router(ApiContext& shard, relay::Links& links, NewestMetadata& newest,
+               ClientConnection& connection)
+    : shard_(&shard), links_(&links), newest_(&newest), targets_(shard.loop(), links, connection) {}
 
 View Router::view(const RequestContext& context) const {
   const ListenerInfo& listener = *context.listener;

@@ -7,11 +7,11 @@
 #include <optional>
 #include <string_view>
 
-#include "gateway/internal/doubts.h"
 #include "gateway/internal/produce_order.h"
 #include "gateway/internal/split.h"
 #include "gateway/internal/targets.h"
 #include "gateway/internal/view.h"
+#include "gateway/newest_metadata.h"
 #include "relay/links.h"
 #include "rt/task.h"
 #include "server/request.h"
@@ -20,7 +20,8 @@ namespace moldau::broker::gateway {
 
 class Router {
  public:
-  Router(ApiContext& shard, relay::Links& links, ClientConnection& connection);
+  Router(ApiContext& shard, relay::Links& links, NewestMetadata& newest,
+         ClientConnection& connection);
 
   rt::Task<Answer> serve(Request request);
 
@@ -28,8 +29,7 @@ class Router {
   [[nodiscard]] ApiContext& shard() const { return *shard_; }
   [[nodiscard]] Targets& targets() { return targets_; }
   [[nodiscard]] ProduceOrder& produce_order() { return produce_order_; }
-  [[nodiscard]] Doubts& range_doubts() { return range_doubts_; }
-  [[nodiscard]] Doubts& sequence_doubts() { return sequence_doubts_; }
+  [[nodiscard]] NewestMetadata& newest_metadata() { return *newest_; }
   [[nodiscard]] View view(const RequestContext& context) const;
   // Closes the connection, and serves none of the requests that it has sent meanwhile.
   [[nodiscard]] Answer give_up(const RequestContext& context, base::BrokerId node,
@@ -44,10 +44,9 @@ class Router {
 
   ApiContext* shard_;
   relay::Links* links_;
+  NewestMetadata* newest_;
   Targets targets_;
   ProduceOrder produce_order_;
-  Doubts range_doubts_;
-  Doubts sequence_doubts_;
   // As the client has told in ApiVersions.
   std::optional<bool> copes_;
   base::BrokerId intended_ = base::kNoBroker;

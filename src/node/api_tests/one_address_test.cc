@@ -6,6 +6,8 @@
 #include "wire/add_partitions_to_txn_response.h"
 #include "wire/alter_client_quotas_request.h"
 #include "wire/alter_client_quotas_response.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/api_versions_request.h"
 #include "wire/describe_quorum_request.h"
 #include "wire/describe_quorum_response.h"
@@ -131,6 +133,11 @@ class OneAddress : public ::testing::Test {
   }
   wire::FetchResponse read(Channel* channel, wire::FetchRequest request) {
     return ask<wire::FetchResponse>(channel, std::move(request), kTestedFetchVersion);
+  }
+
+  ErrorCode error_of_read(Channel* channel, int partition, std::int64_t offset) {
+    return part_of(read(channel, TestNode::fetch_request("t", {{partition, offset}})), partition)
+        .error_code;
   }
 
   // Makes the coordinators' topic, and waits until they have loaded it.
@@ -317,17 +324,61 @@ TEST_F(OneAddress, TheEntryKeepsTheFetchSession) {
   EXPECT_EQ(read(land_on(3), request).error_code, ErrorCode::kFetchSessionIdNotFound);
 }
 
-TEST_F(OneAddress, AnOffsetIsOutOfRangeOnlyWhenThatHasLasted) {
-  Channel* channel = land_on(1);
-  wire::FetchRequest request = from_start();
-  request.topics.at(0).partitions.at(0).fetch_offset = base::Offset(500);
-  const auto error = [&] {
-    return read(channel, request).responses.at(0).partitions.at(0).error_code;
-  };
-  EXPECT_EQ(error(), ErrorCode::kNotLeaderOrFollower);
-  cluster.world.run_for(9s);
-  EXPECT_EQ(error(), ErrorCode::kOffsetOutOfRange);
+TEST_F(OneAddress, TheTrueLeadersErrorsOfRangeAndSequenceComeAtOnce) {
+  for (int entry = 1; entry <= 3; ++entry) {
+    Channel* channel = land_on(entry);
+    const base::Instant began = machine.loop(0).now();
+    EXPECT_EQ(error_of_read(channel, 0, 500), ErrorCode::kOffsetOutOfRange);
+    ASSERT_EQ(error_of_write(channel, 0, {.producer_id = entry, .sequence = 0}), ErrorCode::kNone);
+    EXPECT_EQ(error_of_write(channel, 0, {.producer_id = entry, .sequence = 9}),
+              ErrorCode::kOutOfOrderSequenceNumber);
+    EXPECT_LT(machine.loop(0).now() - began, 1s);
+  }
 }
+
+// The entry is the old leader. It hears of the move late, or not at all.
+class OneAddressWithADeposedLeader : public OneAddress,
+                                     public ::testing::WithParamInterface<bool> {};
+
+TEST_P(OneAddressWithADeposedLeader, NoConsumerIsResetAndNoProducerEnded) {
+  const int controller =
+      cluster.broker(1).raft().leader_and_epoch().leader.value_or(base::kNoBroker).value();
+  const int deposed = (controller % 3) + 1;
+  const int partition = deposed - 1;
+  Channel* reader = land_on(deposed);
+  Channel* writer = land_on(deposed);
+  Channel* informed = land_on(controller);
+  ASSERT_EQ(error_of_write(writer, partition, {.producer_id = 5, .sequence = 0}), ErrorCode::kNone);
+  if (GetParam()) {
+    cluster.isolate(deposed);
+  } else {
+    cluster.world.clog(cluster.machine(deposed), cluster.machine(controller), 700ms);
+  }
+  wire::AlterPartitionReassignmentsRequest move;
+  move.timeout_ms = 20s;
+  move.topics.emplace_back().name = base::TopicName("t");
+  auto& moved = move.topics.back().partitions.emplace_back();
+  moved.partition_index = base::PartitionIndex(partition);
+  moved.replicas = {base::BrokerId(controller), base::BrokerId((deposed % 3) + 1)};
+  ask<wire::AlterPartitionReassignmentsResponse>(informed, move);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.leads(controller, "t", partition); }));
+  ASSERT_EQ(error_of_write(informed, partition, {.producer_id = 5, .sequence = 1}),
+            ErrorCode::kNone);
+  ASSERT_TRUE(cluster.leads(deposed, "t", partition));
+
+  const auto written = write(writer, {partition}, {.producer_id = 5, .sequence = 2});
+  if (GetParam()) {
+    // It can confirm nothing, and hands both clients back to the balancer.
+    EXPECT_FALSE(outcome(send<wire::FetchResponse>(
+        reader, TestNode::fetch_request("t", {{partition, 2}}), kTestedFetchVersion)));
+    EXPECT_FALSE(outcome(written));
+    return;
+  }
+  EXPECT_EQ(error_of_read(reader, partition, 2), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(result_of(response_to(written)).error_code, ErrorCode::kNotLeaderOrFollower);
+}
+
+INSTANTIATE_TEST_SUITE_P(CutOff, OneAddressWithADeposedLeader, ::testing::Bool());
 
 TEST_F(OneAddress, AMergedFetchHasOneBatchBeyondItsLimitAtMost) {
   Channel* channel = land_on(1);
