@@ -49,7 +49,7 @@ class ApiContext : public Processor {
   [[nodiscard]] storage::LogStore& log_store() const { return replicas_->log_store(); }
   [[nodiscard]] GroupHost& groups() { return *groups_; }
   [[nodiscard]] TransactionHost& transactions() { return *transactions_; }
-  [[nodiscard]] TxnVerifier& txn_verifier() { return txn_verifier_; }
+  [[nodiscard]] virtual TxnVerifier& txn_verifier() = 0;
   [[nodiscard]] LatelyFenced& lately_fenced() { return lately_fenced_; }
   [[nodiscard]] virtual ForkStagings& fork_stagings() = 0;
   // For what admin requests change.
@@ -65,7 +65,6 @@ class ApiContext : public Processor {
   ReplicaManager* replicas_;
   GroupHost* groups_;
   TransactionHost* transactions_;
-  TxnVerifier txn_verifier_{*this, loop()};
   LatelyFenced lately_fenced_;
   AdminLog admin_log_;
   AdminLog purge_log_;

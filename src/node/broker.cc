@@ -129,15 +129,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
               }});
 }
 
-// After a crash in the simulator a verifier's tasks still hold channels of their shard, whose
-// members go before its base does. So they are dropped here first.
-Broker::~Broker() {
-  for (const auto& shard : shards_) {
-    TxnVerifier* verifier = &shard->txn_verifier();
-    std::destroy_at(verifier);
-    std::construct_at(verifier, *shard, shard->loop());
-  }
-}
+Broker::~Broker() = default;
 
 LinkServices& Broker::links() const { return *links_; }
 

@@ -26,6 +26,7 @@ class Shard final : public ApiContext, private TransactionServices {
     return gateway_.open_session(connection);
   }
   [[nodiscard]] ForkStagings& fork_stagings() override { return fork_stagings_; }
+  [[nodiscard]] TxnVerifier& txn_verifier() override { return txn_verifier_; }
   rt::Task<> stop();
   // After all shards have stopped: until then its tasks may be waiting on another loop.
   rt::Task<> join();
@@ -40,6 +41,7 @@ class Shard final : public ApiContext, private TransactionServices {
   GroupHost group_host_;
   TransactionHost transaction_host_;
   Gateway gateway_;
+  TxnVerifier txn_verifier_{*this, loop()};  // last: its tasks hold channels of the replica manager
 };
 
 }  // namespace moldau::broker
