@@ -10,7 +10,11 @@ std::optional<std::string> metrics_text(std::string_view names, const broker::Ad
   const bool kafka = names == "kafka" || names == "both";
   if (!own && !kafka) return std::nullopt;
   MetricsText text;
-  if (own) add_own_metrics(text, admin, metrics);
+  if (own) {
+    add_own_metrics(text, admin, metrics);
+    add_relay_metrics(text, metrics.node);
+    add_link_metrics(text, metrics.topics.links);
+  }
   if (kafka) {
     add_kafka_metrics(text, admin, metrics);
     add_kafka_exporter_metrics(text, metrics);

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "node/http_caller.h"
+#include "relay/link_stats.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
 #include "server/local_client.h"
@@ -82,6 +83,8 @@ struct ShardSnapshot {
   std::size_t answer_bytes = 0;
   std::size_t fetch_sessions = 0;
   std::size_t fetch_session_bytes = 0;
+  relay::LinkStats dialled_links;  // to other brokers
+  relay::LinkStats served_links;   // of other brokers and of edges
   GroupsSnapshot groups;
   CoordinatedTransactions transactions;
   std::vector<LimitUse> limits;
@@ -152,9 +155,21 @@ struct ControllerSnapshot {
   std::size_t partitions_not_preferred = 0;  // led by another replica than the first
 };
 
+// A link from another cluster, in the partitions that this node leads.
+struct LinkSnapshot {
+  std::string name;
+  std::size_t partitions_copying = 0;
+  std::size_t partitions_retrying = 0;
+  std::size_t partitions_stopped = 0;
+  std::size_t topics_halted = 0;  // refused or stopped; only the link's manager counts them
+  std::int64_t lag_records = 0;
+  base::Duration lag{0};  // since the partition that is furthest behind had all of its source
+};
+
 struct TopicsSnapshot {
   std::vector<TopicSnapshot> topics;  // by name
   std::optional<ControllerSnapshot> controller;
+  std::vector<LinkSnapshot> links;
 };
 
 // How far a consumer group is behind in a partition.

@@ -5,6 +5,7 @@
 
 #include "apis/audit_trail.h"
 #include "node/http_access.h"
+#include "node/read_links.h"
 #include "node/read_topics.h"
 #include "rt/call_all.h"
 #include "wire/registry.h"
@@ -66,6 +67,8 @@ rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   snapshot.answer_bytes = shard.answer_budget().used();
   snapshot.fetch_sessions = shard.fetch_sessions().size();
   snapshot.fetch_session_bytes = shard.fetch_sessions().memory_bytes();
+  snapshot.dialled_links = shard.gateway().link_stats();
+  snapshot.served_links = shard.served_links();
   snapshot.groups = groups_of(shard);
   snapshot.transactions = coordinated_by(shard.transactions());
   snapshot.limits = {{.name = "queued.max.request.bytes",
@@ -173,7 +176,11 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   co_return node;
 }
 
-rt::Task<TopicsSnapshot> NodeAdmin::topics() { co_return co_await read_topics(*broker_); }
+rt::Task<TopicsSnapshot> NodeAdmin::topics() {
+  TopicsSnapshot all = co_await read_topics(*broker_);
+  all.links = co_await read_links(broker_);
+  co_return all;
+}
 
 rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
                                          std::vector<HttpRight> rights) {

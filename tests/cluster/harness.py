@@ -7,6 +7,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -126,6 +127,10 @@ class ClusterNode(Node):
                 return reply.status, reply.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()
+
+    def metric(self, series):
+        """One value of /metrics, named with all its labels."""
+        return float(re.search(rf"^{re.escape(series)} (.*)$", self.get("/metrics")[1], re.M)[1])
 
     def digest(self, topic, partition):
         """Size and hash of all batches of its replica, wherever its segments were rolled."""

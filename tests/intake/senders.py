@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import json
 import os
-import re
 import shutil
 import socket
 import subprocess
@@ -58,10 +57,6 @@ def entries(cluster, count, topic="logs"):
                          lambda: len(each := records(cluster, topic)) >= count and each)
     expect(len(found) == count, f"{len(found)} lines, not {count}: {found[-3:]}")
     return [json.loads(record["value"]) for record in found]
-
-
-def metric(node, series):
-    return float(re.search(rf"^{re.escape(series)} (.*)$", node.get("/metrics")[1], re.M)[1])
 
 
 @contextlib.contextmanager

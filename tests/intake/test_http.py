@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from harness import WAIT_SECONDS_MAX, Cluster, expect
-from senders import NDJSON, entries, expect_refusal, metric, opentelemetry_python, post, records
+from senders import NDJSON, entries, expect_refusal, opentelemetry_python, post, records
 
 RECORDS = "/v1/topics/t/records"
 EXPORTER = """
@@ -66,7 +66,7 @@ def test_records_are_durable_when_their_offsets_come(folder):
             expect(json.loads(curl(node, *kind, *more)) ==
                    {"topic": "t", "partition": 1, "offsets": offsets}, "other offsets")
         expect("--data-binary" in curl(node, "-d", "a"), "curl's default type is taken")
-        expect(metric(node, 'moldau_intake_records_total{source="http"}') == 12000, "not counted")
+        expect(node.metric('moldau_intake_records_total{source="http"}') == 12000, "not counted")
         node.kill()
         cluster.start()
         expect([each["value"] for each in records(cluster, "t")] == lines * 2, "other values")
@@ -135,7 +135,7 @@ def test_overload_gives_429_and_a_quota_holds(folder):
         cluster.run("quota", "set", "--client", "moldau-intake", "producer_byte_rate=100000")
         cluster.wait("a pause", lambda: post(node, RECORDS, body, "text/plain")[0] == 200 and
                      'moldau_throttled_requests_total{api="Produce"}' in node.get("/metrics")[1] and
-                     metric(node, 'moldau_throttled_requests_total{api="Produce"}') > 0)
+                     node.metric('moldau_throttled_requests_total{api="Produce"}') > 0)
 
 
 def test_opentelemetry(folder):

@@ -9,7 +9,7 @@ import socket
 import subprocess
 
 from harness import MOLDAU, WAIT_SECONDS_MAX, expect
-from senders import dial, entries, metric, post, rsyslog, syslog_cluster
+from senders import dial, entries, post, rsyslog, syslog_cluster
 
 WRITTEN = 'moldau_intake_records_total{source="syslog"}'
 
@@ -106,8 +106,8 @@ def test_nothing_is_lost_to_a_missing_topic_a_long_line_or_a_stop(folder):
                 expect(another.recv(1) == b"", "a connection beyond the limit stays open")
             cluster.create_topic("logs", 1, "--config", "max.message.bytes=20000")
             connection.sendall(b"".join(b"<13>%d\n" % n for n in range(20_000)))
-            cluster.wait("they are written", lambda: metric(node, WRITTEN) == 20_006)
-            expect(metric(node, "moldau_syslog_unparsed_total") == 1, "not counted")
+            cluster.wait("they are written", lambda: node.metric(WRITTEN) == 20_006)
+            expect(node.metric("moldau_syslog_unparsed_total") == 1, "not counted")
             connection.sendall(b"<13>without an end")
             node.stop()
         cluster.start()

@@ -106,6 +106,10 @@ def test_a_failover_tells_its_loss_and_failing_back_keeps_the_tail(folder):
         expect(eu.committed("billing") == {("orders", 0): 2}, "the group would miss a record")
 
 
+def link_metric(region, name, more_labels=""):
+    return region[1].metric(f'moldau_link_{name}{{link="eu"{more_labels}}}')
+
+
 def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("trimmed", "recreated"):
@@ -113,6 +117,8 @@ def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
             eu.write(topic, ["a"])
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "trimmed", "recreated")
+        expect(link_metric(us, "partitions", ',state="copying"') == 2 and
+               link_metric(us, "topics_halted") == 0, "the metrics tell of trouble")
         us.run("link", "pause", "eu")
         for value in "bcd":
             eu.write("trimmed", [value])
@@ -125,6 +131,9 @@ def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
         us.wait_for_state("eu", "recreated", "stopped", "deleted and created again")
         expect(us.values("trimmed") == us.values("recreated") == ["a"], "a mirror has changed")
         expect("link-not-copying" in us.run("check", "--json", status=1).stdout, "check is silent")
+        us.wait("the metrics tell both", lambda: link_metric(us, "topics_halted") == 1 and
+                link_metric(us, "partitions", ',state="stopped"') >= 1 and
+                link_metric(us, "lag_seconds") > 2)
         us.run("link", "resume", "eu", "--skip-lost")
         us.wait("it goes on", lambda: us.values("trimmed") == ["a", "d"])
         us.refuses("not a regular expression", "link", "create", "x", "--source", eu.bootstrap,
