@@ -11,6 +11,7 @@
 #   shells    fish and zsh                   disks  libfuse, for disks that lose power
 #   suites    what builds librdkafka's tests jq     jq
 #   balancers HAProxy, and the openssl and curl commands
+#   nginx     nginx with its stream module, unpacked and not installed
 #   syslog    rsyslog with its output to Kafka, and the logger and curl commands
 #   browser   Chromium, and Playwright to drive it
 #   service   systemd and what watches the packaged service
@@ -162,6 +163,23 @@ use_browser() {
   export MOLDAU_BROWSER=$home
 }
 
+# Installed, Debian's package would start a web server on port 80.
+use_nginx() {
+  local home=$MOLDAU_CACHE/nginx package
+  if ! [ -f "$home/complete" ]; then
+    echo "setup: unpacking nginx into $home" >&2
+    rm -rf "$home"
+    mkdir -p "$home"
+    (cd "$home" && apt-get -qq download nginx libnginx-mod-stream) || {
+      echo "setup: apt-get could not download nginx; run apt-get update, and try again" >&2
+      return 1
+    }
+    for package in "$home"/*.deb; do dpkg -x "$package" "$home" || return 1; done
+    touch "$home/complete"
+  fi
+  export MOLDAU_NGINX=$home
+}
+
 # The release of a java or javac, for example 17; 1 for Java 8 and older ones, 0 for none.
 # A JDK says it in a file, too: that is sooner read than a JVM is started.
 java_release() {
@@ -218,6 +236,7 @@ missing_of() {
       PATH=$PATH:/usr/sbin missing_commands haproxy=haproxy openssl=openssl curl=curl \
         unshare=util-linux
       ;;
+    nginx) missing_packages libpcre2-8-0 libcrypt1 libssl3 zlib1g ;;
     syslog)
       missing_packages rsyslog rsyslog-kafka
       missing_commands logger=bsdutils curl=curl openssl=openssl
@@ -255,6 +274,7 @@ need() {
       lint) use_linters ;;
       schemas) use_schemas ;;
       browser) use_browser ;;
+      nginx) use_nginx ;;
       rust) cargo_is_new_enough || export PATH="/usr/bin:$PATH" ;;
     esac || return
   done

@@ -80,6 +80,9 @@ def run_suite(folder, suite):
     files = (here / "node.properties", here / suite / "node.properties")
     settings = dict(each.split("=", 1) for file in files for each in judge.read_list(file))
     tests = judge.read_list(here / suite / "quick")
+    if suite == "kfake":
+        # It assigns replicas to brokers 0 to 2, and in a test binary franz-go tells no version.
+        settings |= {"moldau.routing.view": "real", "node.id": "0"}
     first_id = int(settings.pop("node.id", 1))
     with Balanced(folder, settings, first_id) as front:
         def run(prefix, names):

@@ -47,6 +47,20 @@ def kubernetes_schema(folder):
                     "readinessProbe")
 
 
+def service_of_one_address(folder):
+    """The recipe in docs/load-balancers.md."""
+    manual = (ROOT / "docs/load-balancers.md").read_text()
+    folder.mkdir(parents=True, exist_ok=True)
+    file = folder / "service.yaml"
+    file.write_text(re.search(r"^```yaml\n(.*?)^```", manual, re.M | re.S)[1])
+    fits_schema(folder / "wrong", file, ["kubernetes-validate", "--strict", "-k", "1.37"],
+                "externalTrafficPolicy")
+    pods = next(each for each in yaml.safe_load_all(KUBERNETES.read_text())
+                if each["kind"] == "StatefulSet")["spec"]["template"]["metadata"]["labels"]
+    selector = yaml.safe_load(file.read_text())["spec"]["selector"]
+    expect(selector.items() <= pods.items(), f"{selector} does not select the pods {pods}")
+
+
 def forms_a_cluster(folder, containers):
     """containers: for each host name, its image and its variables."""
     version = subprocess.run([MOLDAU, "version", "--json"], capture_output=True, check=True).stdout
@@ -110,7 +124,8 @@ def kubernetes_cluster(folder):
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    checks = [compose_schema, kubernetes_schema, compose_cluster, kubernetes_cluster]
+    checks = [compose_schema, kubernetes_schema, service_of_one_address, compose_cluster,
+              kubernetes_cluster]
     failed = 0
     for check in checks:
         try:

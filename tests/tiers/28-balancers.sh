@@ -4,7 +4,7 @@ source "$(dirname "$0")/lib.sh"
 need build java go kcat node python rust balancers
 choice=()
 if is_named; then
-  need suites
+  need suites nginx
   choice=(--all)
   GROUP_SECONDS_MAX=3600
   export LIBRDKAFKA_AT_ONCE=3
@@ -15,8 +15,10 @@ if ! tests/clients/build.sh >"$LOGS/build.log" 2>&1; then
   finish
 fi
 timed_build release moldau
-for name in clients edge proxy check; do
-  start "$name" tests/cluster/run.py "$LOGS" --folder tests/balancers "${choice[@]}" "test_$name."
+for file in tests/balancers/test_*.py; do
+  name=$(basename "$file" .py)
+  start "${name#test_}" tests/cluster/run.py "$LOGS" --folder tests/balancers \
+    "${choice[@]}" "$name."
 done
 collect
 show clients
