@@ -207,6 +207,28 @@ def sql_follows(client):
         stop(query)
 
 
+def sql_follows_partitions_that_are_added(client):
+    client.run("topic", "create", "growing", "-p", "1")
+    client.run("produce", "growing", text=b"a\n")
+    with client.start("sql", "--follow", "--from", "beginning", "--csv",
+                      "SELECT partition, offset, value FROM growing") as query:
+        def next_rows(count):
+            return sorted(query.stdout.readline().decode().strip() for _ in range(count))
+
+        expect(next_rows(2) == ["0,0,a", "partition,offset,value"], "the first record")
+        # These records are there before the query can learn of their partitions.
+        query.send_signal(signal.SIGSTOP)
+        client.run("topic", "alter", "growing", "-p", "3")
+        put(client, "growing", ({"partition": n, "value": text} for n, text in enumerate("bcd")))
+        query.send_signal(signal.SIGCONT)
+        found = next_rows(3)
+        expect(found == ["0,1,b", "1,0,c", "2,0,d"], f"{found}")
+        put(client, "growing", ({"partition": n, "value": text} for n, text in enumerate("efg")))
+        found = next_rows(3)
+        expect(found == ["0,2,e", "1,1,f", "2,1,g"], f"{found}")
+        stop(query)
+
+
 def enrich_with(client, name, *table_options):
     """A table that changes, a record that fails, and runs that each go on after the one before."""
     orders, users, out, dead = (f"{name}_{part}" for part in ("orders", "users", "out", "dead"))
@@ -270,6 +292,30 @@ def sql_begins_where_it_is_told(client):
     said = client.run(*command).stderr
     expect(b"offsets 1 to 1 were deleted" in said and b"max.message.bytes" in said, f"{said}")
     expect([record["value"] for record in committed(client, "later")] == ["xx"], "--from again")
+
+
+def sql_gets_past_a_dead_letter_that_is_too_large(client):
+    client.run("topic", "create", "mixed", "sound", "-p", "1")
+    client.run("topic", "create", "narrow", "-p", "1", "-c", "max.message.bytes=2000")
+    # The third record fits by itself, but not with the headers that a dead letter gets.
+    values = ('{"n": 1}', "x" * 5000, "y" * 1880, "oops", '{"n": 2}')
+    put(client, "mixed", ({"key": "k", "value": value, "headers": {"h": "x"}} for value in values))
+    command = ("sql", "--into", "sound", "--group", "sifter", "--dead-letter", "narrow",
+               "SELECT value ->> 'n' AS value FROM mixed")
+    said = client.run(*command).stderr
+    expect(b"5 records read, 2 written, 3 set aside" in said, f"{said}")
+    expect(b"0 records read" in client.run(*command).stderr, "it began anew")
+    found = [record["value"] for record in committed(client, "sound")]
+    expect(found == ["1", "2"], f"{found}")
+    letters = []
+    for letter in committed(client, "narrow"):
+        about = {header["name"]: header["value"] for header in letter["headers"]}
+        expect("is not JSON" in about.pop("moldau.error"), f"{letter}")
+        letters.append((letter["key"], letter["value"], about))
+    place = {"moldau.topic": "mixed", "moldau.partition": "0"}
+    expect(letters == [(None, None, {**place, "moldau.offset": "1", "moldau.omitted": "true"}),
+                       (None, None, {**place, "moldau.offset": "2", "moldau.omitted": "true"}),
+                       ("k", "oops", {**place, "moldau.offset": "3", "h": "x"})], f"{letters}")
 
 
 def sql_exactly_once(client):
@@ -358,7 +404,9 @@ def sql_obeys_acls(commands):
 
 KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches)
 CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
-          sql_enriches_by_the_index, sql_begins_where_it_is_told, sql_exactly_once, sql_obeys_acls)
+          sql_follows_partitions_that_are_added, sql_enriches_by_the_index,
+          sql_begins_where_it_is_told, sql_gets_past_a_dead_letter_that_is_too_large,
+          sql_exactly_once, sql_obeys_acls)
 
 
 def main():

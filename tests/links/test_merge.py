@@ -65,6 +65,33 @@ def test_tables_converge_and_keep_the_writes_that_lose(folder):
         eu.refuses("merges", "link", "switchover", "us")
 
 
+def test_conflicts_go_to_no_topic_that_the_link_has_not_created(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def is_refused_until_the_topic_is_deleted():
+            us.wait_for_state("eu", "scores", "refused", "is not this table's conflict topic")
+            expect(len(us.partitions("scores.conflicts")) == 1, "the link has changed the topic")
+            expect(us.records("scores.conflicts") == [], "the link has written to the topic")
+            us.run("topic", "delete", "scores.conflicts")
+            us.wait_for_no_lag("eu", "scores")
+
+        for region in (eu, us):
+            region.create_topic("scores", 2, *TABLE)
+        us.create_topic("scores.conflicts", 1)
+        us.link_from(eu, "scores", "--conflicts", mode="merge")
+        is_refused_until_the_topic_is_deleted()
+
+        # The topic of a merge that has begun is replaced, and then a write loses.
+        set_links("pause", us)
+        us.run("topic", "delete", "scores.conflicts")
+        us.create_topic("scores.conflicts", 1)
+        for region in (eu, us):
+            region.write("scores", [f"ann:{region.name}"], *KEYED, "-p", 0)
+        set_links("resume", us)
+        is_refused_until_the_topic_is_deleted()
+        expect(us.table("scores") == {"ann": "us"}, us.records("scores"))
+        expect(us.table("scores.conflicts") == {"ann": "eu"}, "the losing write is gone")
+
+
 @thorough
 def test_a_deleted_key_does_not_return_and_its_tombstone_goes(folder):
     eager = {"log.cleaner.backoff.ms": 100}
