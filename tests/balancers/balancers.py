@@ -4,7 +4,6 @@ which clients reach nothing but one address. README.md shows how to use it."""
 import atexit
 import contextlib
 import pathlib
-import re
 import shutil
 import socket
 import subprocess
@@ -17,7 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 sys.path.insert(0, str(ROOT / "tests"))
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect  # noqa: E402
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, metric_of  # noqa: E402
 import ports  # noqa: E402
 
 # HAProxy connects from here, so that a broker can tell it from its clients at 127.0.0.1.
@@ -231,8 +230,8 @@ class Edge(Process):
         except OSError:
             return 0, ""
 
-    def metric(self, name):
-        return float(re.search(rf"^{name} (\S+)$", self.get("/metrics")[1], re.MULTILINE)[1])
+    def metric(self, series):
+        return metric_of(self, series)
 
 
 def make_certificates(folder, *names):

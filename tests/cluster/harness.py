@@ -56,6 +56,11 @@ def kafka_tool(name):
     return f"{home}/bin/kafka-{name}.sh"
 
 
+def metric_of(server, series):
+    """One value of a node's or an edge's /metrics, named with all its labels."""
+    return float(re.search(rf"^{re.escape(series)} (\S+)$", server.get("/metrics")[1], re.M)[1])
+
+
 class ClusterNode(Node):
     """A node with a properties file, which is written from `settings` at every format and launch.
 
@@ -129,8 +134,7 @@ class ClusterNode(Node):
             return error.code, error.read().decode()
 
     def metric(self, series):
-        """One value of /metrics, named with all its labels."""
-        return float(re.search(rf"^{re.escape(series)} (.*)$", self.get("/metrics")[1], re.M)[1])
+        return metric_of(self, series)
 
     def digest(self, topic, partition):
         """Size and hash of all batches of its replica, wherever its segments were rolled."""
