@@ -41,7 +41,7 @@ ErrorCode check_classic_member(const ConsumerGroup& group, const Request& reques
 
 ErrorCode ask_to_join(ConsumerStep& turn, const std::string& member_id) {
   if (turn.live().members[member_id].join == base::kNever) {
-    turn.set_deadline(member_id, &MemberDeadlines::join,
+    turn.set_deadline(member_id, &LiveConsumer::join,
                       turn.group().find(member_id)->subscription().rebalance_timeout_ms);
   }
   return ErrorCode::kRebalanceInProgress;
@@ -96,8 +96,7 @@ void finish_classic_join(ConsumerStep& turn, const Caller& caller, const std::st
   } else {
     turn.live().members.erase(member_id);
     turn.restart_session(member_id);
-    turn.set_deadline(member_id, &MemberDeadlines::sync,
-                      member.subscription().rebalance_timeout_ms);
+    turn.set_deadline(member_id, &LiveConsumer::sync, member.subscription().rebalance_timeout_ms);
   }
   turn.respond(caller.token, std::move(response));
 }

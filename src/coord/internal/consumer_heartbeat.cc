@@ -325,14 +325,29 @@ class Beat {
       response.heartbeat_interval_ms =
           std::max(response.heartbeat_interval_ms / kWaitingHaste, base::Milliseconds32(1));
     }
-    // A client that says everything has lost a response, or fears so.
-    const bool says_all = request_->rebalance_timeout_ms.count() != -1 && owned_ != nullptr &&
-                          (request_->subscribed_topic_names || request_->subscribed_topic_regex);
-    if (says_all || request_->member_epoch != (before ? before->epoch : 0) ||
-        (before.get() != &current && (!before || before->assigned != current.assigned))) {
+    if (note_assignment_due(before.get(), current)) {
       list_places(places_of(current.assigned), response.assignment.emplace().topic_partitions);
     }
     return response;
+  }
+
+  // Whether the response lists the assignment. It does until the member acknowledges it: a balancer
+  // or an entry can deliver a heartbeat that its client has given up, and nobody reads the
+  // response.
+  bool note_assignment_due(const CurrentAssignment* before, const CurrentAssignment& current) {
+    const bool changed =
+        before != &current && (before == nullptr || before->assigned != current.assigned);
+    bool& unacknowledged = turn_->live().members[member_id_].unacknowledged;
+    if (owned_ != nullptr) {
+      unacknowledged = !std::ranges::equal(*owned_, current.assigned, {}, {}, &Holding::place);
+    } else if (changed) {
+      unacknowledged = true;
+    }
+    // A client that says everything has lost a response, or fears so.
+    const bool says_all = request_->rebalance_timeout_ms.count() != -1 && owned_ != nullptr &&
+                          (request_->subscribed_topic_names || request_->subscribed_topic_regex);
+    return changed || unacknowledged || says_all ||
+           request_->member_epoch != (before == nullptr ? 0 : before->epoch);
   }
 
   OrGroupError<BeatResponse> leave() {

@@ -80,6 +80,28 @@ TEST_F(Consumers, OnlyTheEpochBeforeALostResponseIsForgiven) {
   }
 }
 
+TEST_F(Consumers, AnAssignmentIsRepeatedUntilItsMemberAcknowledgesIt) {
+  const auto silent_beat = [this](const std::string& id) {
+    BeatSent request = next_beat(id);
+    request.topic_partitions.reset();
+    return request;
+  };
+  pulse("a");
+  pulse("b");
+  // Each member gave a heartbeat up, which arrives now. The change leaves the epochs as they are.
+  EXPECT_TRUE(unheard(silent_beat("a")).assignment.has_value());
+  say(silent_beat("a"));
+  EXPECT_EQ(owned("a"), (Numbers{0, 1, 2}));
+  pulse("a");
+  EXPECT_TRUE(unheard(first_beat("b")).assignment.has_value());
+  say(silent_beat("b"));
+  EXPECT_EQ(owned("b"), (Numbers{3, 4, 5}));
+  for (const std::string id : {"a", "b"}) {
+    EXPECT_FALSE(pulse(id).assignment.has_value());
+    EXPECT_FALSE(say(silent_beat(id)).assignment.has_value());
+  }
+}
+
 TEST_F(Consumers, BadHeartbeatsChangeNothing) {
   const auto error = [this](auto spoil) {
     BeatSent request = first_beat("a");

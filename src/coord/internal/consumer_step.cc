@@ -50,7 +50,7 @@ base::Milliseconds32 assignment_interval(const Shard& shard, const base::GroupId
 }
 
 // What a member has failed to do; empty when it is in time.
-std::string_view overdue(const MemberDeadlines& deadlines, base::Instant now) {
+std::string_view overdue(const LiveConsumer& deadlines, base::Instant now) {
   if (deadlines.session <= now) return "sent no heartbeat within its session timeout";
   if (deadlines.revocation <= now) return "did not give up partitions within its rebalance timeout";
   if (deadlines.join <= now) return "did not join again within its rebalance timeout";
@@ -250,7 +250,7 @@ void ConsumerStep::reconcile(const std::string& member_id, const Places* owned,
   const bool revokes = next.state == MemberState::kUnrevoked && member.classic() == nullptr;
   const base::Milliseconds32 timeout = member.subscription().rebalance_timeout_ms;
   write(member_id, to_stored(std::move(next)));
-  if (revokes) return set_deadline(member_id, &MemberDeadlines::revocation, timeout);
+  if (revokes) return set_deadline(member_id, &LiveConsumer::revocation, timeout);
   live().members[member_id].revocation = base::kNever;
 }
 
@@ -266,8 +266,7 @@ void ConsumerStep::remove_members(const std::vector<std::string>& member_ids,
   write({}, to_stored(std::move(target)));
 }
 
-void ConsumerStep::set_deadline(const std::string& member_id,
-                                base::Instant MemberDeadlines::* which,
+void ConsumerStep::set_deadline(const std::string& member_id, base::Instant LiveConsumer::* which,
                                 base::Milliseconds32 timeout) {
   LiveConsumerGroup& soft = live();
   const base::Instant at = step_->moment.now + std::max(timeout, base::Milliseconds32(0));
@@ -277,7 +276,7 @@ void ConsumerStep::set_deadline(const std::string& member_id,
 
 void ConsumerStep::restart_session(const std::string& member_id) {
   const auto* classic = group().find(member_id)->classic();
-  set_deadline(member_id, &MemberDeadlines::session,
+  set_deadline(member_id, &LiveConsumer::session,
                classic == nullptr ? times_.session_timeout : classic->session_timeout_ms);
 }
 
@@ -289,13 +288,13 @@ void ConsumerStep::watch_members() {
   soft.matchings.clear();
   std::erase_if(soft.members, [&](const auto& one) { return now->find(one.first) == nullptr; });
   for (const auto& [member_id, member] : now->members()) {
-    MemberDeadlines& deadlines = soft.members[member_id];
+    LiveConsumer& deadlines = soft.members[member_id];
     if (deadlines.session == base::kNever) restart_session(member_id);
     if (member.current().state != MemberState::kUnrevoked || member.classic() != nullptr ||
         member.current().epoch == kAwayEpoch) {
       deadlines.revocation = base::kNever;
     } else if (deadlines.revocation == base::kNever) {
-      set_deadline(member_id, &MemberDeadlines::revocation,
+      set_deadline(member_id, &LiveConsumer::revocation,
                    member.subscription().rebalance_timeout_ms);
     }
   }
@@ -311,7 +310,7 @@ void run_consumer_timers(Shard& shard, Step& step) {
   for (const auto& [member_id, deadlines] : soft.members) {
     const std::string_view fault = overdue(deadlines, step.moment.now);
     if (fault.empty() || late.size() == kMembersInTickMax) {
-      next = std::min(next, deadlines.first());
+      next = std::min(next, deadlines.first_deadline());
       continue;
     }
     if (late.empty()) reason = "member " + member_id + " " + std::string(fault);

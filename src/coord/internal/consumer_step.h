@@ -69,7 +69,7 @@ class ConsumerStep {
   // The group may be a classic one afterwards.
   void remove_members(const std::vector<std::string>& member_ids, std::string_view reason);
 
-  void set_deadline(const std::string& member_id, base::Instant MemberDeadlines::* which,
+  void set_deadline(const std::string& member_id, base::Instant LiveConsumer::* which,
                     base::Milliseconds32 timeout);
   void restart_session(const std::string& member_id);
   // Gives each member of the records its deadlines, and drops those of others.

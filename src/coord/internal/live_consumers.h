@@ -17,13 +17,16 @@
 
 namespace moldau::coord {
 
-struct MemberDeadlines {
+struct LiveConsumer {
   base::Instant session = base::kNever;
   base::Instant revocation = base::kNever;
   base::Instant join = base::kNever;  // this and the next: of a classic member
   base::Instant sync = base::kNever;
+  bool unacknowledged = false;  // it has yet to say that it owns what is assigned to it
 
-  [[nodiscard]] base::Instant first() const { return std::min({session, revocation, join, sync}); }
+  [[nodiscard]] base::Instant first_deadline() const {
+    return std::min({session, revocation, join, sync});
+  }
 };
 
 struct LiveConsumerGroup {
@@ -32,7 +35,7 @@ struct LiveConsumerGroup {
     base::Instant at;
   };
 
-  std::map<std::string, MemberDeadlines, std::less<>> members;
+  std::map<std::string, LiveConsumer, std::less<>> members;
   std::uint64_t topics_version = 0;  // against which the hash was last checked
   std::map<std::string, Matching, std::less<>> matchings;  // the last of each regular expression
   std::optional<wire::LastRebalance> last_rebalance;
