@@ -14,6 +14,8 @@ static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
 
 // Upkeep that comes so late shows that this process was paused or starved.
 constexpr base::Duration kStall = std::chrono::milliseconds(250);
+// What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
+constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
 
 // An operator should know what the cluster has finalized and does not get.
 void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
@@ -209,24 +211,29 @@ rt::Task<bool> ControllerDriver::room(base::Instant deadline) {
 
 rt::Task<> ControllerDriver::run_upkeep() {
   bool lost = false;
+  base::Instant retry_at;
   while (!scope_.stop_requested()) {
-    const base::Instant wake_at = core_.active() && !lost ? core_.wake_at() : base::kNever;
+    const base::Instant wake_at =
+        core_.active() && !lost ? std::max(core_.wake_at(), retry_at) : base::kNever;
     rt::TimedEvent pause(*loop_, wake_at);
     pause_ = &pause;
     co_await pause.wait(scope_.token());
     pause_ = nullptr;
     lost = !co_await room(base::kNever);
-    if (!lost && !scope_.stop_requested()) do_upkeep();
+    if (lost || scope_.stop_requested()) continue;
+    retry_at = do_upkeep() ? base::Instant() : loop_->now() + kRefusedUpkeepPause;
   }
 }
 
-void ControllerDriver::do_upkeep() {
+bool ControllerDriver::do_upkeep() {
   while (core_.active() && core_.may_append() && core_.wake_at() <= loop_->now()) {
     if (core_.wake_at() + kStall < loop_->now()) core_.stalled(loop_->now());
     const controller::Upkeep upkeep = core_.tick(context());
+    if (!append(upkeep.records)) return false;
     if (!upkeep.note.empty()) LOG_INFO(loop_->log(), "controller", "{}", upkeep.note);
-    if (upkeep.records.empty() || !append(upkeep.records)) return;
+    if (upkeep.records.empty()) break;
   }
+  return true;
 }
 
 void ControllerDriver::fail(std::string why) {

@@ -74,7 +74,8 @@ class ControllerDriver final : public RaftListener {
   // core will hear so later, and when the deadline came first.
   rt::Task<bool> room(base::Instant deadline);
   rt::Task<> run_upkeep();
-  void do_upkeep();
+  // False when the quorum refuses its records.
+  [[nodiscard]] bool do_upkeep();
   void end_dead_sessions();
   // The response to a heartbeat that only keeps a session. It waits for no commit: the broker sends
   // one heartbeat at a time, and a slow disk here would get it fenced.

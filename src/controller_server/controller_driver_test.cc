@@ -37,7 +37,10 @@ class StubRaft final : public RaftDriver {
 
   std::expected<AppendedBatch, ErrorCode> append(
       base::LeaderEpoch, std::span<const base::SharedBytes> records) override {
-    if (refusal) return std::unexpected(*refusal);
+    if (refusal) {
+      ++refused;
+      return std::unexpected(*refusal);
+    }
     const base::Offset first = next_;
     next_ += static_cast<std::int64_t>(records.size());
     ++appended;
@@ -102,6 +105,7 @@ class StubRaft final : public RaftDriver {
 
   std::optional<ErrorCode> refusal;
   int waits = 0;
+  int refused = 0;
   std::size_t appended = 0;
 
  private:
@@ -257,6 +261,23 @@ TEST_F(ControllerDriverTest, HeartbeatsKeepASessionWhileNothingIsCommitted) {
     world_.run_for(500ms);
   }
   EXPECT_EQ(answers_, std::vector<ErrorCode>(39, ErrorCode::kNone)) << "all but the unfencing one";
+  raft_.lose();
+}
+
+// A quorum whose disk has failed refuses every batch, and tells of no other leader.
+TEST_F(ControllerDriverTest, UpkeepThatIsRefusedIsTriedAgainAfterAPause) {
+  lead(driver_);
+  ask(100, 1);
+  world_.run_for(1ms);
+  run(beat_on_loop(100));
+  world_.run_for(1ms);
+  raft_.refusal = ErrorCode::kNotController;
+  world_.run_for(9100ms);
+  EXPECT_FALSE(fenced(100));
+  EXPECT_LT(raft_.refused, 100);
+  raft_.refusal.reset();
+  world_.run_for(1s);
+  EXPECT_TRUE(fenced(100));
   raft_.lose();
 }
 
