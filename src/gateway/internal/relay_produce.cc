@@ -54,7 +54,7 @@ class RelayedProduce {
         own = request_of(*request_, *frame);
         continue;
       }
-      leg.sent = router_->targets().send(leg.node, context, *frame, acknowledged);
+      leg.sent.emplace(router_->targets().send(leg.node, context, *frame, acknowledged));
       large = large || frame->size() > kFollowerFrameBytes;
     }
     // A target takes smaller frames without waiting for memory. For a large one it may wait, while

@@ -112,7 +112,7 @@ rt::Task<Answer> Router::serve_parts(Request request, Routing routing) {
     const Part& part = split.parts[i];
     if (!part.frame) co_return give_up(context, part.node, kPartUnwritable);
     if (part.node == self || part.node == kVirtualNode) continue;
-    sent[i] = targets_.send(part.node, context, *part.frame);
+    sent[i].emplace(targets_.send(part.node, context, *part.frame));
   }
   std::vector<PartResponse> responses;
   for (std::size_t i = 0; i < split.parts.size(); ++i) {

@@ -1,6 +1,7 @@
 // Opens streams, and pairs requests with their responses.
 #include "gateway/internal/targets.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/client_connection.h"
@@ -57,6 +58,12 @@ class Impatient final : public rt::StopCallback {
 
 }  // namespace
 
+Targets::Sent::~Sent() {
+  if (target_ == nullptr || !turn_ || *turn_ < target_->responded) return;
+  target_->unread = std::min(target_->unread, *turn_);
+  target_->changed.notify_all();
+}
+
 Targets::Sent Targets::send(base::BrokerId node, const RequestContext& context,
                             const base::ByteChain& frame, bool has_response) {
   std::shared_ptr<Target>& target = targets_[node];
@@ -70,9 +77,9 @@ Targets::Sent Targets::send(base::BrokerId node, const RequestContext& context,
   if (target == nullptr) {
     target = std::make_shared<Target>(*loop_, links_->open(node, opening_for(context)));
   }
-  Sent sent{.node = node, .target = target, .frame = target->stream->send_frame(frame), .turn = {}};
+  Sent sent(node, target, target->stream->send_frame(frame));
   if (has_response) {
-    sent.turn = target->asked++;
+    sent.turn_ = target->asked++;
   } else {
     target->unacknowledged = true;
   }
@@ -80,25 +87,28 @@ Targets::Sent Targets::send(base::BrokerId node, const RequestContext& context,
 }
 
 rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken token) {
-  Target* target = sent.target.get();
-  if (!sent.turn) co_return co_await target->stream->drained() ? Reply{} : failed(sent);
-  const std::uint64_t turn = *sent.turn;
-  const Impatient impatient(*target->stream, sent.frame, impatience, token);
-  while (target->responded != turn) co_await target->changed.wait();
+  Target* target = sent.target_.get();
+  if (!sent.turn_) co_return co_await target->stream->drained() ? Reply{} : failed(sent);
+  const std::uint64_t turn = *sent.turn_;
+  const Impatient impatient(*target->stream, sent.frame_, impatience, token);
+  while (target->responded != turn) {
+    if (target->unread < turn) co_return Reply{.outcome = Reply::Outcome::kUnknown, .frame = {}};
+    co_await target->changed.wait();
+  }
   std::optional<base::SharedBytes> frame = co_await target->stream->next_frame();
   ++target->responded;
   target->changed.notify_all();
   if (!frame) co_return failed(sent);
-  failing_since_.erase(sent.node);
+  failing_since_.erase(sent.node_);
   co_return Reply{.frame = std::move(*frame)};
 }
 
 Reply Targets::failed(const Sent& sent) {
-  const relay::Stream& stream = *sent.target->stream;
+  const relay::Stream& stream = *sent.target_->stream;
   failure_ = stream.failure().empty() ? "the stream was closed" : stream.failure();
-  const base::Instant since = failing_since_.try_emplace(sent.node, loop_->now()).first->second;
+  const base::Instant since = failing_since_.try_emplace(sent.node_, loop_->now()).first->second;
   if (loop_->now() - since > kUnreachableStay) connection_->hand_back();
-  const bool unsent = sent.frame > stream.frames_sent();
+  const bool unsent = sent.frame_ > stream.frames_sent();
   loop_->mark(unsent ? "relayed request not sent" : "relayed request without a response");
   return {.outcome = unsent ? Reply::Outcome::kNotSent : Reply::Outcome::kUnknown, .frame = {}};
 }

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
@@ -51,22 +52,35 @@ class Targets {
     relay::StreamPtr stream;
     std::uint64_t asked = 0;  // requests with a response
     std::uint64_t responded = 0;
+    // The first response that nobody reads. No later one can be read then.
+    std::uint64_t unread = std::numeric_limits<std::uint64_t>::max();
     bool unacknowledged = false;  // it has carried a request without one
     rt::Signal changed;
   };
 
  public:
-  struct Sent {
-    base::BrokerId node;
-    std::shared_ptr<Target> target;
-    std::uint64_t frame = 0;
-    std::optional<std::uint64_t> turn;  // among the responses
+  // A request that drops one without receive() must close its connection: the requests behind it
+  // on that stream end with kUnknown.
+  class Sent {
+   public:
+    Sent(base::BrokerId node, std::shared_ptr<Target> target, std::uint64_t frame)
+        : node_(node), target_(std::move(target)), frame_(frame) {}
+    Sent(Sent&&) = default;
+    Sent& operator=(Sent&&) = delete;
+    ~Sent();
+
+   private:
+    friend class Targets;
+    base::BrokerId node_;
+    std::shared_ptr<Target> target_;
+    std::uint64_t frame_;
+    std::optional<std::uint64_t> turn_;  // among the responses
   };
 
   Targets(rt::Loop& loop, relay::Links& links, ClientConnection& connection)
       : loop_(&loop), links_(&links), connection_(&connection) {}
 
-  // Queues the frame at once. Each Sent must be given to receive().
+  // Queues the frame at once.
   [[nodiscard]] Sent send(base::BrokerId node, const RequestContext& context,
                           const base::ByteChain& frame, bool has_response = true);
   // Without a response it waits until the frame has left.

@@ -523,6 +523,20 @@ TEST_F(OneAddress, AWriteOfUnknownFateClosesTheConnection) {
   EXPECT_TRUE(cluster.log.contains("its Produce request has no response of broker 2"));
 }
 
+// The first write gives up before it reads the response of node 3, which the second waits behind.
+TEST_F(OneAddress, NoRequestWaitsBehindOneThatGaveUp) {
+  Channel* channel = land_on(1);
+  ASSERT_EQ(result_of(response_to(write(channel, {1, 2}))).error_code, ErrorCode::kNone);
+  cluster.world.clog(cluster.machine(1), cluster.machine(2), 200ms);
+  const auto first = write(channel, {1, 2});
+  const auto second = write(channel, {2});
+  cluster.world.run_for(100ms);
+  cluster.world.reset_connections(cluster.machine(1), cluster.machine(2));
+  EXPECT_FALSE(outcome(first));
+  EXPECT_FALSE(outcome(second));
+  cluster.stop(1);  // It ends only when every request has.
+}
+
 TEST_F(OneAddress, AWriteThatWasNotSentIsRefusedAlone) {
   Channel* channel = land_on(1);
   cluster.crash(2);
