@@ -51,6 +51,24 @@ struct PartitionDirectoryName {
                                                   const base::Uuid& unique,
                                                   std::string_view suffix);
 
+// One loop sets it, and any loop reads it.
+class SharedFlag {
+ public:
+  SharedFlag() = default;
+  SharedFlag(const SharedFlag& other) : set_(other.is_set()) {}
+  SharedFlag& operator=(const SharedFlag& other) {
+    if (this != &other) set_.store(other.is_set());
+    return *this;
+  }
+  ~SharedFlag() = default;
+
+  void set() const { set_.store(true); }
+  [[nodiscard]] bool is_set() const { return set_.load(); }
+
+ private:
+  mutable std::atomic<bool> set_ = false;
+};
+
 // A partition found on disk. The offsets are the checkpoints' (absent: not listed in them).
 struct FoundPartition {
   std::optional<base::Offset> recovery_point;
@@ -80,6 +98,9 @@ struct FoundPartition {
   bool missing = false;
   // It was a "-future" until this start, and no clean stop speaks for it.
   bool promoted = false;
+  // Some loop has closed, removed or set aside its files since, so the rest holds no longer. The
+  // next log of this name may belong to another loop.
+  SharedFlag stale{};
 };
 
 // .kafka_cleanshutdown as it was found at start.

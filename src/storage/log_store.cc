@@ -123,6 +123,12 @@ LogOffsets offsets_of(const LogState& log) {
           .cleaned_upto = log.cleaned_upto};
 }
 
+void StoreState::note_left(const DataDirectory& directory, const base::TopicPartition& partition) {
+  opened_before.insert(key_of(directory, partition));
+  const auto found = directory.partitions().find(partition);
+  if (found != directory.partitions().end()) found->second.stale.set();
+}
+
 std::vector<LogOffsets> StoreState::closed_offsets(const DataDirectory* directory) const {
   std::vector<LogOffsets> offsets;
   for (const auto& [in, of] : closed) {
@@ -290,7 +296,7 @@ rt::Task<Result<std::string>> move_away(StoreState& store, const DataDirectory& 
                              journal.note(header, partition.topic.value())));
   }
   std::string target = CO_TRY(co_await rename_away(store, directory, partition, suffix));
-  store.opened_before.insert(store.key_of(directory, partition));
+  store.note_left(directory, partition);
   --directory.log_count();
   co_return std::move(target);
 }
@@ -338,7 +344,7 @@ rt::Task<Result<void>> clear_stray(StoreState& store, const DataDirectory& direc
   if (at != directory.partitions().end() && at->second.missing) {
     // After a clean stop the checkpoints are those of the topic that has the name now.
     if (stray.name_in_use && directory.clean_shutdown().has_value()) co_return Result<void>();
-    store.opened_before.insert(store.key_of(directory, stray.partition));
+    store.note_left(directory, stray.partition);
     --directory.log_count();
     ++cleared.missing;
     co_return Result<void>();
@@ -409,7 +415,7 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   if (at != partitions.end()) found = at->second;
   // The checkpoints of the start say nothing about a log that was used or set aside since, except
   // that it may have been cleaned.
-  const bool reopened = state_->opened_before.contains(key);
+  const bool reopened = state_->opened_before.contains(key) || (found && found->stale.is_set());
   if (reopened) found = FoundPartition{.cleaned_upto = base::kNoOffset};
   if (staged) found = FoundPartition();
   // What the failed one changed may be in memory only, and the journal does not have it.
@@ -474,7 +480,7 @@ void LogStore::drop(Log& log, bool files_whole) {
   state.settle_pending(state.pending_bytes);
   state.committer->forget(state, files_whole);
   const auto key = state_->key_of(state.committer->directory(), state.partition);
-  state_->opened_before.insert(key);
+  state_->note_left(state.committer->directory(), state.partition);
   state_->logs.erase(key);
 }
 

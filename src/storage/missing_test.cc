@@ -76,6 +76,24 @@ TEST(MissingDirectory, StopsItsLogWhileTheNodeRuns) {
   }
 }
 
+// The loop of a partition follows from its topic's id.
+TEST(MissingDirectory, IsForgottenWhenTheNextTopicOfItsNameHasAnotherLoop) {
+  World world(1);
+  world.start();
+  fill(world, *world.open("t"), 100);
+  ASSERT_TRUE(world.stop().has_value());
+  remove_directory(world, "/data/t-0");
+  world.start();
+  ASSERT_TRUE(world.run(0, world.storage->store(0).remove(*world.open("t"))).has_value());
+  const LogSpec next{.partition = {base::TopicName("t"), base::PartitionIndex(0)},
+                     .topic_id = base::TopicId(uuid(101)),
+                     .options = {}};
+  const auto log =
+      world.run(1, world.storage->store(1).open(*world.storage->directories()[0], next, nullptr));
+  ASSERT_TRUE(log.has_value()) << log.error().message;
+  EXPECT_EQ((*log)->end_offset(), Offset(0));
+}
+
 TEST(MissingDirectory, OfADeletedTopicLeavesNothingToTheNextOfItsName) {
   World world(1);
   world.start();

@@ -89,6 +89,24 @@ TEST_F(StraysTest, OnlyFilesOfDeletedTopicsAreDeleted) {
   }
 }
 
+// Loop 0 clears the strays of all loops, and the journal's replay has just written this one.
+TEST_F(StraysTest, AReplicaThatComesBackBeginsEmptyOnEveryLoop) {
+  for (const int index : {0, 1}) {
+    world.start();
+    world.simulation.run_for(2s);
+    Log* log = world.open("t", index);
+    ASSERT_TRUE(world.append(*log, {}).has_value());
+    ASSERT_TRUE(world.durable(*log, index).has_value());
+    world.crash(sim::CrashKind::kPower);
+    world.start();
+    clear({{.partition = {base::TopicName("t"), base::PartitionIndex(index)}, .deleted = {}}});
+    log = world.open("t", index);
+    ASSERT_NE(log, nullptr) << index;
+    EXPECT_EQ(log->end_offset(), Offset(0));
+    ASSERT_TRUE(world.stop().has_value());
+  }
+}
+
 // After a power loss the file with the id may be empty or missing.
 TEST_F(StraysTest, FilesWithoutAnIdGoByTheirNameUnlessTheyWereDurable) {
   for (const std::string topic : {"new", "durable", "in-use", "unknown"}) {

@@ -96,6 +96,8 @@ struct StoreState {
   [[nodiscard]] Committer& committer_for(const DataDirectory& directory);
   [[nodiscard]] LogKey key_of(const DataDirectory& directory,
                               const base::TopicPartition& partition) const;
+  // What the start found of the partition holds no longer.
+  void note_left(const DataDirectory& directory, const base::TopicPartition& partition);
   // The same values in one place: thousands of logs have the same options.
   [[nodiscard]] std::shared_ptr<const LogOptions> share(const LogOptions& wanted);
   // Remembers that the segment's index was loaded for a reader; lets go of the oldest such index.

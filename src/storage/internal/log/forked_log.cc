@@ -93,7 +93,7 @@ rt::Task<Result<void>> adopt_staged_fork(LogState* log) {
   const auto renamed = co_await disk.rename(staged, log->path);
   if (!renamed) co_return io_error("rename", staged, renamed.error());
   // Should this attempt to open it fail, the next one has to look at the files.
-  log->store->opened_before.insert(log->store->key_of(directory, log->partition));
+  log->store->note_left(directory, log->partition);
   const auto synced = co_await log->committer->names().run();
   if (!synced) co_return sync_error(*log, directory.path(), synced.error());
   log->store->loop->mark("fork adopted");
