@@ -69,7 +69,8 @@ rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeReq
 // The high watermark of the metadata log, as the quorum's leader has it.
 rt::Task<std::optional<base::Offset>> committed_end(BrokerServices* broker) {
   if (broker->raft().leader_and_epoch().leader == broker->config().node_id) {
-    co_return broker->raft().high_watermark();
+    // A leader that has resigned names itself until it hears of the next one.
+    co_return broker->raft().in_touch() ? broker->raft().high_watermark() : std::nullopt;
   }
   wire::DescribeQuorumRequest request;
   auto& topic = request.topics.emplace_back();

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "raft/quorum_config.h"
+#include "wire/quorum_silence.h"
 
 namespace moldau::broker {
 namespace {
@@ -196,6 +197,7 @@ std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
   if (!decision.records.empty() || decision.response.error_code != wire::ErrorCode::kNone) {
     return std::nullopt;
   }
+  decision.response.unknown_tags.push_back(wire::quorum_silence_tag(raft_->quorum_silence()));
   return std::move(decision.response);
 }
 

@@ -68,6 +68,7 @@ class StubRaft final : public RaftDriver {
     co_return raft::VoterChangeResponse{};
   }
   bool in_touch() const override { return true; }
+  base::Duration quorum_silence() const override { return {}; }
   std::vector<base::BrokerId> earlier_voters() const override { return {}; }
   base::Offset told_offset() const override { return base::Offset(0); }
   const raft::VoterSet& voters() const override { return voters_; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "rt/sleep.h"
+#include "wire/quorum_silence.h"
 
 namespace moldau::broker {
 namespace {
@@ -244,7 +245,9 @@ void Lifecycle::keep_lease(const wire::BrokerHeartbeatResponse& response,
   if (response.is_fenced || state_ > LifecycleState::kRunning) {
     options_.lease->give_up(loop_->now());
   } else if (options_.follows_metadata()) {
-    options_.lease->renew(sent, loop_->now(), options_.session_timeout);
+    // A controller that is cut off responds for a while, but its successor counts the session.
+    const base::Duration silence = wire::quorum_silence_in(response.unknown_tags);
+    options_.lease->renew(sent - silence, loop_->now(), options_.session_timeout);
   }
 }
 

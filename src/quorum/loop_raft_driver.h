@@ -50,6 +50,7 @@ class LoopRaftDriver final : public RaftDriver {
 
   raft::LeaderAndEpoch leader_and_epoch() const override { return core_.leader_and_epoch(); }
   bool in_touch() const override { return core_.in_touch(loop_->now()); }
+  base::Duration quorum_silence() const override { return core_.quorum_silence(loop_->now()); }
   std::optional<raft::HostPort> leader_address(std::string_view listener) const override;
   std::optional<base::Offset> high_watermark() const override { return core_.high_watermark(); }
   base::Offset told_offset() const override { return feed_.next_offset(); }

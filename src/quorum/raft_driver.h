@@ -128,6 +128,8 @@ class RaftDriver {
   [[nodiscard]] virtual raft::LeaderAndEpoch leader_and_epoch() const = 0;
   // This node leads, or has heard from the leader within the fetch timeout.
   [[nodiscard]] virtual bool in_touch() const = 0;
+  // For how long a majority of the voters has not fetched from this leader.
+  [[nodiscard]] virtual base::Duration quorum_silence() const = 0;
   // Address of the leader on a controller listener, when known.
   [[nodiscard]] virtual std::optional<raft::HostPort> leader_address(
       std::string_view listener) const = 0;

@@ -217,6 +217,9 @@ class Raft {
   [[nodiscard]] bool is_voter() const { return voters().is_voter(options_.self); }
   // Leads, or has heard from its leader within the fetch timeout.
   [[nodiscard]] bool in_touch(base::Instant now) const;
+  // For how long a majority of the voters has not fetched from this node; the longest duration when
+  // it does not lead.
+  [[nodiscard]] base::Duration quorum_silence(base::Instant now) const;
   [[nodiscard]] const RaftOptions& options() const [[clang::lifetimebound]] { return options_; }
   // What a follower has to ask of its leader so that the voters list it as it is. `may_join`: also
   // when it is no voter.

@@ -380,6 +380,25 @@ TEST_P(OneAddressWithADeposedLeader, NoConsumerIsResetAndNoProducerEnded) {
 
 INSTANTIATE_TEST_SUITE_P(CutOff, OneAddressWithADeposedLeader, ::testing::Bool());
 
+// Its own controller takes its heartbeats until that resigns, and the others have chosen by then.
+TEST_F(OneAddress, AControllerThatIsCutOffTrustsItselfNoLongerThanTheOthersDo) {
+  const int deposed =
+      cluster.broker(1).raft().leader_and_epoch().leader.value_or(base::kNoBroker).value();
+  const int partition = deposed - 1;
+  const int next = (deposed % 3) + 1;
+  Channel* writer = land_on(deposed);
+  Channel* informed = land_on(next);
+  ASSERT_EQ(error_of_write(writer, partition, {.producer_id = 5, .sequence = 0}), ErrorCode::kNone);
+  cluster.isolate(deposed);
+  ASSERT_TRUE(cluster.world.run_until([&] { return cluster.leads(next, "t", partition); }, 1min));
+  EXPECT_FALSE(
+      cluster.broker(deposed).session_lease().holds(cluster.broker(deposed).loop0().now()));
+  ASSERT_EQ(error_of_write(informed, partition, {.producer_id = 5, .sequence = 1}),
+            ErrorCode::kNone);
+  const auto written = outcome(write(writer, {partition}, {.producer_id = 5, .sequence = 2}));
+  EXPECT_TRUE(!written || result_of(*written).error_code == ErrorCode::kNotLeaderOrFollower);
+}
+
 TEST_F(OneAddress, AMergedFetchHasOneBatchBeyondItsLimitAtMost) {
   Channel* channel = land_on(1);
   response_to(write(channel, {0, 1, 2}, {.value_bytes = 5'000}));

@@ -136,6 +136,19 @@ void Raft::update_replica(const ReplicaKey& replica, base::Offset fetch_offset) 
   if (votes) update_leader_high_watermark();
 }
 
+base::Duration Raft::quorum_silence(base::Instant now) const {
+  const auto* leader = std::get_if<Leader>(&state_);
+  if (leader == nullptr) return base::Duration::max();
+  std::vector<base::Duration> silences;
+  for (const auto& [id, voter] : leader->voters) {
+    const std::optional<base::Instant> heard =
+        id == options_.self.id ? now : voter.progress.last_fetch;
+    silences.push_back(heard ? now - *heard : base::Duration::max());
+  }
+  std::ranges::sort(silences);
+  return silences.at(silences.size() / 2);
+}
+
 void Raft::count_for_check_quorum(const ReplicaKey& replica) {
   auto& leader = std::get<Leader>(state_);
   const auto voter = leader.voters.find(replica.id);
