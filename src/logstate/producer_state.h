@@ -129,6 +129,10 @@ class ProducerState {
   // First offset of the oldest transaction that is open, or decided above the high watermark: the
   // last stable offset is the smaller of this and the high watermark.
   [[nodiscard]] std::optional<base::Offset> first_unstable_offset() const;
+  // Whether a transaction that began at or before the offset is decided above the high watermark.
+  [[nodiscard]] bool has_unreplicated_marker_for(base::Offset offset) const {
+    return !unreplicated_.empty() && unreplicated_.begin()->first <= offset;
+  }
   [[nodiscard]] bool has_open_transactions() const { return !ongoing_.empty(); }
   // Each open transaction's first offset and producer, in offset order.
   [[nodiscard]] const std::map<base::Offset, base::ProducerId>& open_transactions() const

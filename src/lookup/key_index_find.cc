@@ -252,6 +252,11 @@ rt::Task<KeyIndex::Outcome<bool>> KeyIndex::counts(Search* search, base::Offset 
     if (known == nullptr || known->current_txn_first_offset.value_or(offset + 1) > offset) break;
     if (!co_await changes_before(search->transactions_deadline)) co_return false;
   }
+  // The next leader, or a fork, would have that transaction open still, and give an older value.
+  while (log_->producers().has_unreplicated_marker_for(offset)) {
+    if (co_await changes_before(search->question.deadline)) continue;
+    co_return not_yet("the end of the key's newest transaction is not on all in-sync replicas yet");
+  }
   if (base::planted(base::PlantedBug::kLookupSeesAborted)) co_return true;
   CO_TRY(co_await catch_up(search->question.deadline));  // With its marker.
   const auto next = aborts_.lower_bound({id, offset});

@@ -11,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "record/builder.h"
+#include "record/control.h"
 #include "rt/scope.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/run_task.h"
@@ -236,6 +237,37 @@ TEST_F(IndexedLog, WaitsForTheHighWatermarkInsteadOfGivingAnOlderValue) {
   write(3);
   write(1, false);
   const base::SharedBytes key = base::SharedBytes::copy_of(model_.rbegin()->second.first);
+  const base::Instant deadline = node_->loop(0).now() + 1s;
+  const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
+  ASSERT_FALSE(found.has_value());
+  EXPECT_TRUE(found.error().passes);
+  log_->set_high_watermark(log_->end_offset());
+  expect_model();
+}
+
+TEST_F(IndexedLog, ACommitCountsOnceItsMarkerIsBelowTheHighWatermark) {
+  start();
+  const base::ProducerId producer(7);
+  const base::LeaderEpoch epoch(epoch_);
+  record::CodecContexts contexts;
+  record::BatchBuilder builder({.producer_id = producer,
+                                .producer_epoch = base::ProducerEpoch(0),
+                                .base_sequence = base::Sequence(0),
+                                .transactional = true});
+  const base::SharedBytes key = base::SharedBytes::copy_of("1");
+  ASSERT_TRUE(
+      builder.add({.timestamp = base::Timestamp(0), .key = key.span(), .value = key.span()}));
+  model_[base::Offset(0)] = {"1", "1"};
+  ASSERT_TRUE(log_->append_as_leader(*builder.finish(contexts), epoch,
+                                     logstate::AppendOrigin::kClient, true));
+  const record::EndTxnMarker commit{.committed = true,
+                                    .producer_id = producer,
+                                    .producer_epoch = base::ProducerEpoch(0),
+                                    .timestamp = base::Timestamp(1)};
+  ASSERT_TRUE(log_->append_as_leader(record::end_txn_batch(commit), epoch,
+                                     logstate::AppendOrigin::kCoordinator, true));
+  ASSERT_TRUE(run(log_->wait_durable(log_->end_offset())));
+  log_->set_high_watermark(base::Offset(1));
   const base::Instant deadline = node_->loop(0).now() + 1s;
   const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
   ASSERT_FALSE(found.has_value());
