@@ -18,8 +18,9 @@ namespace {
 constexpr std::size_t kHome = 0;
 constexpr std::size_t kAllowed = 1;
 constexpr std::size_t kForbidden = 2;
-// A record's value begins with the name of its topic; compression leaves the first one as it is.
-constexpr std::string_view kSecretBytes = "patients:";
+// A record's value begins with its topic and its writer; compression leaves the first one as it is.
+// The name alone would not do: in the metadata log a random id follows it.
+constexpr std::string_view kSecretBytes = "patients:1:";
 
 // As a link in the forbidden region that does not ask first. Yields the bytes that it gets.
 rt::Task<std::size_t> fetch_from_outside(client::ClusterOptions options, rt::Loop* loop) {
