@@ -23,6 +23,7 @@ RULES = [(re.compile(pattern, re.MULTILINE), meaning) for pattern, meaning, _ in
     (r"avg_throughput\":[\d.]+", "avg_throughput", "speed"),
     (r"^.*-metrics:(?!(?:produce|fetch)-throttle-time).*\n", "", "only these are the broker's"),
     (r"(throttle-time-\w+:.*) : 0*[1-9].*", r"\1 : N", "what is left of a second"),
+    (r"^ (\t\(principal=)", r"\1", "which ACL of a set comes first, and gets a blank"),
 ]]
 
 
