@@ -216,6 +216,13 @@ func (s *saramaClient) assignments(_ context.Context, group string) (map[string]
 }
 
 func (s *saramaClient) topics(context.Context) ([]string, error) {
+	// The brokers were killed before this, and sarama's admin fails once on each old connection.
+	admin, err := sarama.NewClusterAdmin(s.bootstrap, saramaConfig())
+	if err != nil {
+		return nil, err
+	}
+	s.admin.Close()
+	s.admin = admin
 	topics, err := s.admin.ListTopics()
 	return slices.Collect(maps.Keys(topics)), err
 }
