@@ -370,6 +370,17 @@ rt::Task<Result<std::vector<logstate::ProducerEntry>>> ForkStaging::open_transac
 // The active segment with the markers, and what a loader needs to begin there.
 rt::Task<Result<StagedFork>> ForkStaging::add_end() {
   const std::vector<logstate::ProducerEntry> open = CO_TRY(co_await open_transactions());
+  // One that was committed later may have replaced older records, and is aborted here.
+  const base::Offset compacted_upto =
+      std::min(source_->compacted_upto(), source_->last_stable_offset());
+  const auto is_passed = [compacted_upto](const logstate::ProducerEntry& producer) {
+    return producer.current_txn_first_offset < compacted_upto;
+  };
+  if (!terms_.forced && std::ranges::any_of(open, is_passed)) {
+    co_return error(ErrorCode::kInvalidRequest,
+                    "compaction of " + log_->partition.to_string() +
+                        " has passed a transaction that was open at that time");
+  }
   base::ByteChain markers;
   base::Offset next = terms_.end;
   for (const logstate::ProducerEntry& producer : open) {

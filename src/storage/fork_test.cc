@@ -222,5 +222,30 @@ TEST_F(Forked, RefusesWhatIsNotCommittedOrWasCompacted) {
   EXPECT_EQ(world_.read_all(*open_fork()), source_below(46));
 }
 
+// Its records may have replaced older ones, and the fork would abort it and have neither.
+TEST_F(Forked, RefusesToAbortATransactionThatCompactionHasPassed) {
+  begin(1);
+  const base::ProducerId producer(7);
+  record::StoredBatch open = make_batch({.producer = producer, .sequence = base::Sequence(0)});
+  open.header.attributes.bits |= record::BatchAttributes::kTransactionalBit;
+  open.header.crc = record::checksum(open.header, open.body.span());
+  ASSERT_TRUE(
+      source_->append_as_leader(open, LeaderEpoch(0), logstate::AppendOrigin::kClient, true));
+  record::StoredBatch behind_gap = make_batch({});
+  behind_gap.assign(Offset(10), LeaderEpoch(0));
+  ASSERT_TRUE(source_->append_as_follower(one(behind_gap)));
+  source_->bound_fetched_gaps(Offset(11));
+  const auto marker = record::end_txn_batch(
+      {.committed = true, .producer_id = producer, .producer_epoch = base::ProducerEpoch(0)});
+  ASSERT_TRUE(source_->append_as_leader(marker, LeaderEpoch(0),
+                                        logstate::AppendOrigin::kCoordinator, true));
+  commit(*source_);
+  ASSERT_EQ(source_->compacted_upto(), Offset(11));
+  const auto staged = stage(11);
+  ASSERT_FALSE(staged.has_value());
+  EXPECT_EQ(staged.error().code, ErrorCode::kInvalidRequest);
+  EXPECT_TRUE(stage(12));
+}
+
 }  // namespace
 }  // namespace moldau::storage::testing
