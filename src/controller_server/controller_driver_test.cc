@@ -197,6 +197,14 @@ class ControllerDriverTest : public ::testing::Test {
     const auto response = co_await driver_.serve(std::move(request));
     answers_.push_back(response.error_code);
   }
+  // Its id is 100.
+  void lead_with_unfenced_broker() {
+    lead(driver_);
+    ask(100, 1);
+    world_.run_for(1ms);
+    run(beat_on_loop(100));
+    world_.run_for(1ms);
+  }
   [[nodiscard]] bool fenced(int id) const {
     return driver_.image().broker(base::BrokerId(id))->fenced;
   }
@@ -267,11 +275,7 @@ TEST_F(ControllerDriverTest, HeartbeatsKeepASessionWhileNothingIsCommitted) {
 
 // A quorum whose disk has failed refuses every batch, and tells of no other leader.
 TEST_F(ControllerDriverTest, UpkeepThatIsRefusedIsTriedAgainAfterAPause) {
-  lead(driver_);
-  ask(100, 1);
-  world_.run_for(1ms);
-  run(beat_on_loop(100));
-  world_.run_for(1ms);
+  lead_with_unfenced_broker();
   raft_.refusal = ErrorCode::kNotController;
   world_.run_for(9100ms);
   EXPECT_FALSE(fenced(100));
@@ -283,11 +287,7 @@ TEST_F(ControllerDriverTest, UpkeepThatIsRefusedIsTriedAgainAfterAPause) {
 }
 
 TEST_F(ControllerDriverTest, APauseOfTheControllerFencesNobody) {
-  lead(driver_);
-  ask(100, 1);
-  world_.run_for(1ms);
-  run(beat_on_loop(100));
-  world_.run_for(1ms);
+  lead_with_unfenced_broker();
   node_.pause(60s);
   world_.run_for(61s);
   EXPECT_FALSE(fenced(100));

@@ -111,6 +111,14 @@ class IndexedLog : public ::testing::Test, storage::LogListener {
     const base::Instant deadline = node_->loop(0).now() + 1min;
     return run(index_->find({.keys = keys, .at = at, .deadline = deadline}));
   }
+  void expect_wait_for_high_watermark(const base::SharedBytes& key) {
+    const base::Instant deadline = node_->loop(0).now() + 1s;
+    const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
+    ASSERT_FALSE(found.has_value());
+    EXPECT_TRUE(found.error().passes);
+    log_->set_high_watermark(log_->end_offset());
+    expect_model();
+  }
   // A record's time is its offset.
   void expect_model(std::optional<base::Timestamp> at = std::nullopt) {
     std::map<std::string, std::string> wanted;
@@ -237,12 +245,7 @@ TEST_F(IndexedLog, WaitsForTheHighWatermarkInsteadOfGivingAnOlderValue) {
   write(3);
   write(1, false);
   const base::SharedBytes key = base::SharedBytes::copy_of(model_.rbegin()->second.first);
-  const base::Instant deadline = node_->loop(0).now() + 1s;
-  const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
-  ASSERT_FALSE(found.has_value());
-  EXPECT_TRUE(found.error().passes);
-  log_->set_high_watermark(log_->end_offset());
-  expect_model();
+  expect_wait_for_high_watermark(key);
 }
 
 TEST_F(IndexedLog, ACommitCountsOnceItsMarkerIsBelowTheHighWatermark) {
@@ -268,12 +271,7 @@ TEST_F(IndexedLog, ACommitCountsOnceItsMarkerIsBelowTheHighWatermark) {
                                      logstate::AppendOrigin::kCoordinator, true));
   ASSERT_TRUE(run(log_->wait_durable(log_->end_offset())));
   log_->set_high_watermark(base::Offset(1));
-  const base::Instant deadline = node_->loop(0).now() + 1s;
-  const auto found = run(index_->find({.keys = {&key, 1}, .deadline = deadline}));
-  ASSERT_FALSE(found.has_value());
-  EXPECT_TRUE(found.error().passes);
-  log_->set_high_watermark(log_->end_offset());
-  expect_model();
+  expect_wait_for_high_watermark(key);
 }
 
 }  // namespace

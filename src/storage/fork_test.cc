@@ -31,6 +31,20 @@ class Forked : public ::testing::Test {
     ASSERT_FALSE(appended->duplicate);
     commit(log);
   }
+  Result<AppendInfo> open_transaction() {
+    record::StoredBatch open =
+        make_batch({.producer = base::ProducerId(7), .sequence = base::Sequence(0)});
+    open.header.attributes.bits |= record::BatchAttributes::kTransactionalBit;
+    open.header.crc = record::checksum(open.header, open.body.span());
+    return source_->append_as_leader(open, LeaderEpoch(0), logstate::AppendOrigin::kClient, true);
+  }
+  Result<AppendInfo> commit_transaction() {
+    const auto marker = record::end_txn_batch({.committed = true,
+                                               .producer_id = base::ProducerId(7),
+                                               .producer_epoch = base::ProducerEpoch(0)});
+    return source_->append_as_leader(marker, LeaderEpoch(0), logstate::AppendOrigin::kCoordinator,
+                                     true);
+  }
   void commit(Log& log) {
     ASSERT_TRUE(world_.durable(log));
     log.set_high_watermark(log.end_offset());
@@ -169,18 +183,9 @@ TEST_F(Forked, AbortsWhatWasOpenAndForgetsTheSourcesProducers) {
   begin(0);
   const BatchSpec idempotent{.producer = base::ProducerId(5), .sequence = base::Sequence(0)};
   append(*source_, idempotent);
-  record::StoredBatch open =
-      make_batch({.producer = base::ProducerId(7), .sequence = base::Sequence(0)});
-  open.header.attributes.bits |= record::BatchAttributes::kTransactionalBit;
-  open.header.crc = record::checksum(open.header, open.body.span());
-  ASSERT_TRUE(
-      source_->append_as_leader(open, LeaderEpoch(0), logstate::AppendOrigin::kClient, true));
+  ASSERT_TRUE(open_transaction());
   for (int i = 0; i < 10; ++i) append(*source_, {.records = 5});
-  const auto marker = record::end_txn_batch({.committed = true,
-                                             .producer_id = base::ProducerId(7),
-                                             .producer_epoch = base::ProducerEpoch(0)});
-  ASSERT_TRUE(source_->append_as_leader(marker, LeaderEpoch(0),
-                                        logstate::AppendOrigin::kCoordinator, true));
+  ASSERT_TRUE(commit_transaction());
   commit(*source_);
   const auto staged = stage(52);
   ASSERT_TRUE(staged.has_value()) << staged.error().message;
@@ -225,20 +230,12 @@ TEST_F(Forked, RefusesWhatIsNotCommittedOrWasCompacted) {
 // Its records may have replaced older ones, and the fork would abort it and have neither.
 TEST_F(Forked, RefusesToAbortATransactionThatCompactionHasPassed) {
   begin(1);
-  const base::ProducerId producer(7);
-  record::StoredBatch open = make_batch({.producer = producer, .sequence = base::Sequence(0)});
-  open.header.attributes.bits |= record::BatchAttributes::kTransactionalBit;
-  open.header.crc = record::checksum(open.header, open.body.span());
-  ASSERT_TRUE(
-      source_->append_as_leader(open, LeaderEpoch(0), logstate::AppendOrigin::kClient, true));
+  ASSERT_TRUE(open_transaction());
   record::StoredBatch behind_gap = make_batch({});
   behind_gap.assign(Offset(10), LeaderEpoch(0));
   ASSERT_TRUE(source_->append_as_follower(one(behind_gap)));
   source_->bound_fetched_gaps(Offset(11));
-  const auto marker = record::end_txn_batch(
-      {.committed = true, .producer_id = producer, .producer_epoch = base::ProducerEpoch(0)});
-  ASSERT_TRUE(source_->append_as_leader(marker, LeaderEpoch(0),
-                                        logstate::AppendOrigin::kCoordinator, true));
+  ASSERT_TRUE(commit_transaction());
   commit(*source_);
   ASSERT_EQ(source_->compacted_upto(), Offset(11));
   const auto staged = stage(11);

@@ -76,14 +76,19 @@ TEST(MissingDirectory, StopsItsLogWhileTheNodeRuns) {
   }
 }
 
-// The loop of a partition follows from its topic's id.
-TEST(MissingDirectory, IsForgottenWhenTheNextTopicOfItsNameHasAnotherLoop) {
-  World world(1);
+// The checkpoints say that t-0 ends at offset 100.
+void start_without_directory(World& world) {
   world.start();
   fill(world, *world.open("t"), 100);
   ASSERT_TRUE(world.stop().has_value());
   remove_directory(world, "/data/t-0");
   world.start();
+}
+
+// The loop of a partition follows from its topic's id.
+TEST(MissingDirectory, IsForgottenWhenTheNextTopicOfItsNameHasAnotherLoop) {
+  World world(1);
+  ASSERT_NO_FATAL_FAILURE(start_without_directory(world));
   ASSERT_TRUE(world.run(0, world.storage->store(0).remove(*world.open("t"))).has_value());
   const LogSpec next{.partition = {base::TopicName("t"), base::PartitionIndex(0)},
                      .topic_id = base::TopicId(uuid(101)),
@@ -96,11 +101,7 @@ TEST(MissingDirectory, IsForgottenWhenTheNextTopicOfItsNameHasAnotherLoop) {
 
 TEST(MissingDirectory, OfADeletedTopicLeavesNothingToTheNextOfItsName) {
   World world(1);
-  world.start();
-  fill(world, *world.open("t"), 100);
-  ASSERT_TRUE(world.stop().has_value());
-  remove_directory(world, "/data/t-0");
-  world.start();
+  ASSERT_NO_FATAL_FAILURE(start_without_directory(world));
   const Stray stray{.partition = {base::TopicName("t"), base::PartitionIndex(0)}};
   ASSERT_TRUE(
       world.run(0, world.storage->store(0).clear_strays(*world.storage->directories()[0], {stray}))
