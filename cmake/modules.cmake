@@ -17,6 +17,12 @@
 # order. tools/tidy refuses a name that has no row in docs/modules.md, or that the row of the one
 # who names it does not allow.
 
+# A header is included as "module/file.h", without its layer: every layer is an include root.
+file(GLOB LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/*/*/CMakeLists.txt)
+list(TRANSFORM LAYER_FOLDERS REPLACE "/[^/]+/CMakeLists.txt$" "")
+list(REMOVE_DUPLICATES LAYER_FOLDERS)
+include_directories(${LAYER_FOLDERS})
+
 function(link_modules target scope)
   foreach(module IN LISTS ARGN)
     target_link_libraries(${target} ${scope} $<TARGET_NAME_IF_EXISTS:${module}>)
@@ -50,7 +56,6 @@ function(add_pch name)
   target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/cmake/std_pch.h ${arg_HEADERS})
   # What nearly all files include. Not where they are compiled one by one, to find what each lacks.
   if(MOLDAU_UNITY)
-    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src)
     target_precompile_headers(${name} PRIVATE
                               <base/bytes.h> <base/ids.h> <base/time.h> <base/trace.h>)
   endif()

@@ -1,6 +1,6 @@
 # Three combined nodes on one machine:  docker compose -f packaging/compose.yaml up
 # Clients on the host use localhost:19092, :29092 or :39092; containers use moldau-1:9092.
-# Load the image first (docs/install.md). No container engine has run this file: the tests check it
+# Load the image first (docs/operating/install.md). No container engine has run this file: the tests check it
 # against the compose schema, and start three processes with its variables.
 name: moldau
 

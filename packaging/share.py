@@ -101,7 +101,7 @@ def main() -> None:
     files = {
         **licences(LINKED),
         "doc/moldau/licences/web-console": subprocess.check_output(
-            [HERE.parent / "src/web/embed.py", "--licences"]),
+            [HERE.parent / "src/apps/web/embed.py", "--licences"]),
         **{path: output_of(binary, "completion", shell) for shell, path in COMPLETIONS.items()},
         "man/man1/moldau.1.gz": gzip.compress(page.encode(), mtime=0),
         "doc/moldau/changelog.gz": gzip.compress((HERE / "debian/changelog").read_bytes(), mtime=0),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/commands.md from the tree of commands that the binary itself parses with.
+"""Writes docs/reference/commands.md from the tree of commands that the binary itself parses with.
 
 usage: tools/command_docs.py [--check] [--root DIR] [--moldau BINARY]
 
@@ -19,7 +19,7 @@ sys.dont_write_bytecode = True
 import written_page  # noqa: E402
 from written_page import cell  # noqa: E402
 
-PAGE = "docs/commands.md"
+PAGE = "docs/reference/commands.md"
 # The commands in the order of the page.
 SECTIONS = [
     ("Records", ["produce", "consume", "get", "logs", "sql"]),

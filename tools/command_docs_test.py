@@ -28,7 +28,7 @@ class CommandDocs(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
-        self.page = self.root / "docs/commands.md"
+        self.page = self.root / "docs/reference/commands.md"
         self.page.parent.mkdir()
         self.page.write_text(BY_HAND + MARKER, encoding="utf-8")
 

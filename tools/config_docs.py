@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the tables of docs/configuration.md from the table of configuration keys (src/config).
+"""Writes the tables of docs/reference/configuration.md from the table of configuration keys.
 
 usage: tools/config_docs.py [--check] [--root DIR]
 
@@ -15,8 +15,8 @@ sys.dont_write_bytecode = True
 import written_page  # noqa: E402
 from written_page import cell  # noqa: E402
 
-PAGE = "docs/configuration.md"
-ROWS = "src/config/internal"
+PAGE = "docs/reference/configuration.md"
+ROWS = "src/platform/config/internal"
 # The files of rows in the order of the page, with the heading of what they hold.
 SECTIONS = [
     ("keys_node.cc", "Node, quorum and metadata log"),
@@ -155,7 +155,7 @@ def resource_table(keys, broker_keys):
 
 
 def broker_keys_of(root):
-    source = (root / "src/config/table.cc").read_text(encoding="utf-8")
+    source = (root / "src/platform/config/table.cc").read_text(encoding="utf-8")
     topics = source.partition("kTopicSynonyms[]")[2].partition("};")[0]
     groups = source.partition("kGroupSynonyms[]")[2].partition("};")[0]
     found = {topic: re.findall(r'"([a-z0-9.]+)"', brokers)
@@ -187,7 +187,7 @@ def tables(root):
 
 def main():
     options = written_page.parser(__doc__).parse_args()
-    return written_page.renew(options, PAGE, tables(options.root), "src/config")
+    return written_page.renew(options, PAGE, tables(options.root), "src/platform/config")
 
 
 if __name__ == "__main__":

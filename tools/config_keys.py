@@ -3,8 +3,8 @@
 
 usage: tools/config_keys.py [--root DIR]
 
-A key of a broker or a topic is acted on when the field that src/config reads it into, or the key
-itself, occurs in product code outside src/config; a broker key that stands in for a topic key is
+A key of a broker or a topic is acted on when the field that `config` reads it into, or the key
+itself, occurs in product code outside `config`; a broker key that stands in for a topic key is
 as good as that one. Prints one finding a line and exits 1 if there is one.
 """
 
@@ -13,6 +13,7 @@ import pathlib
 import re
 import sys
 
+CONFIG = "src/platform/config"
 # Keys that are read in another way than "field = values.type(key)": what their use looks like.
 READ_OTHERWISE = {
     "advertised.listeners": r"advertised_broker_listeners",
@@ -68,11 +69,11 @@ SYNONYMS = re.compile(r'\{"([a-z0-9.]+)",\s*\{\{(.*?)\}\}', re.S)
 
 
 def product_text(root):
-    """All product code outside src/config, without comments."""
+    """All product code outside src/platform/config, without comments."""
     parts = []
     for folder in ("src", "cmd"):
         for path in sorted((root / folder).rglob("*")):
-            if path.suffix not in (".h", ".cc") or path.is_relative_to(root / "src" / "config"):
+            if path.suffix not in (".h", ".cc") or path.is_relative_to(root / CONFIG):
                 continue
             if re.search(r"_(test|bench|fuzz)\.(cc|h)$", path.name):
                 continue
@@ -89,7 +90,7 @@ def honoured_keys(text):
 
 
 def unread_keys(root):
-    config = root / "src" / "config"
+    config = root / CONFIG
     sources = "\n".join(path.read_text(encoding="utf-8") for path in sorted(config.rglob("*.cc"))
                         if not path.name.endswith("_test.cc"))
     fields = {}
@@ -132,7 +133,7 @@ def main():
                         default=pathlib.Path(__file__).resolve().parents[1])
     found = list(unread_keys(parser.parse_args().root))
     for key in found:
-        print(f"{key}: called honoured, and no code outside src/config acts on it: act on it, or "
+        print(f"{key}: called honoured, and no code outside `config` acts on it: act on it, or "
               "give the reason in its row")
     print(f"{len(found)} findings")
     return 1 if found else 0

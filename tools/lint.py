@@ -2,7 +2,7 @@
 """Runs clang-tidy, ruff, mypy and shellcheck on all files that tools/lint_exempt.txt does not name.
 
   tools/lint.py                        everything, and that each exempt file exists
-  tools/lint.py src/raft tools/a.py    only these folders and files
+  tools/lint.py src/kraft/raft tools/a.py    only these folders and files
   tools/lint.py --refresh              rewrites the list after exempt files were moved or deleted
 
 clang-tidy needs a build tree with the generated headers: tools/build.sh release wire.

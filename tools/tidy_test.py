@@ -25,10 +25,17 @@ TABLE = """# Modules
 | `rt` | src/rt | contract | base | | the seam |
 | `shell` | src/shell | shell | base, rt, core | sim | does |
 | `face` | src/face | shell | base, shell/door.h | | HTTP |
-| `console` | src/console | shell | base, rt | | HTTP |
+| `http` | src/http | shell | base, rt | | HTTP |
 | `io` | src/io | adapter | base, rt | | the world |
 | `sim` | sim | adapter | base, rt, core, shell | | another world |
 | `cmd` | cmd | binary | base, rt, core, shell, io, sim | | the binary |
+| `rules` | src/low/rules | pure | | | decides |
+| `driver` | src/low/driver | shell | rules | | does |
+| `plan` | src/high/plan | pure | | | decides |
+| `feature` | src/high/feature | shell | | | does |
+
+| [low](a) | | first |
+| [high](b) | low | second |
 """
 HEADER = "// What it is.\n#pragma once\n"
 FOREIGN_PATH = "/" + "home/somebody/x"
@@ -44,6 +51,11 @@ def function(lines, head="int f(int a)"):
 CASES = {
     "edge not in the table": ("layer", "src/core/a.cc", '#include "rt/loop.h"\n'),
     "edge in the table": (None, "src/core/a.cc", '#include "base/ids.h"\n'),
+    "edge to an earlier layer": (None, "src/high/feature/a.cc", '#include "driver/a.h"\n'),
+    "edge to a later layer": ("layer", "src/low/driver/a.cc", '#include "plan/a.h"\n'),
+    "unnamed edge within a layer": ("layer", "src/high/feature/a.cc", '#include "plan/a.h"\n'),
+    "core includes an earlier core": (None, "src/high/plan/a.cc", '#include "rules/a.h"\n'),
+    "core includes an earlier shell": ("layer", "src/high/plan/a.cc", '#include "driver/a.h"\n'),
     "edge upwards": ("layer", "src/base/a.cc", '#include "core/a.h"\n'),
     "product includes the simulator": ("layer", "src/shell/a.cc", '#include "sim/world.h"\n'),
     "its test may": (None, "src/shell/a_test.cc", '#include "sim/world.h"\n'),
@@ -110,10 +122,10 @@ CASES = {
     "heavy fmt": ("ban", "src/core/a.cc", "#include <fmt/format.h>\n"),
     "light fmt": (None, "src/core/a.cc", "#include <fmt/core.h>\n"),
     "Beast in a shell": ("ban", "src/shell/a.cc", "#include <boost/beast/http.hpp>\n"),
-    "Beast's buffers in console": (
-        None, "src/console/a.cc", "#include <boost/asio/buffer.hpp>\n"),
-    "Asio in console": ("ban", "src/console/a.cc", "#include <boost/asio/ip/tcp.hpp>\n"),
-    "Beast in console": (None, "src/console/a.cc", "#include <boost/beast/http.hpp>\n"),
+    "Beast's buffers in http": (
+        None, "src/http/a.cc", "#include <boost/asio/buffer.hpp>\n"),
+    "Asio in http": ("ban", "src/http/a.cc", "#include <boost/asio/ip/tcp.hpp>\n"),
+    "Beast in http": (None, "src/http/a.cc", "#include <boost/beast/http.hpp>\n"),
     "hash table iterated": (
         "unordered", "src/core/a.cc",
         "std::unordered_map<int, int> seen;\nvoid f() {\n  for (auto& a : seen) g(a);\n}\n"),
@@ -197,7 +209,7 @@ CASES = {
     "module of which one header may be seen": (
         None, "src/face/CMakeLists.txt", "add_module(face DEPS base shell)\n"),
     "program links what it may not": (
-        "link", "cmd/tool/CMakeLists.txt", "link_modules(tool DEPS base console)\n"),
+        "link", "cmd/tool/CMakeLists.txt", "link_modules(tool DEPS base http)\n"),
     "link outside the modules": (
         "link", "src/other/CMakeLists.txt", "add_module(other DEPS base)\n"),
     "path of a machine": ("foreign", "docs/a.md", f"see {FOREIGN_PATH}\n"),
@@ -224,6 +236,9 @@ TABLES = {
     "cycle in the table": TABLE.replace("src/base | pure | |", "src/base | pure | core |"),
     "unknown module in the table": TABLE.replace("core | sim |", "nobody | sim |"),
     "unknown kind in the table": TABLE.replace("| contract |", "| magic |"),
+    "named edge to a later layer": TABLE.replace("shell | rules |", "shell | plan |"),
+    "named edge from a core to a shell": TABLE.replace("plan | pure | |", "plan | pure | rt |"),
+    "unknown layer": TABLE.replace("(b) | low |", "(b) | nothing |"),
     "no table": "# Modules\n",
 }
 
@@ -231,9 +246,11 @@ TABLES = {
 def clean_tree(root):
     """A small tree without a finding."""
     write(root, "docs/modules.md", TABLE)
-    for module in ("base", "core", "rt", "shell", "face", "console", "io"):
+    for module in ("base", "core", "rt", "shell", "face", "http", "io"):
         write(root, f"src/{module}/CMakeLists.txt", f"add_module({module})\n")
         write(root, f"src/{module}/README.md", "One screen.\n")
+    for folder in ("low/rules", "low/driver", "high/plan", "high/feature"):
+        write(root, f"src/{folder}/README.md", "One screen.\n")
     write(root, "src/shell/CMakeLists.txt", "add_module(shell DEPS base PARTS part TIER x)\n")
     write(root, "cmd/tool/CMakeLists.txt", "link_modules(tool)\n")
     write(root, "cmd/tool/README.md", "One screen.\n")
@@ -275,7 +292,7 @@ def run():
     for name, table in TABLES.items():
         change = lambda root, table=table: write(root, "docs/modules.md", table)  # noqa: E731
         yield name, "table", findings(change)
-    yield "two parser files in console", "once", findings(twice("boost/beast/http.hpp", "console"))
+    yield "two parser files in http", "once", findings(twice("boost/beast/http.hpp", "http"))
     for header in tidy.bans.AT_MOST:
         yield f"{header} in two files", "once", findings(twice(header, "base"))
 

@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node console logformat intake edge sql io sim)
+  survey web node http metrics logformat intake edge sql io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
@@ -24,14 +24,14 @@ add_executable(moldau_start EXCLUDE_FROM_ALL
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node console logformat intake io)
+  survey web node http metrics logformat intake io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 
 # Only what needs no parser, so that the sanitizers' build can do without it.
 add_test_binary(moldau_test TIER unit
   SOURCES bench/bench_load_test.cc bench/bench_load.cc
-    ${PROJECT_SOURCE_DIR}/src/client/testing/fake_broker.cc
+    ${PROJECT_SOURCE_DIR}/src/protocol/client/testing/fake_broker.cc
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc

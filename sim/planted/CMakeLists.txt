@@ -1,8 +1,8 @@
-# The simulator's checker against bugs planted on purpose (src/base/planted.h). The files that
+# The simulator's checker against bugs planted on purpose (src/platform/base/planted.h). The files that
 # hold them are compiled again, into this binary alone: an object of the executable wins over the
 # archive member that defines the same symbols.
-set(storage ${PROJECT_SOURCE_DIR}/src/storage/internal)
-set(coord ${PROJECT_SOURCE_DIR}/src/coord/internal)
+set(storage ${PROJECT_SOURCE_DIR}/src/log/storage/internal)
+set(coord ${PROJECT_SOURCE_DIR}/src/broker/coord/internal)
 set(src ${PROJECT_SOURCE_DIR}/src)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc
@@ -12,17 +12,17 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${storage}/recovery/log_mending.cc ${storage}/dirs/space_budget.cc
           ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/reconcile.cc ${coord}/sync.cc
-          ${src}/coordinator/coordinator_runtime.cc ${src}/quorum/loop_raft_driver.cc
-          ${src}/controller/internal/partition_change.cc ${src}/raft/snapshot.cc
-          ${src}/replica/replica.cc ${src}/replication/partition_repair.cc
-          ${src}/replication/replica_fetcher_partitions.cc ${src}/storage/log.cc
-          ${src}/txn/internal/transitions.cc ${src}/txn/transaction_coordinator.cc
-          ${src}/coordinator/marker_sender.cc ${src}/replication/partition_data.cc
-          ${src}/replication/partition_links.cc ${src}/controller/internal/residency_rules.cc
-          ${src}/links/promotion_plan.cc ${src}/links/versions.cc ${src}/apis/residency_gate.cc
-          ${src}/linker/puller_merge.cc ${src}/linker/puller_mirror.cc
-          ${src}/lookup/key_index.cc ${src}/lookup/key_index_find.cc
-          ${src}/membership/broker_session.cc
+          ${src}/broker/coordinator/coordinator_runtime.cc ${src}/kraft/quorum/loop_raft_driver.cc
+          ${src}/kraft/controller/internal/partition_change.cc ${src}/kraft/raft/snapshot.cc
+          ${src}/broker/replica/replica.cc ${src}/broker/replication/partition_repair.cc
+          ${src}/broker/replication/replica_fetcher_partitions.cc ${src}/log/storage/log.cc
+          ${src}/broker/txn/internal/transitions.cc ${src}/broker/txn/transaction_coordinator.cc
+          ${src}/broker/coordinator/marker_sender.cc ${src}/broker/replication/partition_data.cc
+          ${src}/broker/replication/partition_links.cc ${src}/kraft/controller/internal/residency_rules.cc
+          ${src}/features/links/promotion_plan.cc ${src}/features/links/versions.cc ${src}/broker/apis/security/residency_gate.cc
+          ${src}/features/linker/puller_merge.cc ${src}/features/linker/puller_mirror.cc
+          ${src}/log/lookup/key_index.cc ${src}/log/lookup/key_index_find.cc
+          ${src}/broker/membership/broker_session.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

@@ -183,7 +183,7 @@ FaultEnd empty_disks(ClusterWorld& world, std::size_t server) {
 }
 
 // No checksum covers a batch's leader epoch, and a node does not notice damage there
-// (docs/simulation.md). The file is cut at such a bit, which the node does notice.
+// (docs/internals/simulation.md). The file is cut at such a bit, which the node does notice.
 void cut_at_damaged_epoch(Node& machine, const ClusterWorld::Damaged& damaged) {
   constexpr std::uint64_t kEpochAt = 12;
   FileContent& content = machine.file_system().find(damaged.path).value()->content;

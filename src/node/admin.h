@@ -11,18 +11,18 @@
 #include <vector>
 
 #include "apis/health.h"
-#include "apis/tls_state.h"
+#include "apis/security/tls_state.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
 #include "node/http_caller.h"
-#include "relay/link_stats.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
 #include "server/local_client.h"
 #include "server/request_stats.h"
 #include "storage/data_directory.h"
 #include "storage/log_store.h"
+#include "tunnel/tunnel_stats.h"
 
 namespace moldau::broker {
 
@@ -83,8 +83,8 @@ struct ShardSnapshot {
   std::size_t answer_bytes = 0;
   std::size_t fetch_sessions = 0;
   std::size_t fetch_session_bytes = 0;
-  relay::LinkStats dialled_links;  // to other brokers
-  relay::LinkStats served_links;   // of other brokers and of edges
+  tunnel::TunnelStats dialled_links;  // to other brokers
+  tunnel::TunnelStats served_links;   // of other brokers and of edges
   GroupsSnapshot groups;
   CoordinatedTransactions transactions;
   std::vector<LimitUse> limits;

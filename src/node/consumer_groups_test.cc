@@ -1,6 +1,6 @@
 // The consumer protocol and offsets in transactions as a client meets them: requests to a whole
 // simulated node, through a loss of power. What the coordinator decides is tested in coord.
-#include "apis/consumer_groups.h"
+#include "apis/groups/consumer_groups.h"
 
 #include <memory>
 #include <set>

@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "apis/txn_verifier.h"
+#include "apis/transactions/txn_verifier.h"
 #include "config/table.h"
 #include "node/api_tests/node_test.h"
 

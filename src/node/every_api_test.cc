@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "apis/handlers.h"
-#include "apis/transactions.h"
-#include "apis/txn_markers.h"
+#include "apis/transactions/transactions.h"
+#include "apis/transactions/txn_markers.h"
 #include "node/node_test.h"
 #include "raft/wire_voters.h"
 #include "wire/describe_acls_request.h"

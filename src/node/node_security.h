@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "apis/tls_state.h"
+#include "apis/security/tls_state.h"
 #include "config/broker_config.h"
 #include "peers/peer_security.h"
 #include "rt/loop.h"

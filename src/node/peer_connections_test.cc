@@ -1,5 +1,5 @@
 // Whole nodes whose connections to each other go silent, arrive late, or reach the wrong node.
-#include "apis/txn_markers.h"
+#include "apis/transactions/txn_markers.h"
 #include "base/endian.h"
 #include "node/cluster_test.h"
 

@@ -1,6 +1,6 @@
 // Replication between three whole nodes: what an acknowledgement means, and how replicas become
 // equal again.
-#include "apis/follower_fetch.h"
+#include "apis/records/follower_fetch.h"
 #include "node/cluster_test.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"

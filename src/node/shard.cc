@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "apis/broker_services.h"
-#include "apis/txn_markers.h"
+#include "apis/transactions/txn_markers.h"
 #include "rt/call.h"
 
 namespace moldau::broker {

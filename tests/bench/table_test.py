@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What docs/performance.md is made of: ratios within a round, medians, promises, complete pairs."""
+"""What performance.md is made of: ratios within a round, medians, promises, complete pairs."""
 
 import json
 import pathlib
@@ -18,7 +18,7 @@ import machine  # noqa: E402
 import table  # noqa: E402
 
 ROW, METRIC = "produce 1 KiB on 1", "records/s"
-EXIT_MISSED = 3  # as docs/performance.md says
+EXIT_MISSED = 3  # as docs/reference/performance.md says
 
 
 def figures_of(*rounds, row=ROW, metric=METRIC):
@@ -227,10 +227,11 @@ class Activity(unittest.TestCase):
 
 class Chart(unittest.TestCase):
     def test_the_chart_of_the_manual_is_that_of_its_table(self):
-        docs = pathlib.Path(__file__).resolve().parents[2] / "docs"
+        docs = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference"
         cells = chart.table_of((docs / "performance.md").read_text("utf-8"))
         self.assertEqual(chart.draw(cells), (docs / "performance.svg").read_text("utf-8"),
-                         "run tests/bench/chart.py docs/performance.md >docs/performance.svg")
+                         "run tests/bench/chart.py docs/reference/performance.md "
+                         ">docs/reference/performance.svg")
 
     def test_a_bar_is_the_ratio_of_a_pair(self):
         figures = table.Figures()

@@ -1,4 +1,4 @@
-"""The voters change while the cluster serves, as docs/cluster.md tells it step by step."""
+"""The voters change while the cluster serves, as docs/operating/cluster.md tells it."""
 
 import pathlib
 import tarfile

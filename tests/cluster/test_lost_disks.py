@@ -1,4 +1,4 @@
-"""Voters that come back with another disk, and the procedures of docs/quorum-recovery.md."""
+"""Voters that come back with another disk, and the steps of docs/operating/quorum-recovery.md."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""`cluster replicate` and `cluster remove`, as docs/cluster.md uses them."""
+"""`cluster replicate` and `cluster remove`, as docs/operating/cluster.md uses them."""
 
 import contextlib
 import json

@@ -53,10 +53,11 @@ def use_everything(commands):
 
 
 def metrics_and_their_page(commands):
-    """docs/metrics.md has every metric, with its type and labels, and no other."""
+    """docs/reference/metrics.md has every metric, with its type and labels, and no other."""
     use_everything(commands)
     told = {name: (kind, set(re.findall(r"`(\w+)`", labels)))
-            for name, kind, labels in DESCRIBED.findall((DOCS / "metrics.md").read_text())}
+            for name, kind, labels in DESCRIBED.findall(
+                (DOCS / "reference" / "metrics.md").read_text())}
     # This node has no TLS and no link; tests/security and tests/links read those.
     told = {name: row for name, row in told.items()
             if not name.startswith(("moldau_tls_", "moldau_link_"))}
@@ -82,10 +83,10 @@ def expressions(panels):
 
 
 def the_dashboard(commands):
-    """Each metric and label that docs/dashboards/moldau.json asks for is there."""
+    """Each metric and label that docs/operating/dashboards/moldau.json asks for is there."""
     use_everything(commands)
     live = page(commands.node, "moldau")
-    dashboard = json.loads((DOCS / "dashboards" / "moldau.json").read_text())
+    dashboard = json.loads((DOCS / "operating" / "dashboards" / "moldau.json").read_text())
     asked = 0
     for title, expression in expressions(dashboard["panels"]):
         names = re.findall(r"\b((?:moldau|process)_\w+)(\{[^}]*\})?", expression)

@@ -142,7 +142,7 @@ def test_the_description_is_the_server(folder):
         api.call("POST", "/v1/logs", {"resourceLogs": []})
         expect(api.raw("GET", "/v1/whoami")[2] == b"User:ANONYMOUS\n", "/v1/whoami")
         described.seen.add(("GET", "/v1/whoami"))
-    source = "".join(path.read_text() for path in ROOT.glob("src/*/*.cc")
+    source = "".join(path.read_text() for path in ROOT.glob("src/apps/*/*.cc")
                      if not path.stem.endswith("_test"))
     served = set(re.findall(r'[{(]"([A-Z]+)", "(/v1/[^"]+)"', source))
     listed = {(method.upper(), path) for path, operations in api.description["paths"].items()

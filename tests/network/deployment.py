@@ -152,7 +152,7 @@ class Deployment(Cluster):
         self.start()
         if not kafka_home:
             self.routes["proxied"] = BALANCER
-            # The recipe of docs/load-balancers.md, with names in place of addresses.
+            # The recipe of docs/operating/load-balancers.md, with names in place of addresses.
             self.proxies.append(Proxy(folder / "balancer.log", [
                 f"bind {BALANCER}", "balance roundrobin", "option redispatch 1",
                 "option httpchk GET /readyz",
@@ -174,7 +174,7 @@ class Deployment(Cluster):
         return self.nodes[node.id]
 
     def join_again(self, node):
-        """'Replace a dead node' of docs/cluster.md, for a node that is down with an empty disk."""
+        """'Replace a dead node' of cluster.md, for a node that is down with an empty disk."""
         via = self.others(node)[0]
 
         def change(verb, is_voter):

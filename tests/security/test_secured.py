@@ -182,7 +182,7 @@ def test_kafkas_tools_take_the_admins_file(folder):
 
 @thorough
 def test_an_open_cluster_is_secured_while_it_serves(folder):
-    """The steps of docs/security.md, each with a rolling restart."""
+    """The steps of docs/operating/security.md, each with a rolling restart."""
     cluster = TlsCluster(
         folder,
         3,

@@ -86,7 +86,7 @@ def wait_for_progress(cluster, mirror, clients):
 
 
 def restart(cluster, node, binary):
-    """The steps of "Rolling restart" in docs/cluster.md."""
+    """The steps of "Rolling restart" in docs/operating/cluster.md."""
     node.stop()
     node.command[0] = binary
     cluster.start(node)

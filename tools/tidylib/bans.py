@@ -52,8 +52,8 @@ INCLUDES = [
     Ban(r"boost/asio(?!/buffer\.hpp)|boost/system|sys/epoll|sys/socket|netinet/|netdb",
         "use rt::Net", ("io",)),
     Ban(r"arpa/inet", "use rt::Endpoint", ("io", "rt/net.cc")),
-    Ban(r"boost/beast|boost/asio/buffer\.hpp", "use io, or console's one parser file",
-        ("io", "console")),
+    Ban(r"boost/beast|boost/asio/buffer\.hpp", "use io, or http's one parser file",
+        ("io", "http")),
     Ban(r"liburing|sys/uio|sys/mman|fcntl\.h|unistd\.h|sys/stat|sys/file|filesystem|fstream",
         "use rt::Disk", ("io", "cmd", TESTS)),
     Ban(r"openssl/(?:ssl|bio|tls1)", "use rt::Net; TLS is io's", ("io",)),
@@ -73,7 +73,7 @@ AT_MOST = {
     "fmt/format-inl.h": 1,
     "boost/json/src.hpp": 1,
 }
-ONE_PARSER = ("console", re.compile(r"boost/(?:beast|asio)"))
+ONE_PARSER = ("http", re.compile(r"boost/(?:beast|asio)"))
 
 REMINDER = re.compile(r"\b(?:TODO|FIXME|XXX|HACK)\b")
 
@@ -123,7 +123,7 @@ def check_counts(sources, modules):
             if target in AT_MOST:
                 seen.setdefault((target, AT_MOST[target]), []).append((source.path, number))
             if module.name == ONE_PARSER[0] and ONE_PARSER[1].match(target):
-                where = seen.setdefault(("boost/beast in console", 1), [])
+                where = seen.setdefault(("boost/beast in http", 1), [])
                 if source.path not in [path for path, _ in where]:
                     where.append((source.path, number))
     for (what, most), where in seen.items():

@@ -3,6 +3,7 @@
 import dataclasses
 import re
 
+from tidylib.layer_order import LayerOrder
 from tidylib.source import Finding, is_test_support
 
 TABLE = "docs/modules.md"
@@ -52,6 +53,13 @@ def read_table(text):
         modules[name] = Module(name, folder, kind, names(uses), names(test_uses))
     if not modules:
         raise TableError(f"{TABLE}: no module table found")
+    order = LayerOrder(text, {name: module.folder for name, module in modules.items()},
+                       {name: module.kind for name, module in modules.items()})
+    try:
+        modules = {name: dataclasses.replace(module, uses=order.uses(name, module.uses))
+                   for name, module in modules.items()}
+    except ValueError as error:
+        raise TableError(f"{TABLE}: {error}") from error
     for module in modules.values():
         for used in module.uses | module.test_uses:
             if used.split("/")[0] not in modules:

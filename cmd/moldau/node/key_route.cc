@@ -8,8 +8,8 @@
 #include "client/key_lookup.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/time_text.h"
-#include "console/route.h"
 #include "controller/topic_name.h"
+#include "http/route.h"
 
 namespace moldau::cmd {
 namespace {

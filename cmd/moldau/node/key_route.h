@@ -1,7 +1,7 @@
 // GET /v1/topics/{topic}/keys/{key}: the value of a key, from any node.
 #pragma once
 
-#include "console/console.h"
+#include "metrics/console.h"
 
 namespace moldau::cmd {
 

@@ -1,5 +1,5 @@
 // `moldau __commands`: every command with its options, as JSON, read from the tree that also parses
-// the command line. docs/commands.md is written from it, and tests go through it.
+// the command line. docs/reference/commands.md is written from it, and tests go through it.
 #pragma once
 
 #include <string_view>

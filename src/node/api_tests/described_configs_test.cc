@@ -1,4 +1,4 @@
-#include "apis/described_configs.h"
+#include "apis/admin/described_configs.h"
 
 #include <string>
 

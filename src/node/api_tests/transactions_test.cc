@@ -1,6 +1,6 @@
 // What the handlers and the node add to the transaction coordinator: its topic, the errors of old
 // versions, the filters of lists, and markers for partitions that are gone.
-#include "apis/transactions.h"
+#include "apis/transactions/transactions.h"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-"""What of a moldau.journal counts. Its bytes: src/storage/internal/journal/journal_format.*."""
+"""What of a moldau.journal counts. Its bytes: src/log/storage/internal/journal/journal_format.*."""
 
 import struct
 

@@ -12,7 +12,7 @@ import org.apache.kafka.common.protocol.types.Type;
 import org.apache.kafka.common.record.internal.BaseRecords;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 
-/** Draws instances of Kafka's classes; the other side's are drawn by src/wire/testing. */
+/** Draws instances of Kafka's classes; the other side's are drawn by src/protocol/wire/testing. */
 final class Drawer {
     enum How { DEFAULT, BARE, EMPTY, MAX, RANDOM }
 

@@ -18,7 +18,7 @@ import org.apache.kafka.common.protocol.types.Type;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 
 /**
- * Writes an instance as sorted `path=value` lines, in the form of src/wire/testing/sample.h, and
+ * Writes an instance as sorted `path=value` lines, in the form of wire/testing/sample.h, and
  * notes which fields were ever at something else than their default.
  */
 final class Lister {

@@ -1,0 +1,2 @@
+add_module(edge
+  DEPS base config rt wire security client tunnel server node http metrics)

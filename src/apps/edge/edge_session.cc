@@ -1,0 +1,246 @@
+// Passes the requests of one client on, and the responses back.
+#include "edge/edge_session.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "server/client_connection.h"
+#include "wire/api_versions_request.h"
+#include "wire/frame.h"
+#include "wire/own_apis.h"
+#include "wire/registry.h"
+
+namespace moldau::edge {
+namespace {
+
+// Older Java clients cannot read a supported feature whose lowest level is 0.
+constexpr std::int16_t kZeroLevelsFrom = 4;
+
+// A stream and who waits for its responses. It may outlive its session.
+struct Carried {
+  struct Waiter {
+    std::optional<base::SharedBytes> response;
+    bool done = false;
+  };
+
+  explicit Carried(rt::Loop& loop) : changed(loop) {}
+
+  [[nodiscard]] bool awaits_introduction() const {
+    return !ended && !waiters.empty() && waiters.front() == nullptr;
+  }
+
+  tunnel::StreamPtr stream;
+  const tunnel::Tunnel* link = nullptr;
+  broker::ClientConnection* connection = nullptr;  // null once the session is gone
+  std::deque<Waiter*> waiters;                     // null for a response that nobody wants
+  bool ended = false;
+  rt::Signal changed;
+};
+
+// Nobody will read a response any more.
+class CloseStreamOnStop : rt::StopCallback {
+ public:
+  CloseStreamOnStop(const EdgeProcessor& edge, tunnel::Stream& stream, rt::StopToken token)
+      : StopCallback(&CloseStreamOnStop::stop), edge_(&edge), stream_(&stream) {
+    if (token.stop_requested()) {
+      stop(*this);
+    } else if (token.source() != nullptr) {
+      token.source()->add(*this);
+    }
+  }
+
+ private:
+  // A connection that is handed back stops its token, too, and still wants its responses.
+  static void stop(StopCallback& callback) {
+    const auto& self = static_cast<CloseStreamOnStop&>(callback);
+    if (!self.edge_->stopping()) self.stream_->close();
+  }
+  const EdgeProcessor* edge_;
+  tunnel::Stream* stream_;
+};
+
+rt::Task<> read_responses(EdgeProcessor* edge, Uplinks* uplinks, std::shared_ptr<Carried> carried) {
+  while (auto frame = co_await carried->stream->next_frame()) {
+    if (carried->waiters.empty()) break;
+    if (Carried::Waiter* waiter = carried->waiters.front()) {
+      *waiter = {.response = std::move(frame), .done = true};
+    }
+    carried->waiters.pop_front();
+    carried->changed.notify_all();
+  }
+  carried->stream->close();
+  carried->ended = true;
+  carried->changed.notify_all();
+  const std::string why = carried->stream->failure();
+  if (why == tunnel::kHandedBack) uplinks->put_last(carried->link);
+  if (carried->connection == nullptr) co_return;
+  if (!why.empty()) {
+    edge->peer_log().write(base::LogLevel::kWarn, "closing the connection from {}: {}",
+                           {carried->connection->peer().to_string(), why});
+  }
+  carried->connection->hand_back();
+}
+
+// False for a Produce with acks=0. Every version begins with the transactional id and acks.
+bool has_response(const broker::Request& request) {
+  const broker::RequestContext& context = request.context;
+  if (context.api_key != wire::ApiKey::kProduce) return true;
+  const auto key = static_cast<std::int16_t>(context.api_key);
+  wire::Reader in(request.frame.slice(request.body_from));
+  static_cast<void>(in.string(wire::request_header_version(key, context.api_version) == 2, true));
+  return in.i16() != 0 || !in.ok();
+}
+
+tunnel::Opening opening_for(const broker::RequestContext& context) {
+  tunnel::Opening opening;
+  opening.principal_type = context.principal.type;
+  opening.principal_name = context.principal.name;
+  opening.by_token = context.principal.by_token;
+  opening.peer = context.peer;
+  opening.server_name = context.server_name;
+  opening.listener = context.listener->name;
+  opening.protocol = static_cast<std::uint8_t>(context.listener->protocol);
+  opening.advertised = context.listener->advertised;
+  return opening;
+}
+
+broker::Answer hang_up() { return {.frame = std::nullopt, .close = true}; }
+
+}  // namespace
+
+class EdgeSession final : public broker::Session {
+ public:
+  EdgeSession(EdgeProcessor& edge, broker::ClientConnection& connection)
+      : edge_(&edge),
+        carried_(std::make_shared<Carried>(edge.loop())),
+        place_(edge.clients_.insert(edge.clients_.end(), &connection)) {
+    carried_->connection = &connection;
+  }
+  EdgeSession(const EdgeSession&) = delete;
+  EdgeSession& operator=(const EdgeSession&) = delete;
+  ~EdgeSession() override {
+    edge_->clients_.erase(place_);
+    carried_->connection = nullptr;
+    if (carried_->stream != nullptr) carried_->stream->close();
+  }
+
+  rt::Task<broker::Answer> serve(broker::Request request) override;
+
+ private:
+  // False when no link is open.
+  bool open_stream(const broker::RequestContext& context);
+
+  EdgeProcessor* edge_;
+  std::shared_ptr<Carried> carried_;
+  std::list<broker::ClientConnection*>::iterator place_;
+  base::SharedBytes introduction_;  // the client's last ApiVersions request
+};
+
+// The broker learns from the client's own ApiVersions request which software it is and which node
+// it means. That leaves together with the first request, so it costs no round trip.
+bool EdgeSession::open_stream(const broker::RequestContext& context) {
+  tunnel::Tunnel* link = edge_->uplinks_->choose();
+  if (link == nullptr) return false;
+  carried_->link = link;
+  carried_->stream = link->open(opening_for(context));
+  edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));
+  if (!introduction_.empty()) {
+    carried_->stream->send_frame(base::ByteChain(std::exchange(introduction_, {})));
+    carried_->waiters.push_back(nullptr);
+  }
+  return true;
+}
+
+rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
+  const broker::RequestContext& context = request.context;
+  if (context.api_key == wire::ApiKey::kApiVersions) {
+    const bool keeps =
+        carried_->stream == nullptr && request.frame.size() <= tunnel::kPieceBytesMax;
+    if (keeps) introduction_ = request.frame;
+    co_return co_await edge_->serve_request(std::move(request));
+  }
+  if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
+    co_return hang_up();
+  tunnel::Stream* stream = carried_->stream.get();
+  const CloseStreamOnStop guard(*edge_, *stream, context.peer_gone);
+  stream->send_frame(base::ByteChain(request.frame));
+  if (!has_response(request)) {
+    // The client may leave at once. A broker that then cannot respond to the introduction would
+    // close the stream, and drop the requests behind it.
+    while (carried_->awaits_introduction()) co_await carried_->changed.wait();
+    co_return co_await stream->drained() ? broker::Answer() : hang_up();
+  }
+  if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
+    request.share->park();
+  }
+  const base::Instant sent = edge_->loop().now();
+  Carried::Waiter waiter;
+  carried_->waiters.push_back(&waiter);
+  while (!waiter.done && !carried_->ended) co_await carried_->changed.wait();
+  if (!waiter.response) co_return hang_up();
+  co_return broker::Answer{.frame = base::ByteChain(std::move(*waiter.response)),
+                           .waiting = edge_->loop().now() - sent};
+}
+
+EdgeProcessor::EdgeProcessor(rt::Loop& loop, const broker::SharedNetwork& network, Uplinks& uplinks)
+    : Processor(loop, network), uplinks_(&uplinks), readers_(loop) {}
+
+std::optional<broker::ServedApi> EdgeProcessor::served_api(std::int16_t key,
+                                                           broker::ListenerKind) const {
+  const auto& rows = uplinks_->versions().api_keys;
+  const auto row = std::ranges::find_if(rows, [key](auto& each) { return each.api_key == key; });
+  if (row == rows.end() || wire::find_api(key) == nullptr) return std::nullopt;
+  const auto api = static_cast<wire::ApiKey>(key);
+  const bool own = api == wire::ApiKey::kApiVersions || api == wire::ApiKey::kSaslHandshake ||
+                   api == wire::ApiKey::kSaslAuthenticate;
+  return broker::ServedApi{.key = api,
+                           .min_version = row->min_version,
+                           .max_version = row->max_version,
+                           .pipelined = !own};
+}
+
+rt::Task<broker::Answer> EdgeProcessor::serve_request(broker::Request request) {
+  constexpr auto kKey = static_cast<std::int16_t>(wire::ApiKey::kApiVersions);
+  wire::ApiVersionsResponse response = uplinks_->versions();
+  std::int16_t version = request.context.api_version;
+  const auto served = served_api(kKey, broker::ListenerKind::kBroker);
+  wire::ApiVersionsRequest asked;
+  wire::Reader in(request.frame.slice(request.body_from));
+  if (!served || version < served->min_version || version > served->max_version) {
+    version = 0;
+    response.error_code = wire::ErrorCode::kUnsupportedVersion;
+    std::erase_if(response.api_keys, [](const auto& row) { return row.api_key != kKey; });
+  } else if (!decode(asked, version, in)) {
+    co_return hang_up();
+  } else if (asked.cluster_id && *asked.cluster_id != uplinks_->cluster_id()) {
+    response = {};
+    response.error_code = wire::ErrorCode::kRebootstrapRequired;
+  }
+  if (!wire::knows_own_apis(asked.client_software_name)) {
+    std::erase_if(response.api_keys, [](const auto& row) { return wire::is_own_api(row.api_key); });
+  }
+  if (version < kZeroLevelsFrom) {
+    std::erase_if(response.supported_features, [](auto& each) { return each.min_version == 0; });
+  }
+  const auto sized = wire::response_frame(response, version, request.context.correlation_id);
+  if (!sized) co_return hang_up();
+  co_return broker::Answer{.frame = base::ByteChain(sized->flatten().slice(sizeof(std::int32_t)))};
+}
+
+std::unique_ptr<broker::Session> EdgeProcessor::open_session(broker::ClientConnection& connection) {
+  if (!uplinks_->ready()) {
+    peer_log().write(base::LogLevel::kWarn,
+                     "closing the connection from {}: this edge has no link to the cluster ({})",
+                     {connection.peer().to_string(), uplinks_->trouble()});
+  }
+  if (!uplinks_->ready() || stopping_) connection.close();
+  return std::make_unique<EdgeSession>(*this, connection);
+}
+
+void EdgeProcessor::hand_back_all() {
+  stopping_ = true;
+  for (broker::ClientConnection* client : clients_) client->hand_back();
+}
+
+}  // namespace moldau::edge

@@ -1,0 +1,72 @@
+// Uplinks are an edge's links to its cluster. Each is dialled again when it ends, at the next of
+// the servers. New clients get the first link until that has its share of them: each link has a
+// ring of its own, so consumers save bytes only while they share one. The others stay warm. One
+// loop.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <expected>
+#include <list>
+#include <optional>
+#include <string>
+
+#include "client/channel.h"
+#include "edge/edge_settings.h"
+#include "rt/scope.h"
+#include "tunnel/tunnel.h"
+
+namespace moldau::edge {
+
+// A stream's window has to last for a long round trip.
+inline constexpr std::uint32_t kUplinkWindowBytes = tunnel::kWindowBytesMax;
+inline constexpr base::Duration kRedialPauseMin = std::chrono::milliseconds(100);
+inline constexpr base::Duration kRedialPauseMax = std::chrono::seconds(2);
+// How often the cluster is asked for its API versions and features.
+inline constexpr base::Duration kVersionsInterval = std::chrono::seconds(10);
+
+class Uplinks {
+ public:
+  // The settings outlive it.
+  Uplinks(rt::Loop& loop, const UplinkSettings& settings);
+
+  // Begins to dial. The error is a sentence about the settings.
+  rt::Task<std::expected<void, std::string>> start();
+  rt::Task<> stop();
+
+  // For a new stream; null when no link is open. Valid until the next await.
+  [[nodiscard]] tunnel::Tunnel* choose();
+  // Its broker hands clients back: other links come first from now on. It may be gone.
+  void put_last(const tunnel::Tunnel* link);
+  [[nodiscard]] bool ready() const { return open_links() > 0; }
+  [[nodiscard]] std::size_t open_links() const;
+  // Why the last link has ended or did not open.
+  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  // What the cluster serves; it stays when the links end.
+  [[nodiscard]] const wire::ApiVersionsResponse& versions() const { return versions_; }
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+
+  [[nodiscard]] const tunnel::TunnelStats& stats() const { return stats_; }
+  [[nodiscard]] std::uint64_t failures() const { return failures_; }
+  [[nodiscard]] std::size_t cached_bytes() const;
+
+ private:
+  rt::Task<std::expected<client::ChannelSecurity, std::string>> load_security();
+  rt::Task<> keep(std::size_t server);
+  // Yields why the link has ended, or did not open.
+  rt::Task<std::string> run_link(rt::Endpoint server);
+  rt::Task<> follow_versions(tunnel::Tunnel* link, rt::StopToken token);
+
+  rt::Loop* loop_;
+  const UplinkSettings* settings_;
+  client::ChannelSecurity security_;
+  std::string cluster_id_;
+  wire::ApiVersionsResponse versions_;
+  std::string trouble_ = "the first link is being dialled";
+  tunnel::TunnelStats stats_;
+  std::uint64_t failures_ = 0;
+  std::list<tunnel::Tunnel> links_;  // in the order in which they are filled
+  rt::Scope scope_;                  // last: its frames use the members above
+};
+
+}  // namespace moldau::edge

@@ -1,0 +1,135 @@
+// Accepts connections, shakes hands, and finds routes.
+#include "http/http_server.h"
+
+#include <utility>
+
+#include "http/internal/http_connection.h"
+#include "rt/sleep.h"
+
+namespace moldau::console {
+namespace {
+
+constexpr base::Duration kAcceptRetryDelay = std::chrono::milliseconds(100);
+constexpr base::Duration kStopLook = std::chrono::milliseconds(5);
+constexpr base::Duration kTlsWarningPause = std::chrono::seconds(30);
+
+}  // namespace
+
+HttpServer::HttpServer(broker::Admin& admin, rt::Loop& loop, HttpServerOptions options)
+    : admin_(&admin),
+      loop_(&loop),
+      options_(std::move(options)),
+      clients_(admin, loop),
+      unpacking_(loop),
+      scope_(loop) {}
+
+HttpServer::~HttpServer() = default;
+
+void HttpServer::add(Route route, bool vital) {
+  ASSERT(listener_ == nullptr);
+  routes_.push_back({.route = std::move(route), .vital = vital});
+}
+
+Refusable<HttpServer::Match> HttpServer::find_route(const HttpRequest& request) const {
+  const std::string_view path = target_path(request.target);
+  const std::string method = request.method == "HEAD" ? "GET" : request.method;
+  for (const bool takes_rest : {false, true}) {
+    std::string allowed;
+    for (const Entry& entry : routes_) {
+      if (entry.route.path.ends_with("...}") != takes_rest) continue;
+      auto parameters = match_path(entry.route.path, path);
+      if (!parameters) continue;
+      if (entry.route.method == method) return Match{&entry, std::move(*parameters)};
+      if (allowed.contains(entry.route.method)) continue;
+      allowed += (allowed.empty() ? "" : ", ") + entry.route.method;
+      if (entry.route.method == "GET") allowed += ", HEAD";
+    }
+    if (allowed.empty()) continue;
+    Response response = last_words(405, "This path takes only " + allowed + ".");
+    response.headers.push_back({"Allow", allowed});
+    return std::unexpected(std::move(response));
+  }
+  return std::unexpected(
+      last_words(404, "Here are /metrics, /healthz, /readyz and the routes under /v1."));
+}
+
+rt::Task<std::expected<void, std::string>> HttpServer::start() {
+  auto listener = co_await loop_->net().listen(options_.endpoint);
+  if (!listener) {
+    co_return std::unexpected("cannot serve HTTP on " + options_.endpoint.to_string() + ": " +
+                              listener.error().to_string() +
+                              "; set moldau.http.listener to another address, or empty for none");
+  }
+  listener_ = std::move(*listener);
+  scope_.spawn(accept_loop());
+  co_return {};
+}
+
+rt::Task<> HttpServer::stop() {
+  if (listener_ != nullptr) listener_->close();
+  scope_.stop();
+  for (HttpConnection* connection : connections_) connection->begin_stop();
+  const base::Instant deadline = loop_->now() + kStopPatience;
+  while (busy_ > 0 && loop_->now() < deadline) co_await rt::sleep_for(*loop_, kStopLook);
+  for (HttpConnection* connection : connections_) connection->close();
+  co_await clients_.stop();
+  co_await scope_.join();
+}
+
+std::uint64_t HttpServer::begin_waiting(rt::Connection& connection) {
+  waiting_.emplace(++tickets_, &connection);
+  return tickets_;
+}
+
+rt::Task<> HttpServer::accept_loop() {
+  while (!scope_.stop_requested()) {
+    auto connection = co_await listener_->accept(scope_.token());
+    if (!connection) {
+      co_await rt::sleep_for(*loop_, kAcceptRetryDelay, scope_.token());
+      continue;
+    }
+    if (scope_.size() > options_.limits.connections_max) {
+      if (waiting_.empty()) continue;  // Closed by its destructor.
+      // Its task ends on a later turn.
+      rt::Connection* oldest = waiting_.begin()->second;
+      waiting_.erase(waiting_.begin());
+      oldest->close();
+    }
+    scope_.spawn(serve(std::move(*connection)));
+  }
+}
+
+// Null when it fails.
+rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection) {
+  const std::string peer = connection->peer().to_string();
+  const std::uint64_t ticket = begin_waiting(*connection);
+  auto secured =
+      co_await loop_->net().start_tls(std::move(connection), options_.tls,
+                                      {.host = {}, .timeout = kRequestTimeMax}, scope_.token());
+  waiting_.erase(ticket);
+  if (secured) {
+    rt::TlsPeer* tls = (*secured)->tls();
+    if (options_.name_of != nullptr) tls->principal = options_.name_of(tls->subject);
+    co_return std::move(*secured);
+  }
+  const rt::TlsError::Kind kind = secured.error().kind;
+  const bool told = told_of_tls_ != base::kNever && loop_->now() - told_of_tls_ < kTlsWarningPause;
+  if (!told && kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
+    told_of_tls_ = loop_->now();
+    LOG_WARN(loop_->log(), "console",
+             "closing the connection from {peer} on the HTTP listener, which uses TLS: {error}",
+             peer, secured.error().message);
+  }
+  co_return nullptr;
+}
+
+rt::Task<> HttpServer::serve(rt::ConnectionPtr connection) {
+  if (options_.tls != nullptr) connection = co_await shake_hands(std::move(connection));
+  if (connection == nullptr || scope_.stop_requested()) co_return;
+  HttpConnection served(*this, std::move(connection));
+  const auto place = connections_.insert(connections_.end(), &served);
+  co_await served.run();
+  connections_.erase(place);
+}
+
+}  // namespace moldau::console

@@ -1,0 +1,109 @@
+// HttpServer listens, and gives each request to its route. It keeps the limits that make sure that
+// no peer starves the node or the health checks, or delays a stop. Loop 0.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "http/client_pool.h"
+#include "http/route.h"
+#include "rt/net.h"
+#include "rt/scope.h"
+#include "rt/sync.h"
+
+namespace moldau::console {
+
+inline constexpr std::size_t kRequestBytesMax = 8192;  // of the head
+inline constexpr std::size_t kConnectionsMax = 64;
+inline constexpr std::size_t kStreamsMax = 64;
+// Of each vital route. /metrics needs no login, and a response holds many MB until it is read.
+inline constexpr std::size_t kVitalRequestsMax = 64;
+// For a handshake, for the head of a request, and for each 64 KiB of a body or a response.
+inline constexpr base::Duration kRequestTimeMax = std::chrono::seconds(5);
+// Between two requests. Above the 60 and 90 s of most clients, which so close first.
+inline constexpr base::Duration kKeepAliveMax = std::chrono::seconds(120);
+// A connection's login holds for so long: checking a password takes milliseconds.
+inline constexpr base::Duration kLoginKept = std::chrono::seconds(10);
+// A stop waits so long for the requests that change something.
+inline constexpr base::Duration kStopPatience = std::chrono::seconds(3);
+
+struct HttpLimits {
+  std::size_t connections_max = kConnectionsMax;
+  std::size_t body_bytes_max = std::size_t{16} << 20;
+  std::size_t queued_bytes_max = std::size_t{64} << 20;
+};
+
+struct HttpServerOptions {
+  rt::Endpoint endpoint;
+  rt::TlsContextRef tls = nullptr;
+  // The principal's name for the subject of a client's certificate; empty for none.
+  std::function<std::string(const std::string&)> name_of = nullptr;
+  HttpLimits limits = {};
+};
+
+class HttpConnection;
+
+class HttpServer {
+ public:
+  HttpServer(broker::Admin& admin, rt::Loop& loop, HttpServerOptions options);
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+  ~HttpServer();
+
+  // Before start(). Routes that are not `vital` together get three quarters of the connections.
+  void add(Route route, bool vital);
+  // Listens; the error is a sentence for the operator.
+  [[nodiscard]] rt::Task<std::expected<void, std::string>> start();
+  [[nodiscard]] rt::Task<> stop();
+  [[nodiscard]] const rt::Endpoint& local() const { return listener_->local(); }
+
+ private:
+  friend class HttpConnection;
+  struct Entry {
+    Route route;
+    bool vital = false;
+    mutable std::size_t under_way = 0;
+  };
+  struct Match {
+    const Entry* entry = nullptr;
+    std::vector<HttpHeader> parameters;
+  };
+
+  [[nodiscard]] Refusable<Match> find_route(const HttpRequest& request) const;
+  // While a connection is on this list, it may have to give way to a new one.
+  [[nodiscard]] std::uint64_t begin_waiting(rt::Connection& connection);
+  rt::Task<> accept_loop();
+  rt::Task<> serve(rt::ConnectionPtr connection);
+  rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection);
+
+  broker::Admin* admin_;
+  rt::Loop* loop_;
+  HttpServerOptions options_;
+  std::vector<Entry> routes_;
+  ClientPool clients_;
+  std::unique_ptr<rt::Listener> listener_;
+  std::map<std::uint64_t, rt::Connection*> waiting_;  // the oldest first
+  std::uint64_t tickets_ = 0;
+  std::list<HttpConnection*> connections_;
+  std::size_t busy_ = 0;  // requests of routes that are not vital
+  std::size_t streams_ = 0;
+  std::size_t queued_bytes_ = 0;
+  rt::Mutex unpacking_;  // a body is counted only once it is unpacked, so one at a time
+  base::Instant told_of_tls_ = base::kNever;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+// A line of text, after which the connection ends.
+[[nodiscard]] Response last_words(int status, const std::string& line);
+// With the challenges that a status of 401 needs.
+[[nodiscard]] Response with_challenges(Response response, bool tls);
+
+}  // namespace moldau::console

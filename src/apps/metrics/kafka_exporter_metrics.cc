@@ -1,0 +1,90 @@
+// The metrics of kafka_exporter, which sees topics and groups as a client does: once for the
+// cluster. Here each node tells of the partitions that it leads, so that sums over nodes are right.
+#include <algorithm>
+#include <string>
+
+#include "metrics/metrics_parts.h"
+
+namespace moldau::console {
+namespace {
+
+using broker::GroupLag;
+using broker::PartitionSnapshot;
+using broker::TopicSnapshot;
+
+void exporter_topics(MetricsText& text, const NodeMetrics& metrics) {
+  constexpr std::string_view kPartitions = "kafka_topic_partitions";
+  text.describe(kPartitions, "gauge", "Partitions of the topic that this node leads.");
+  std::size_t told = 0;
+  for (const TopicSnapshot& topic : metrics.topics.topics) {
+    const auto led = std::ranges::count_if(topic.partitions, &PartitionSnapshot::leads);
+    if (led == 0) continue;
+    if (told++ == kTopicsToldMax) break;
+    text.value(kPartitions, {{"topic", topic.topic}}, static_cast<double>(led));
+  }
+}
+
+struct PartitionMetric {
+  std::string_view name;
+  std::string_view help;
+  double (*of)(const PartitionSnapshot&);
+};
+
+constexpr PartitionMetric kPartitionMetrics[] = {
+    {"kafka_topic_partition_current_offset", "Offset of the next record.",
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.log_end.value()); }},
+    {"kafka_topic_partition_oldest_offset", "First offset.",
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.log_start.value()); }},
+    {"kafka_topic_partition_replicas", "Replicas.",
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.replicas); }},
+    {"kafka_topic_partition_in_sync_replica", "Replicas in sync.",
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.in_sync); }},
+    {"kafka_topic_partition_under_replicated_partition", "Whether a replica is not in sync.",
+     [](const PartitionSnapshot& p) { return p.in_sync < p.replicas ? 1.0 : 0.0; }},
+    {"kafka_topic_partition_leader_is_preferred", "Whether its first replica leads it.",
+     [](const PartitionSnapshot& p) { return p.leader_is_preferred ? 1.0 : 0.0; }},
+};
+
+void exporter_partitions(MetricsText& text, const NodeMetrics& metrics,
+                         const PartitionMetric& metric) {
+  text.describe(metric.name, "gauge", metric.help);
+  std::size_t told = 0;
+  for (const TopicSnapshot& topic : metrics.topics.topics) {
+    for (const PartitionSnapshot& partition : topic.partitions) {
+      if (!partition.leads) continue;
+      if (told++ == kPartitionsToldMax) return;
+      text.value(metric.name, {{"topic", topic.topic}, {"partition", partition.partition}},
+                 metric.of(partition));
+    }
+  }
+}
+
+void exporter_groups(MetricsText& text, const NodeMetrics& metrics) {
+  const auto tell = [&](std::string_view name, std::string_view help, auto of) {
+    text.describe(name, "gauge", help);
+    for (const GroupLag& lag : metrics.groups.lags) {
+      text.value(name,
+                 {{"consumergroup", lag.group},
+                  {"topic", lag.partition.topic},
+                  {"partition", lag.partition.partition}},
+                 static_cast<double>(of(lag)));
+    }
+  };
+  tell("kafka_consumergroup_lag", "Records that the group has not read and that are still there.",
+       [](const GroupLag& lag) { return lag.records; });
+  tell("kafka_consumergroup_current_offset", "Committed offset.",
+       [](const GroupLag& lag) { return lag.committed.value(); });
+}
+
+}  // namespace
+
+void add_kafka_exporter_metrics(MetricsText& text, const NodeMetrics& metrics) {
+  text.describe("kafka_broker_info", "gauge", "This node: 1.");
+  text.value("kafka_broker_info", {{"id", metrics.node.node_id}}, 1);
+  exporter_topics(text, metrics);
+  for (const PartitionMetric& metric : kPartitionMetrics)
+    exporter_partitions(text, metrics, metric);
+  exporter_groups(text, metrics);
+}
+
+}  // namespace moldau::console

@@ -1,0 +1,383 @@
+// The metrics of Apache Kafka, as the JMX exporter's configurations for it name them, as far as a
+// node of ours has something to say: Strimzi's, and where Confluent's dashboards ask for another
+// name, that too. What is left out stands in docs/reference/metrics.md.
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "metrics/metrics_parts.h"
+
+namespace moldau::console {
+namespace {
+
+using broker::NodeSnapshot;
+using broker::PartitionSnapshot;
+using broker::Phase;
+using broker::ShardSnapshot;
+using broker::TopicSnapshot;
+using broker::Traffic;
+
+double sum(const NodeSnapshot& node, std::uint64_t (*of)(const ShardSnapshot&)) {
+  std::uint64_t total = 0;
+  for (const ShardSnapshot& shard : node.shards) total += of(shard);
+  return static_cast<double>(total);
+}
+
+// What Kafka counts "PerSec", as Strimzi and as Confluent name it.
+std::array<std::string, 2> counter_names(std::string_view metric) {
+  return {std::string(metric) + "_total", std::string(metric) + "persec"};
+}
+
+// --- kafka.server -------------------------------------------------------------------------------
+
+struct TrafficMetric {
+  std::string_view name;
+  std::uint64_t (*of)(const Traffic&);
+};
+
+constexpr TrafficMetric kTrafficMetrics[] = {
+    {"messagesin", [](const Traffic& t) { return t.appended_records; }},
+    {"bytesin", [](const Traffic& t) { return t.appended_bytes; }},
+    {"bytesout", [](const Traffic& t) { return t.read_bytes; }},
+    {"totalproducerequests", [](const Traffic& t) { return t.appends + t.appends_refused; }},
+    {"failedproducerequests", [](const Traffic& t) { return t.appends_refused; }},
+    {"totalfetchrequests", [](const Traffic& t) { return t.reads; }},
+    {"failedfetchrequests", [](const Traffic& t) { return t.reads_refused; }},
+};
+
+void kafka_topics(MetricsText& text, const NodeMetrics& metrics) {
+  Traffic all;
+  for (const ShardSnapshot& shard : metrics.node.shards) all += shard.requests.traffic;
+  const std::size_t told = std::min(metrics.topics.topics.size(), kTopicsToldMax);
+  for (const TrafficMetric& metric : kTrafficMetrics) {
+    for (const std::string& name :
+         counter_names("kafka_server_brokertopicmetrics_" + std::string(metric.name))) {
+      text.describe(name, "counter", "Of all topics, and of each.");
+      text.value(name, {}, static_cast<double>(metric.of(all)));
+      for (std::size_t i = 0; i < told; ++i) {
+        const TopicSnapshot& topic = metrics.topics.topics[i];
+        text.value(name, {{"topic", topic.topic}}, static_cast<double>(metric.of(topic.traffic)));
+      }
+    }
+  }
+}
+
+struct KafkaPartitionMetric {
+  std::string_view name;
+  std::string_view total;  // over the partitions that the node leads; empty: none
+  std::string_view help;
+  bool leader_only;
+  double (*of)(const PartitionSnapshot&);
+};
+
+constexpr KafkaPartitionMetric kKafkaPartitionMetrics[] = {
+    {"kafka_log_log_size", "", "Bytes of the log.", false,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.bytes); }},
+    {"kafka_log_log_logstartoffset", "", "First offset.", false,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.log_start.value()); }},
+    {"kafka_log_log_logendoffset", "", "Offset of the next record.", false,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.log_end.value()); }},
+    {"kafka_cluster_partition_replicascount", "", "Replicas.", true,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.replicas); }},
+    {"kafka_cluster_partition_insyncreplicascount", "", "Replicas in sync.", true,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.in_sync); }},
+    {"kafka_cluster_partition_underreplicated",
+     "kafka_server_replicamanager_underreplicatedpartitions", "Whether a replica is not in sync.",
+     true, [](const PartitionSnapshot& p) { return p.in_sync < p.replicas ? 1.0 : 0.0; }},
+    {"kafka_cluster_partition_underminisr", "kafka_server_replicamanager_underminisrpartitioncount",
+     "Whether fewer replicas are in sync than min.insync.replicas.", true,
+     [](const PartitionSnapshot& p) { return p.in_sync < p.in_sync_min ? 1.0 : 0.0; }},
+    {"kafka_cluster_partition_atminisr", "kafka_server_replicamanager_atminisrpartitioncount",
+     "Whether as many replicas are in sync as min.insync.replicas.", true,
+     [](const PartitionSnapshot& p) { return p.in_sync == p.in_sync_min ? 1.0 : 0.0; }},
+    {"kafka_cluster_partition_laststableoffsetlag", "",
+     "Offsets from the last stable offset to the high watermark.", true,
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.unstable_offsets); }},
+};
+
+void partition_metric(MetricsText& text, const NodeMetrics& metrics,
+                      const KafkaPartitionMetric& metric) {
+  double total = 0;
+  std::size_t told = 0;
+  text.describe(metric.name, "gauge", metric.help);
+  for (const TopicSnapshot& topic : metrics.topics.topics) {
+    for (const PartitionSnapshot& partition : topic.partitions) {
+      const double number = metric.of(partition);
+      if (partition.leads) total += number;
+      if (told == kPartitionsToldMax || (metric.leader_only && !partition.leads)) continue;
+      ++told;
+      text.value(metric.name, {{"topic", topic.topic}, {"partition", partition.partition}}, number);
+    }
+  }
+  if (!metric.total.empty()) text.single(metric.total, "gauge", "Partitions of that kind.", total);
+}
+
+void kafka_partitions(MetricsText& text, const NodeMetrics& metrics) {
+  for (const KafkaPartitionMetric& metric : kKafkaPartitionMetrics)
+    partition_metric(text, metrics, metric);
+  std::size_t held = 0;
+  std::size_t led = 0;
+  for (const TopicSnapshot& topic : metrics.topics.topics) {
+    held += topic.partitions.size();
+    led += static_cast<std::size_t>(
+        std::ranges::count_if(topic.partitions, &PartitionSnapshot::leads));
+  }
+  text.single("kafka_server_replicamanager_partitioncount", "gauge", "Partitions on this broker.",
+              static_cast<double>(held));
+  text.single("kafka_server_replicamanager_leadercount", "gauge", "Of these, led by it.",
+              static_cast<double>(led));
+}
+
+// Kafka's numbers of its BrokerState.
+double broker_state(std::string_view state) {
+  constexpr std::pair<std::string_view, int> kStates[] = {{"STARTING", 1},
+                                                          {"RECOVERY", 2},
+                                                          {"RUNNING", 3},
+                                                          {"PENDING_CONTROLLED_SHUTDOWN", 6},
+                                                          {"SHUTTING_DOWN", 7}};
+  for (const auto& [name, number] : kStates) {
+    if (name == state) return number;
+  }
+  return 0;
+}
+
+void kafka_server(MetricsText& text, const NodeMetrics& metrics) {
+  const NodeSnapshot& node = metrics.node;
+  text.single("kafka_server_kafkaserver_brokerstate", "gauge", "3: running.",
+              broker_state(node.lifecycle));
+  text.single("kafka_server_fetchsessioncache_numincrementalfetchsessions", "gauge",
+              "Incremental fetch sessions.",
+              sum(node, [](const ShardSnapshot& s) -> std::uint64_t { return s.fetch_sessions; }));
+  for (const std::string_view name : {"kafka_server_socket_server_metrics_connection_count",
+                                      "kafka_server_socketservermetrics_connection_count"}) {
+    text.describe(name, "gauge", "Open connections.");
+    for (std::size_t i = 0; i < node.shards.size(); ++i) {
+      text.value(name, {{"networkProcessor", i}}, static_cast<double>(node.shards[i].connections));
+    }
+  }
+  const auto offline = std::ranges::count_if(
+      node.directories,
+      [](const storage::DirectorySpace& directory) { return !directory.offline.empty(); });
+  text.single("kafka_log_logmanager_offlinelogdirectorycount", "gauge",
+              "Data directories whose disk has failed.", static_cast<double>(offline));
+  if (!metrics.process) return;
+  text.single("kafka_server_kafkaserver_linux_disk_read_bytes", "gauge",
+              "Bytes that the process had read from disks.",
+              static_cast<double>(metrics.process->disk_read_bytes));
+  text.single("kafka_server_kafkaserver_linux_disk_write_bytes", "gauge",
+              "Bytes that it had written to them.",
+              static_cast<double>(metrics.process->disk_written_bytes));
+}
+
+void kafka_quorum(MetricsText& text, const NodeSnapshot& node) {
+  const auto tell = [&](std::string_view name, std::string_view help, std::int64_t number) {
+    for (const std::string_view group :
+         {"kafka_server_raftmetrics_", "kafka_server_raft_metrics_"}) {
+      text.single(std::string(group) + std::string(name), "gauge", help,
+                  static_cast<double>(number));
+    }
+  };
+  tell("current_leader", "Leader of the quorum, -1: none.", node.quorum_leader.value());
+  tell("current_epoch", "Epoch of the quorum.", node.quorum_epoch.value());
+  tell("high_watermark", "Committed metadata.", node.metadata_high_watermark.value());
+  tell("log_end_offset", "End of the metadata log.", node.metadata_end.value());
+  const bool leads = node.quorum_leader == node.node_id;
+  tell("current_vote", "Node that this one votes for, -1: none.",
+       leads ? node.node_id.value() : base::kNoBroker.value());
+  constexpr std::string_view kState = "kafka_server_raftmetrics_current_state";
+  text.describe(kState, "gauge", "What this node is in the quorum: 1.");
+  text.value(kState, {{"current_state", leads ? "leader" : "unattached"}}, 1);
+}
+
+constexpr TrafficMetric kReplicationMetrics[] = {
+    {"kafka_server_replicamanager_isrshrinks", [](const Traffic& t) { return t.isr_shrinks; }},
+    {"kafka_server_replicamanager_isrexpands", [](const Traffic& t) { return t.isr_expands; }},
+    {"kafka_controller_controllerstats_uncleanleaderelections",
+     [](const Traffic& t) { return t.unclean_elections; }},
+    {"kafka_server_brokertopicmetrics_replicationbytesin",
+     [](const Traffic& t) { return t.replicated_in_bytes; }},
+    {"kafka_server_brokertopicmetrics_replicationbytesout",
+     [](const Traffic& t) { return t.replicated_out_bytes; }},
+};
+
+void kafka_replication(MetricsText& text, const NodeMetrics& metrics) {
+  Traffic all;
+  for (const ShardSnapshot& shard : metrics.node.shards) all += shard.requests.traffic;
+  for (const TrafficMetric& metric : kReplicationMetrics) {
+    for (const std::string& name : counter_names(metric.name)) {
+      text.single(name, "counter", "Of this broker's replicas.",
+                  static_cast<double>(metric.of(all)));
+    }
+  }
+  for (const std::string_view metric : {"incoming_byte", "outgoing_byte", "request", "response"}) {
+    text.single("kafka_server_raftchannelmetrics_" + std::string(metric) + "_total", "counter",
+                "0: the quorum's traffic is not counted by itself.", 0);
+  }
+}
+
+// --- kafka.controller, kafka.coordinator --------------------------------------------------------
+
+void kafka_controller(MetricsText& text, const NodeMetrics& metrics) {
+  const bool active = metrics.topics.controller.has_value();
+  const broker::ControllerSnapshot seen =
+      metrics.topics.controller.value_or(broker::ControllerSnapshot{});
+  const auto tell = [&](std::string_view name, std::string_view help, std::size_t number) {
+    text.single("kafka_controller_kafkacontroller_" + std::string(name), "gauge", help,
+                static_cast<double>(number));
+  };
+  tell("activecontrollercount", "1 on the active controller.", active ? 1 : 0);
+  tell("globaltopiccount", "Topics of the cluster.", metrics.node.topics);
+  tell("globalpartitioncount", "Partitions of the cluster.", metrics.node.partitions);
+  tell("activebrokercount", "Brokers that are not fenced.", seen.brokers_active);
+  tell("fencedbrokercount", "Brokers that are.", seen.brokers_fenced);
+  tell("offlinepartitionscount", "Partitions without a leader.", seen.partitions_offline);
+  tell("preferredreplicaimbalancecount", "Partitions not led by their first replica.",
+       seen.partitions_not_preferred);
+}
+
+struct GroupsMetric {
+  std::string_view name;
+  std::uint64_t (*of)(const ShardSnapshot&);
+};
+
+std::uint64_t classic_groups(const ShardSnapshot& s) {
+  return s.groups.empty + s.groups.preparing_rebalance + s.groups.completing_rebalance +
+         s.groups.stable;
+}
+
+constexpr GroupsMetric kConsumerGroupStates[] = {
+    {"empty", [](const ShardSnapshot& s) { return s.groups.consumer_empty; }},
+    {"assigning", [](const ShardSnapshot& s) { return s.groups.consumer_assigning; }},
+    {"reconciling", [](const ShardSnapshot& s) { return s.groups.consumer_reconciling; }},
+    {"stable", [](const ShardSnapshot& s) { return s.groups.consumer_stable; }},
+};
+
+constexpr GroupsMetric kGroupsMetrics[] = {
+    {"numgroups", &classic_groups},
+    {"numgroupsempty", [](const ShardSnapshot& s) { return s.groups.empty; }},
+    {"numgroupspreparingrebalance",
+     [](const ShardSnapshot& s) { return s.groups.preparing_rebalance; }},
+    {"numgroupscompletingrebalance",
+     [](const ShardSnapshot& s) { return s.groups.completing_rebalance; }},
+    {"numgroupsstable", [](const ShardSnapshot& s) { return s.groups.stable; }},
+    {"numgroupsdead", [](const ShardSnapshot&) -> std::uint64_t { return 0; }},  // they are gone
+    {"numoffsets", [](const ShardSnapshot& s) { return s.groups.offsets; }},
+};
+
+void kafka_groups(MetricsText& text, const NodeMetrics& metrics) {
+  for (const GroupsMetric& metric : kGroupsMetrics) {
+    text.single("kafka_coordinator_group_groupmetadatamanager_" + std::string(metric.name), "gauge",
+                "Of the groups that this broker coordinates.", sum(metrics.node, metric.of));
+  }
+  constexpr std::string_view kByState =
+      "kafka_server_group_coordinator_metrics_consumer_group_count";
+  text.describe(kByState, "gauge", "Groups of the consumer protocol that this broker coordinates.");
+  for (const GroupsMetric& state : kConsumerGroupStates) {
+    text.value(kByState, {{"state", state.name}}, sum(metrics.node, state.of));
+  }
+}
+
+// --- kafka.network ------------------------------------------------------------------------------
+
+struct TimesMetric {
+  std::string_view name;
+  std::optional<Phase> phase;  // none: the whole time
+};
+
+constexpr TimesMetric kTimesMetrics[] = {
+    {"totaltimems", std::nullopt},          {"requestqueuetimems", Phase::kQueue},
+    {"localtimems", Phase::kHandle},        {"remotetimems", Phase::kWait},
+    {"responsequeuetimems", Phase::kOrder}, {"responsesendtimems", Phase::kSend},
+};
+
+constexpr std::pair<std::string_view, std::uint64_t> kQuantiles[] = {
+    {"0.50", 500}, {"0.75", 750}, {"0.95", 950}, {"0.98", 980}, {"0.99", 990}, {"0.999", 999}};
+
+const broker::RequestTimes& times_of(const broker::ApiStats& api, const TimesMetric& metric) {
+  return metric.phase ? api.phases[static_cast<std::size_t>(*metric.phase)] : api.total;
+}
+
+// Kafka tells fetches of consumers twice: alone, and with those of followers.
+std::vector<std::string> request_names(std::string_view api) {
+  if (api == "Fetch") return {"Fetch", "FetchConsumer"};
+  return {std::string(api)};
+}
+
+void kafka_errors(MetricsText& text, const broker::Admin& admin,
+                  const broker::RequestStats& total) {
+  for (const std::string& metric : counter_names("kafka_network_requestmetrics_errors")) {
+    text.describe(metric, "counter", "Errors in answers.");
+    for (const broker::ApiStats& api : total.apis()) {
+      for (const auto& [code, times] : api.errors.all()) {
+        text.value(metric,
+                   {{"request", admin.api_name(static_cast<std::int16_t>(api.key))},
+                    {"error", wire::name(code)}},
+                   static_cast<double>(times));
+      }
+    }
+  }
+}
+
+void kafka_requests(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
+  broker::RequestStats total;
+  for (const ShardSnapshot& shard : metrics.node.shards) total += shard.requests;
+  kafka_errors(text, admin, total);
+  const auto for_each = [&](const broker::RequestStats& stats, auto tell) {
+    for (const broker::ApiStats& api : stats.apis()) {
+      for (const std::string& name :
+           request_names(admin.api_name(static_cast<std::int16_t>(api.key)))) {
+        tell(name, api);
+      }
+    }
+  };
+  for (const std::string& metric : counter_names("kafka_network_requestmetrics_requests")) {
+    text.describe(metric, "counter", "Requests answered.");
+    for_each(total, [&](const std::string& name, const broker::ApiStats& api) {
+      text.value(metric, {{"request", name}}, static_cast<double>(api.total.count()));
+    });
+  }
+  for (const TimesMetric& metric : kTimesMetrics) {
+    const std::string family = "kafka_network_requestmetrics_" + std::string(metric.name);
+    text.describe(family, "summary", "Percentiles of the last minutes, in milliseconds.");
+    for_each(metrics.load.requests, [&](const std::string& name, const broker::ApiStats& api) {
+      for (const auto& [quantile, per_mille] : kQuantiles) {
+        text.value(family, {{"request", name}, {"quantile", quantile}},
+                   seconds(times_of(api, metric).percentile(per_mille)) * 1e3);
+      }
+    });
+    for_each(total, [&](const std::string& name, const broker::ApiStats& api) {
+      text.value(family + "_count", {{"request", name}},
+                 static_cast<double>(times_of(api, metric).count()));
+    });
+  }
+}
+
+void kafka_network(MetricsText& text, const NodeMetrics& metrics) {
+  for (const std::string_view name :
+       {"kafka_network_socketserver_networkprocessoravgidle_percent",
+        "kafka_network_socketserver_networkprocessoravgidlepercent",
+        "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+        "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate"}) {
+    text.single(name, "gauge", "Share of the last minutes in which the loops waited, 0 to 1.",
+                metrics.load.idle);
+  }
+  text.single("kafka_network_requestchannel_requestqueuesize", "gauge",
+              "Jobs that wait for a loop.",
+              sum(metrics.node, [](const ShardSnapshot& s) { return s.loop.queue_depth; }));
+}
+
+}  // namespace
+
+void add_kafka_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
+  kafka_topics(text, metrics);
+  kafka_partitions(text, metrics);
+  kafka_server(text, metrics);
+  kafka_quorum(text, metrics.node);
+  kafka_replication(text, metrics);
+  kafka_controller(text, metrics);
+  kafka_groups(text, metrics);
+  kafka_requests(text, admin, metrics);
+  kafka_network(text, metrics);
+}
+
+}  // namespace moldau::console

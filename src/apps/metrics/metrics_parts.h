@@ -1,0 +1,17 @@
+// The parts of /metrics: our own names, and those that dashboards for Kafka know. Only metrics.cc
+// puts them together.
+#pragma once
+
+#include "metrics/metrics.h"
+#include "metrics/metrics_text.h"
+
+namespace moldau::console {
+
+void add_process_metrics(MetricsText& text, const rt::ProcessStats& process);
+void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics);
+void add_relay_metrics(MetricsText& text, const broker::NodeSnapshot& node);
+void add_link_metrics(MetricsText& text, const std::vector<broker::LinkSnapshot>& links);
+void add_kafka_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics);
+void add_kafka_exporter_metrics(MetricsText& text, const NodeMetrics& metrics);
+
+}  // namespace moldau::console

@@ -1,0 +1,532 @@
+#include <algorithm>
+#include <string>
+
+#include "metrics/metrics_parts.h"
+
+namespace moldau::console {
+namespace {
+
+using broker::ApiStats;
+using broker::NodeSnapshot;
+using broker::PartitionSnapshot;
+using broker::ShardSnapshot;
+using broker::TopicSnapshot;
+
+void node_part(MetricsText& text, const NodeSnapshot& node) {
+  text.describe("moldau_node_info", "gauge", "The node: 1.");
+  text.value(
+      "moldau_node_info",
+      {{"node_id", node.node_id}, {"cluster_id", node.cluster_id}, {"state", node.lifecycle}}, 1);
+  text.single("moldau_quorum_leader", "gauge", "Node that leads the metadata quorum, -1: none.",
+              node.quorum_leader.value());
+  text.single("moldau_quorum_epoch", "gauge", "Epoch of the metadata quorum.",
+              node.quorum_epoch.value());
+  text.single("moldau_metadata_offset", "gauge", "Last metadata offset in force on this node.",
+              static_cast<double>(node.metadata_offset.value()));
+  text.single("moldau_cluster_topics", "gauge", "Topics of the cluster.",
+              static_cast<double>(node.topics));
+  text.single("moldau_cluster_partitions", "gauge", "Partitions of the cluster.",
+              static_cast<double>(node.partitions));
+}
+
+void health_part(MetricsText& text, const broker::Health& health) {
+  text.describe("moldau_problems", "gauge",
+                "Partitions, topics or directories that are not served or at risk; see /readyz.");
+  for (const broker::HealthKindInfo& info : broker::kHealthKinds) {
+    text.value("moldau_problems", {{"kind", info.name}},
+               static_cast<double>(health.of(info.kind).count));
+  }
+  text.single("moldau_partitions_not_served", "gauge",
+              "Replicas on this node whose log cannot be opened or read.",
+              static_cast<double>(health.of(broker::HealthKind::kPartitionNotServed).count));
+}
+
+// Only where the cluster's active controller is: one node has them.
+void controller_part(MetricsText& text, const broker::ControllerSnapshot& seen) {
+  text.describe("moldau_cluster_brokers", "gauge", "Brokers of the cluster, by state.");
+  text.value("moldau_cluster_brokers", {{"state", "active"}},
+             static_cast<double>(seen.brokers_active));
+  text.value("moldau_cluster_brokers", {{"state", "fenced"}},
+             static_cast<double>(seen.brokers_fenced));
+  text.single("moldau_cluster_partitions_offline", "gauge",
+              "Partitions without a leader: nobody can use them.",
+              static_cast<double>(seen.partitions_offline));
+  text.single("moldau_cluster_partitions_not_preferred", "gauge",
+              "Partitions led by another replica than their first.",
+              static_cast<double>(seen.partitions_not_preferred));
+}
+
+struct ShardMetric {
+  std::string_view name;
+  std::string_view type;
+  std::string_view help;
+  double (*of)(const ShardSnapshot&);
+};
+
+constexpr ShardMetric kShardMetrics[] = {
+    {"moldau_partitions", "gauge", "Partitions held by this loop.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.partitions); }},
+    {"moldau_partitions_opening", "gauge", "Partitions whose log is being opened or removed.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.partitions_opening); }},
+    {"moldau_connections", "gauge", "Open Kafka connections.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.connections); }},
+    {"moldau_connections_accepted_total", "counter", "Kafka connections of clients taken.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.connections_accepted); }},
+    {"moldau_logins_total", "counter", "SASL logins that succeeded, renewals included.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests.logins); }},
+    {"moldau_failed_logins_total", "counter", "SASL logins that failed.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests.failed_logins); }},
+    {"moldau_requests_running", "gauge", "Requests being served, those that wait included.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests_running); }},
+    {"moldau_requests_parked", "gauge", "Of these, requests that may wait for what others do.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests_parked); }},
+    {"moldau_received_bytes_total", "counter", "Bytes that came over the network.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.bytes_received); }},
+    {"moldau_sent_bytes_total", "counter", "Bytes that left over the network.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.bytes_sent); }},
+    {"moldau_fetch_sessions", "gauge", "Incremental fetch sessions.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.fetch_sessions); }},
+    {"moldau_groups", "gauge", "Consumer groups that this loop coordinates.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.groups); }},
+    {"moldau_groups_rebalancing", "gauge", "Of these, groups whose members wait for each other.",
+     [](const ShardSnapshot& s) {
+       return static_cast<double>(s.groups.preparing_rebalance + s.groups.completing_rebalance +
+                                  s.groups.consumer_assigning + s.groups.consumer_reconciling);
+     }},
+    {"moldau_group_members", "gauge", "Their members.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.members); }},
+    {"moldau_group_offsets", "gauge", "Partitions for which a group has committed an offset.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offsets); }},
+    {"moldau_group_rebalances_total", "counter",
+     "Rebalances of classic groups that came to their end, and new epochs of the others.",
+     [](const ShardSnapshot& s) {
+       return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances);
+     }},
+    {"moldau_offset_commits_total", "counter", "Offsets committed, by partition.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offset_commits); }},
+    {"moldau_transactional_ids", "gauge", "Transactional ids that this loop coordinates.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.ids); }},
+    {"moldau_transactions_open", "gauge", "Their transactions that are open, or lack markers.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.open); }},
+    {"moldau_transactions_committed_total", "counter", "Transactions committed.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.committed); }},
+    {"moldau_transactions_aborted_total", "counter", "Transactions aborted.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.aborted); }},
+    {"moldau_transactions_timed_out_total", "counter", "Of these, for their timeout.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.timed_out); }},
+    {"moldau_transaction_marker_retries_total", "counter", "Failed attempts to write a marker.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.marker_retries); }},
+    {"moldau_appended_bytes_total", "counter", "Bytes of batches taken from producers.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests.traffic.appended_bytes); }},
+    {"moldau_appended_records_total", "counter", "Records taken from producers.",
+     [](const ShardSnapshot& s) {
+       return static_cast<double>(s.requests.traffic.appended_records);
+     }},
+    {"moldau_fetched_bytes_total", "counter", "Bytes of batches given to consumers.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.requests.traffic.read_bytes); }},
+    {"moldau_log_open_files", "gauge", "Open log files.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.open_files); }},
+    {"moldau_log_pending_bytes", "gauge", "Appended and not yet durable.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.pending_bytes); }},
+    {"moldau_commit_rounds_total", "counter", "Group commits.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.rounds); }},
+    {"moldau_journaled_bytes_total", "counter", "Bytes made durable by the journal.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.journaled_bytes); }},
+    {"moldau_staged_bytes_total", "counter", "Of these, bytes copied for it as they were appended.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.staged_bytes); }},
+    {"moldau_synced_in_place_bytes_total", "counter", "Bytes made durable in their own segment.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.in_place_bytes); }},
+    {"moldau_written_directly_bytes_total", "counter",
+     "Of these, bytes that went past the page cache.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.direct_bytes); }},
+    {"moldau_syncs_in_place_total", "counter", "Logs synced for these bytes.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.in_place_syncs); }},
+    {"moldau_page_cache_returned_bytes_total", "counter",
+     "Written bytes given back to the kernel: beyond moldau.page.cache.bytes, or nobody is behind.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.forgotten_bytes); }},
+    {"moldau_reserved_bytes_total", "counter", "Blocks that segments got ahead of their end.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.reserved_bytes); }},
+    {"moldau_reads_cached_total", "counter", "Reads answered from the tail cache.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.reads_cached); }},
+    {"moldau_reads_disk_total", "counter", "Reads that needed the disk.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.reads_disk); }},
+    {"moldau_damaged_ranges_total", "counter",
+     "Damaged places that were taken out of segments and kept beside them.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.damaged_ranges); }},
+    {"moldau_lost_offsets_total", "counter", "Offsets of the records that were lost there.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.lost_offsets); }},
+    {"moldau_cleaner_runs_total", "counter", "Logs compacted.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.cleaner_runs); }},
+    {"moldau_cleaner_read_bytes_total", "counter", "Bytes that compaction has read.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.cleaner_read_bytes); }},
+    {"moldau_cleaner_written_bytes_total", "counter", "Bytes that it has written.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.cleaner_written_bytes); }},
+    {"moldau_cleaner_left_bytes", "gauge", "Bytes that the runs under way have still to read.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.cleaner_left_bytes); }},
+    {"moldau_cleaner_dirty_bytes", "gauge",
+     "Bytes of compacted logs that no run has seen, as of the last look.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.dirty_bytes); }},
+    {"moldau_cleaner_oldest_dirty_seconds", "gauge", "Age of the oldest record among these.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.oldest_dirty_ms) / 1e3; }},
+    {"moldau_cleaner_failed_logs", "gauge", "Logs that cannot be compacted; the log says why.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.storage.uncleanable_logs); }},
+    {"moldau_loop_busy_seconds_total", "counter", "Time in which the loop did not wait.",
+     [](const ShardSnapshot& s) { return seconds(s.loop.busy); }},
+    {"moldau_loop_seconds_total", "counter", "Time since the loop started.",
+     [](const ShardSnapshot& s) { return seconds(s.loop.uptime); }},
+    {"moldau_loop_queue_depth", "gauge", "Jobs that waited when the loop's last turn began.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.queue_depth); }},
+    {"moldau_loop_queue_depth_max", "gauge", "The most jobs that ever waited so.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.queue_depth_max); }},
+    {"moldau_disk_operations_in_flight", "gauge", "Reads, writes and syncs under way.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.disk_in_flight); }},
+    {"moldau_disk_operations_total", "counter", "Reads, writes and syncs that are done.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.loop.disk_operations); }},
+};
+
+void shard_part(MetricsText& text, const NodeSnapshot& node) {
+  for (const ShardMetric& metric : kShardMetrics) {
+    text.describe(metric.name, metric.type, metric.help);
+    for (std::size_t i = 0; i < node.shards.size(); ++i) {
+      text.value(metric.name, {{"loop", i}}, metric.of(node.shards[i]));
+    }
+  }
+}
+
+void memory_part(MetricsText& text, const NodeMetrics& metrics) {
+  constexpr std::string_view kName = "moldau_memory_bytes";
+  text.describe(kName, "gauge", "Memory by what it is for.");
+  for (std::size_t i = 0; i < metrics.node.shards.size(); ++i) {
+    const ShardSnapshot& shard = metrics.node.shards[i];
+    const auto owner = [&](std::string_view name, std::size_t bytes) {
+      text.value(kName, {{"loop", i}, {"owner", name}}, static_cast<double>(bytes));
+    };
+    owner("requests", shard.frame_bytes);
+    owner("answers", shard.answer_bytes);
+    owner("tail_cache", shard.storage.tail_cache_bytes);
+    owner("indexes", shard.storage.index_bytes);
+    owner("groups", shard.groups.memory_bytes);
+    owner("producers", shard.storage.producer_bytes);
+    owner("fetch_sessions", shard.fetch_session_bytes);
+    owner("compaction", shard.storage.cleaner_map_bytes);
+    // All loops share it.
+    if (i == 0) owner("metadata", metrics.node.metadata_bytes);
+  }
+  if (!metrics.process) return;
+  text.describe("moldau_heap_bytes", "gauge",
+                "Memory of the allocator: used, by the above and all else, and free.");
+  text.value("moldau_heap_bytes", {{"state", "used"}},
+             static_cast<double>(metrics.process->heap_used_bytes));
+  text.value("moldau_heap_bytes", {{"state", "free"}},
+             static_cast<double>(metrics.process->heap_free_bytes));
+  text.single("moldau_idle_poll_seconds_total", "counter",
+              "Of the CPU time, what idle cores have spent polling (moldau.idle.poll).",
+              seconds(metrics.process->idle_poll));
+}
+
+// Buckets end at 2^power microseconds: 64 us to 33 s.
+constexpr unsigned kFirstPower = 6;
+constexpr unsigned kLastPower = 25;
+
+template <class Times>
+void histogram(MetricsText& text, const std::string& name,
+               std::pair<std::string_view, LabelValue> label, const Times& times) {
+  for (unsigned power = kFirstPower; power <= kLastPower; ++power) {
+    char bound[16];
+    std::snprintf(bound, sizeof bound, "%.9g", static_cast<double>(1ULL << power) / 1e6);
+    text.value(name + "_bucket", {label, {"le", bound}},
+               static_cast<double>(times.below_power(power)));
+  }
+  text.value(name + "_bucket", {label, {"le", "+Inf"}}, static_cast<double>(times.count()));
+  text.value(name + "_sum", {label}, seconds(times.total()));
+  text.value(name + "_count", {label}, static_cast<double>(times.count()));
+}
+
+void commit_part(MetricsText& text, const NodeSnapshot& node) {
+  storage::CommitTimes journaled;
+  storage::CommitTimes in_place;
+  std::uint32_t used_percent = 0;
+  for (const ShardSnapshot& shard : node.shards) {
+    journaled.merge(shard.storage.journaled);
+    in_place.merge(shard.storage.synced_in_place);
+    used_percent = std::max(used_percent, shard.storage.journal_used_percent);
+  }
+  text.describe("moldau_commit_seconds", "histogram",
+                "Time until what a log has gathered is on disk, by the way it took.");
+  histogram(text, "moldau_commit_seconds", {"way", "journal"}, journaled);
+  histogram(text, "moldau_commit_seconds", {"way", "in_place"}, in_place);
+  text.single("moldau_journal_used_ratio", "gauge", "How full the journal is, the fullest of them.",
+              used_percent / 100.0);
+}
+
+struct DirectoryMetric {
+  std::string_view name;
+  std::string_view help;
+  double (*of)(const storage::DirectorySpace&);
+};
+
+constexpr DirectoryMetric kDirectoryMetrics[] = {
+    {"moldau_disk_free_bytes", "What the disk of a data directory has left.",
+     [](const storage::DirectorySpace& d) { return static_cast<double>(d.free_bytes); }},
+    {"moldau_disk_reserve_bytes", "Of this, what records may not take.",
+     [](const storage::DirectorySpace& d) { return static_cast<double>(d.reserve_bytes); }},
+    {"moldau_disk_full", "1 while records are refused for it.",
+     [](const storage::DirectorySpace& d) { return d.full ? 1.0 : 0.0; }},
+};
+
+void directory_part(MetricsText& text, const NodeSnapshot& node) {
+  for (const DirectoryMetric& metric : kDirectoryMetrics) {
+    text.describe(metric.name, "gauge", metric.help);
+    for (const storage::DirectorySpace& directory : node.directories) {
+      if (!directory.offline.empty()) continue;
+      text.value(metric.name, {{"directory", directory.path}}, metric.of(directory));
+    }
+  }
+  text.describe("moldau_directory_offline", "gauge",
+                "1 while nothing of a data directory is served: its disk has failed.");
+  for (const storage::DirectorySpace& directory : node.directories) {
+    text.value("moldau_directory_offline", {{"directory", directory.path}},
+               directory.offline.empty() ? 0 : 1);
+  }
+}
+
+constexpr std::pair<broker::Phase, std::string_view> kPhaseNames[] = {
+    {broker::Phase::kQueue, "queue"}, {broker::Phase::kHandle, "handle"},
+    {broker::Phase::kWait, "wait"},   {broker::Phase::kOrder, "order"},
+    {broker::Phase::kSend, "send"},
+};
+
+struct ApiMetric {
+  std::string_view name;
+  std::string_view help;
+  double (*of)(const ApiStats&);
+};
+
+constexpr ApiMetric kApiMetrics[] = {
+    {"moldau_slow_requests_total", "Requests that took longer than moldau.slow.request.ms.",
+     [](const ApiStats& a) { return static_cast<double>(a.slow); }},
+    {"moldau_throttled_requests_total", "Requests after which the client had to pause.",
+     [](const ApiStats& a) { return static_cast<double>(a.throttled); }},
+    {"moldau_throttled_seconds_total", "Length of these pauses.",
+     [](const ApiStats& a) { return seconds(a.throttle_time); }},
+};
+
+void request_part(MetricsText& text, const broker::Admin& admin, const NodeSnapshot& node) {
+  broker::RequestStats total;
+  for (const ShardSnapshot& shard : node.shards) total += shard.requests;
+  const auto name_of = [&](const ApiStats& api) {
+    return admin.api_name(static_cast<std::int16_t>(api.key));
+  };
+  text.describe("moldau_request_seconds", "histogram",
+                "Time from a request's arrival until its answer has left.");
+  for (const ApiStats& api : total.apis()) {
+    histogram(text, "moldau_request_seconds", {"api", name_of(api)}, api.total);
+  }
+  text.describe("moldau_request_phase_seconds_total", "counter", "Where that time went.");
+  for (const ApiStats& api : total.apis()) {
+    for (const auto& [phase, name] : kPhaseNames) {
+      text.value("moldau_request_phase_seconds_total", {{"api", name_of(api)}, {"phase", name}},
+                 seconds(api.phases[static_cast<std::size_t>(phase)].total()));
+    }
+  }
+  for (const ApiMetric& metric : kApiMetrics) {
+    text.describe(metric.name, "counter", metric.help);
+    for (const ApiStats& api : total.apis()) {
+      text.value(metric.name, {{"api", name_of(api)}}, metric.of(api));
+    }
+  }
+  text.describe("moldau_request_errors_total", "counter", "Errors in answers, by their code.");
+  for (const ApiStats& api : total.apis()) {
+    for (const auto& [code, times] : api.errors.all()) {
+      text.value("moldau_request_errors_total",
+                 {{"api", name_of(api)}, {"error", wire::name(code)}}, static_cast<double>(times));
+    }
+  }
+}
+
+struct TopicMetric {
+  std::string_view name;
+  std::string_view type;
+  std::string_view help;
+  double (*of)(const TopicSnapshot&);
+};
+
+constexpr TopicMetric kTopicMetrics[] = {
+    {"moldau_topic_appended_bytes_total", "counter", "Bytes of batches taken from producers.",
+     [](const TopicSnapshot& t) { return static_cast<double>(t.traffic.appended_bytes); }},
+    {"moldau_topic_appended_records_total", "counter", "Records taken from producers.",
+     [](const TopicSnapshot& t) { return static_cast<double>(t.traffic.appended_records); }},
+    {"moldau_topic_appends_refused_total", "counter", "Batches that were refused.",
+     [](const TopicSnapshot& t) { return static_cast<double>(t.traffic.appends_refused); }},
+    {"moldau_topic_fetched_bytes_total", "counter", "Bytes of batches given to consumers.",
+     [](const TopicSnapshot& t) { return static_cast<double>(t.traffic.read_bytes); }},
+    {"moldau_topic_fetches_refused_total", "counter", "Reads of a partition that were refused.",
+     [](const TopicSnapshot& t) { return static_cast<double>(t.traffic.reads_refused); }},
+    {"moldau_topic_bytes", "gauge", "Size of its logs on this node.",
+     [](const TopicSnapshot& t) {
+       double bytes = 0;
+       for (const PartitionSnapshot& part : t.partitions) bytes += static_cast<double>(part.bytes);
+       return bytes;
+     }},
+};
+
+void topic_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
+  const std::size_t told = std::min(topics.topics.size(), kTopicsToldMax);
+  for (const TopicMetric& metric : kTopicMetrics) {
+    text.describe(metric.name, metric.type, metric.help);
+    for (std::size_t i = 0; i < told; ++i) {
+      const TopicSnapshot& topic = topics.topics[i];
+      text.value(metric.name, {{"topic", topic.topic}}, metric.of(topic));
+    }
+  }
+  text.single("moldau_topics_left_out", "gauge", "Topics without the above: there are too many.",
+              static_cast<double>(topics.topics.size() - told));
+}
+
+void replica_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
+  std::size_t led = 0;
+  std::size_t lagging = 0;
+  std::size_t under_min = 0;
+  for (const TopicSnapshot& topic : topics.topics) {
+    for (const PartitionSnapshot& part : topic.partitions) {
+      if (!part.leads) continue;
+      ++led;
+      if (part.in_sync < part.replicas) ++lagging;
+      if (part.in_sync < part.in_sync_min) ++under_min;
+    }
+  }
+  text.single("moldau_partitions_led", "gauge", "Partitions that this node leads.",
+              static_cast<double>(led));
+  text.single("moldau_partitions_under_replicated", "gauge",
+              "Of these, partitions with a replica that is not in sync.",
+              static_cast<double>(lagging));
+  text.single("moldau_partitions_under_min_isr", "gauge",
+              "Of these, partitions that refuse acks=all: too few replicas are in sync.",
+              static_cast<double>(under_min));
+}
+
+void held_back_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
+  constexpr std::size_t kHeldPartitionsToldMax = 1000;
+  std::vector<std::pair<const TopicSnapshot*, const PartitionSnapshot*>> held;
+  for (const TopicSnapshot& topic : topics.topics) {
+    for (const PartitionSnapshot& part : topic.partitions) {
+      if (part.holder != base::kNoProducerId) held.emplace_back(&topic, &part);
+    }
+  }
+  text.single("moldau_partitions_held_back", "gauge",
+              "Partitions that this node leads and that have an open transaction.",
+              static_cast<double>(held.size()));
+  std::ranges::sort(held, std::ranges::greater(),
+                    [](const auto& one) { return one.second->held_for; });
+  held.resize(std::min(held.size(), kHeldPartitionsToldMax));
+  text.describe("moldau_stable_offset_held_seconds", "gauge",
+                "Age of the open transaction that holds the last stable offset back.");
+  for (const auto& [topic, part] : held) {
+    text.value(
+        "moldau_stable_offset_held_seconds",
+        {{"topic", topic->topic}, {"partition", part->partition}, {"producer_id", part->holder}},
+        seconds(part->held_for));
+  }
+}
+
+void limit_part(MetricsText& text, const NodeSnapshot& node) {
+  const auto write = [&](std::string_view metric, std::size_t broker::LimitUse::* field) {
+    for (const broker::LimitUse& limit : node.limits) {
+      text.value(metric, {{"limit", limit.name}}, static_cast<double>(limit.*field));
+    }
+    for (std::size_t i = 0; i < node.shards.size(); ++i) {
+      for (const broker::LimitUse& limit : node.shards[i].limits) {
+        text.value(metric, {{"limit", limit.name}, {"loop", i}}, static_cast<double>(limit.*field));
+      }
+    }
+  };
+  text.describe("moldau_limit_used", "gauge", "How much of a limit is taken.");
+  write("moldau_limit_used", &broker::LimitUse::used);
+  text.describe("moldau_limit_max", "gauge", "The limit: most often the value of its key.");
+  write("moldau_limit_max", &broker::LimitUse::max);
+}
+
+void group_part(MetricsText& text, const broker::GroupLags& groups) {
+  const auto tell = [&](std::string_view name, const broker::GroupLag& lag, double number) {
+    text.value(name,
+               {{"group", lag.group},
+                {"topic", lag.partition.topic},
+                {"partition", lag.partition.partition}},
+               number);
+  };
+  text.describe("moldau_group_lag_records", "gauge",
+                "Records that the group has not read and that are still there.");
+  for (const broker::GroupLag& lag : groups.lags) {
+    tell("moldau_group_lag_records", lag, static_cast<double>(lag.records));
+  }
+  text.describe("moldau_group_lag_seconds", "gauge",
+                "Age of the oldest record that the group has not read, 0 at the end.");
+  for (const broker::GroupLag& lag : groups.lags) {
+    if (lag.age) tell("moldau_group_lag_seconds", lag, seconds(*lag.age));
+  }
+  text.single("moldau_group_lags_left_out", "gauge",
+              "Committed offsets without the two above: there are too many.",
+              static_cast<double>(groups.left_out));
+}
+
+void tls_part(MetricsText& text, const std::vector<broker::TlsState>& states) {
+  if (states.empty()) return;
+  constexpr std::string_view kExpiry = "moldau_tls_certificate_expiry_time_seconds";
+  text.describe(kExpiry, "gauge",
+                "When a listener's own chain ends, and the last certificate that it trusts.");
+  for (const broker::TlsState& of : states) {
+    for (const auto& [store, until] :
+         {std::pair("key", of.valid_until), std::pair("trust", of.trust_valid_until)}) {
+      if (until == base::kNoTimestamp) continue;
+      text.value(kExpiry, {{"listener", of.listener}, {"store", store}},
+                 static_cast<double>(until.value()) / 1000);
+    }
+  }
+  constexpr std::string_view kHandshakes = "moldau_tls_handshakes_total";
+  text.describe(kHandshakes, "counter", "TLS handshakes that Kafka's listeners have served.");
+  for (const broker::TlsState& of : states) {
+    text.value(kHandshakes, {{"listener", of.listener}, {"result", "ok"}},
+               static_cast<double>(of.handshakes));
+    text.value(kHandshakes, {{"listener", of.listener}, {"result", "failed"}},
+               static_cast<double>(of.failed_handshakes));
+  }
+}
+
+void audit_part(MetricsText& text, const broker::AuditSnapshot& audit) {
+  text.describe("moldau_audit_entries_total", "counter", "Audit entries that this node has noted.");
+  for (const broker::AuditKindSnapshot& of : audit.kinds) {
+    text.value("moldau_audit_entries_total", {{"kind", of.kind}}, static_cast<double>(of.noted));
+  }
+  text.describe("moldau_audit_dropped_total", "counter",
+                "Audit entries that will not reach the topic: over the rate, or too many waited.");
+  for (const broker::AuditKindSnapshot& of : audit.kinds) {
+    text.value("moldau_audit_dropped_total", {{"kind", of.kind}}, static_cast<double>(of.dropped));
+  }
+  text.single("moldau_audit_waiting", "gauge", "Audit entries that are not in the topic yet.",
+              static_cast<double>(audit.waiting));
+  text.single("moldau_audit_not_in_file_total", "counter",
+              "Audit entries that could not be written to moldau.audit.file.",
+              static_cast<double>(audit.not_in_file));
+}
+
+}  // namespace
+
+void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
+  node_part(text, metrics.node);
+  health_part(text, metrics.health);
+  if (metrics.topics.controller) controller_part(text, *metrics.topics.controller);
+  shard_part(text, metrics.node);
+  limit_part(text, metrics.node);
+  memory_part(text, metrics);
+  directory_part(text, metrics.node);
+  commit_part(text, metrics.node);
+  request_part(text, admin, metrics.node);
+  replica_part(text, metrics.topics);
+  held_back_part(text, metrics.topics);
+  topic_part(text, metrics.topics);
+  group_part(text, metrics.groups);
+  tls_part(text, metrics.node.tls);
+  audit_part(text, metrics.node.audit);
+}
+
+}  // namespace moldau::console

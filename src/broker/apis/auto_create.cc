@@ -1,0 +1,99 @@
+#include "apis/auto_create.h"
+
+#include <optional>
+#include <utility>
+
+#include "apis/admin/config_resources.h"
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "apis/forward.h"
+#include "config/replication_floor.h"
+#include "rt/call.h"
+#include "wire/create_topics_request.h"
+#include "wire/create_topics_response.h"
+#include "wire/envelope_response.h"
+#include "wire/frame.h"
+
+namespace moldau::broker {
+namespace {
+
+using Failed = std::map<base::TopicName, wire::ErrorCode>;
+
+// Below the client's own request timeout, so that it gets an answer.
+constexpr base::Milliseconds32 kAutoCreateTimeout{10'000};
+
+constexpr std::int16_t kVersion = wire::CreateTopicsRequest::kStableVersion;
+
+// Nothing when no controller has answered.
+rt::Task<std::optional<wire::CreateTopicsResponse>> ask(BrokerServices& broker,
+                                                        wire::EnvelopeRequest envelope) {
+  const auto answer =
+      co_await broker.controller_channel().call<wire::EnvelopeResponse>(std::move(envelope));
+  if (!answer || answer->error_code != wire::ErrorCode::kNone || !answer->response_data) {
+    co_return std::nullopt;
+  }
+  wire::Reader in(*answer->response_data);
+  wire::CreateTopicsResponse created;
+  if (!wire::decode_response_header(wire::ApiKey::kCreateTopics, kVersion, in) ||
+      !decode(created, kVersion, in)) {
+    co_return std::nullopt;
+  }
+  co_await catch_up(&broker);
+  co_return created;
+}
+
+// What the client is told: what passes by itself is "not yet", and it asks again.
+wire::ErrorCode told(wire::ErrorCode error) {
+  using enum wire::ErrorCode;
+  if (error == kNotController || error == kRequestTimedOut) return kLeaderNotAvailable;
+  // As in Kafka, whose clients know the other error from admin requests only.
+  if (error == kThrottlingQuotaExceeded) return kUnknownTopicOrPartition;
+  return error;
+}
+
+}  // namespace
+
+rt::Task<Failed> auto_create_topics(ApiContext& shard, RequestContext context,
+                                    std::set<base::TopicName> names) {
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kAutoCreateTimeout;
+  const config::BrokerConfig& config = shard.broker().config();
+  // The controller applies the floor only where the request has no number.
+  const bool below_floor = config.topics.replication_factor <
+                           config::replication_floor(layers_of(shard, *shard.image()));
+  for (const base::TopicName& name : names) {
+    auto& topic = request.topics.emplace_back();
+    topic.name = name;
+    topic.num_partitions = -1;
+    topic.replication_factor = -1;
+    if (config.layers.is_set("num.partitions")) topic.num_partitions = config.topics.partitions;
+    if (config.layers.is_set("default.replication.factor") && !below_floor) {
+      topic.replication_factor = static_cast<std::int16_t>(config.topics.replication_factor);
+    }
+  }
+  Failed failed;
+  const auto frame =
+      wire::request_frame(request, kVersion, context.correlation_id, context.client_id);
+  std::optional<wire::CreateTopicsResponse> created;
+  if (frame) {
+    auto envelope = envelope_of(context, frame->flatten().slice(sizeof(std::int32_t)));
+    created = co_await rt::call(shard.loop(), shard.broker().loop0(),
+                                ask(shard.broker(), std::move(envelope)));
+  }
+  if (!created) {
+    for (const auto& name : names) failed.emplace(name, wire::ErrorCode::kLeaderNotAvailable);
+    co_return failed;
+  }
+  for (const auto& topic : created->topics) {
+    const bool there = topic.error_code == wire::ErrorCode::kNone ||
+                       topic.error_code == wire::ErrorCode::kTopicAlreadyExists;
+    if (!there) failed.emplace(topic.name, told(topic.error_code));
+  }
+  co_return failed;
+}
+
+rt::Task<base::BrokerId> active_controller(BrokerServices& broker) {
+  co_return broker.raft().leader_and_epoch().leader.value_or(base::kNoBroker);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,234 @@
+// PlanFork and StageFork.
+#include "apis/forks.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "apis/ask_partitions.h"
+#include "apis/fork_stagings.h"
+#include "apis/may.h"
+#include "apis/security/residency_gate.h"
+#include "controller/topic_name.h"
+#include "replication/topic_lookup.h"
+#include "security/fork_ticket.h"
+#include "wire/plan_fork_request.h"
+#include "wire/plan_fork_response.h"
+#include "wire/stage_fork_request.h"
+#include "wire/stage_fork_response.h"
+
+namespace moldau::broker {
+namespace {
+
+using PlannedFork = wire::PlanForkResponse::Partition;
+using StagedPart = wire::StageForkResponse::Partition;
+
+// A response to StageFork waits so long for the work to end.
+constexpr base::Duration kStageForkWait = std::chrono::milliseconds(250);
+
+rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition id,
+                                     base::Timestamp at) {
+  PlannedFork plan{.partition_index = id.partition};
+  const auto ready = co_await prepared_partition(*shard, id, base::kNoLeaderEpoch);
+  if (!ready || (*ready)->replica()->high_watermark_lags()) {
+    plan.error_code = ready ? wire::ErrorCode::kOffsetNotAvailable : ready.error();
+    co_return plan;
+  }
+  Partition* partition = *ready;
+  const Partition::Use use(*partition);
+  // A deposed leader would plan a fork without the records that its successor has acknowledged.
+  if (co_await may_be_deposed(shard, partition)) {
+    plan.error_code = wire::ErrorCode::kLeaderNotAvailable;
+    co_return plan;
+  }
+  storage::Log* log = partition->log();
+  plan.leader_epoch = partition->replica()->leader_epoch();
+  const auto point =
+      co_await log->point_in_time(at < base::Timestamp(0) ? base::Timestamp(INT64_MAX) : at);
+  const ImagePtr image = shard->image();
+  const metadata::Partition* registration = image->partition(id);
+  if (!point) {
+    plan.error_code = error_of(point.error());
+    plan.error_message = point.error().message;
+  } else if (registration == nullptr ||
+             partition->check_read(plan.leader_epoch) != wire::ErrorCode::kNone) {
+    plan.error_code = wire::ErrorCode::kNotLeaderOrFollower;
+  } else {
+    plan.start_offset = log->log_start_offset();
+    plan.end_offset = std::max(point->offset, plan.start_offset);
+    plan.last_epoch = log->epoch_for_offset(plan.end_offset - 1).value_or(base::kNoLeaderEpoch);
+    plan.compacted = point->compacted;
+    plan.leader_id = shard->node_id();
+    plan.replicas.assign(registration->replicas.begin(), registration->replicas.end());
+    plan.isr = partition->replica()->isr();
+  }
+  co_return plan;
+}
+
+[[clang::coro_wrapper]] rt::Task<PlannedFork> ask_fork_plan(ApiContext& shard,
+                                                            base::TopicIdPartition id,
+                                                            base::Timestamp at) {
+  return plan_fork_here(&shard, id, at);
+}
+
+rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext context,
+                                           wire::PlanForkRequest request) {
+  const ImagePtr image = shard->image();
+  const bool allowed = may(*shard, context, Operation::kRead, request.topic);
+  const metadata::Topic* topic = allowed ? image->topic(request.topic.view()) : nullptr;
+  const std::size_t count = topic == nullptr ? 0 : topic->partitions.size();
+  wire::PlanForkResponse response;
+  std::vector<PartitionQuestion<PlannedFork, base::Timestamp>> questions;
+  for (const auto& partition : request.partitions) {
+    const auto located = locate(*shard, topic,
+                                allowed ? wire::ErrorCode::kUnknownTopicOrPartition
+                                        : wire::ErrorCode::kTopicAuthorizationFailed,
+                                partition.partition_index);
+    if (located && questions.size() < count) {
+      questions.push_back({.at = *located, .terms = request.at});
+    } else {
+      response.partitions.push_back(
+          {.partition_index = partition.partition_index,
+           .error_code = located ? wire::ErrorCode::kInvalidRequest : located.error()});
+    }
+  }
+  questions = co_await ask_partitions(*shard, std::move(questions), &ask_fork_plan);
+  for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
+  if (topic == nullptr) co_return response;
+  for (const auto& [name, value] :
+       image->configs(metadata::ResourceType::kTopic, request.topic.view())) {
+    response.configs.push_back({.name = name, .value = value});
+  }
+  co_return response;
+}
+
+struct StageTerms {
+  storage::ForkTerms fork;
+  bool cancel = false;
+  base::Instant deadline;
+};
+
+rt::Task<StagedPart> stage_fork_here(ApiContext* shard, base::TopicIdPartition source,
+                                     StageTerms terms) {
+  StagedPart part{.partition_index = source.partition};
+  ForkStagings& stagings = shard->fork_stagings();
+  ForkStagings::Status status;
+  if (terms.cancel) {
+    status = co_await stagings.cancel(source, std::move(terms.fork));
+  } else {
+    status = co_await stagings.stage(source, std::move(terms.fork), terms.deadline);
+  }
+  part.total_bytes = static_cast<std::int64_t>(status.progress.total_bytes);
+  part.shared_bytes = static_cast<std::int64_t>(status.progress.shared_bytes);
+  part.copied_bytes = static_cast<std::int64_t>(status.progress.copied_bytes);
+  part.done = status.done;
+  part.aborted = status.staged.aborted;
+  part.aborted_digest = static_cast<std::int32_t>(status.staged.aborted_digest);
+  if (status.error) {
+    part.error_code = error_of(*status.error);
+    part.error_message = status.error->message;
+  }
+  co_return part;
+}
+
+[[clang::coro_wrapper]] rt::Task<StagedPart> ask_fork_staging(ApiContext& shard,
+                                                              base::TopicIdPartition source,
+                                                              StageTerms terms) {
+  return stage_fork_here(&shard, source, std::move(terms));
+}
+
+// The error for all partitions, if there is one.
+wire::ErrorCode check_staging(const ApiContext& shard, const RequestContext& context,
+                              const metadata::Image& image, const wire::StageForkRequest& request,
+                              const base::TopicId& id) {
+  using enum wire::ErrorCode;
+  const bool may_create = shard.authorizer().allows(context, Operation::kCreate,
+                                                    ResourceType::kCluster, kClusterResource) ||
+                          may(shard, context, Operation::kCreate, request.name);
+  if (!may_create || !may(shard, context, Operation::kRead, request.source)) {
+    return kTopicAuthorizationFailed;
+  }
+  if (controller::topic_name_problem(request.name.view()) ||
+      is_internal_topic(request.name.view())) {
+    return kInvalidTopicException;
+  }
+  // Who may not read the source from where it is may not have a copy whose rule it could lift.
+  if (!ResidencyGate(shard, context, image).refusal(request.source.view()).empty()) {
+    return kPolicyViolation;
+  }
+  if (request.broker_id != shard.node_id()) return kBrokerNotAvailable;
+  // From then on the files are the topic's.
+  if (image.topic(id) != nullptr) return kTopicAlreadyExists;
+  const metadata::Topic* source = image.topic(request.source.view());
+  if (source == nullptr) return kUnknownTopicOrPartition;
+  if (source->id != request.source_id) return kInconsistentTopicId;
+  const bool in_order = std::ranges::all_of(request.partitions, [](const auto& partition) {
+    return partition.start_offset >= base::Offset(0) &&
+           partition.start_offset <= partition.end_offset;
+  });
+  if (!in_order || request.abort_time < base::Timestamp(0) ||
+      request.partitions.size() > source->partitions.size()) {
+    return kInvalidRequest;
+  }
+  return kNone;
+}
+
+rt::Task<wire::StageForkResponse> stage_fork(ApiContext* shard, RequestContext context,
+                                             wire::StageForkRequest request) {
+  const ImagePtr image = shard->image();
+  const base::TopicId id = security::fork_topic_id(request.secret, request.name);
+  const wire::ErrorCode refusal = check_staging(*shard, context, *image, request, id);
+  const metadata::Topic* source =
+      refusal == wire::ErrorCode::kNone ? image->topic(request.source_id) : nullptr;
+  wire::StageForkResponse response;
+  std::vector<PartitionQuestion<StagedPart, StageTerms>> questions;
+  for (const auto& partition : request.partitions) {
+    const auto located = locate(*shard, source, refusal, partition.partition_index);
+    if (!located) {
+      response.partitions.push_back(
+          {.partition_index = partition.partition_index, .error_code = located.error()});
+      if (refusal == wire::ErrorCode::kPolicyViolation) {
+        response.partitions.back().error_message =
+            ResidencyGate(*shard, context, *image).refusal(request.source.view());
+      }
+      continue;
+    }
+    questions.push_back({.at = *located,
+                         .terms = {.fork = {.name = request.name,
+                                            .id = id,
+                                            .start = partition.start_offset,
+                                            .end = partition.end_offset,
+                                            .last_epoch = partition.last_epoch,
+                                            .abort_time = request.abort_time,
+                                            .forced = request.forced},
+                                   .cancel = request.cancel,
+                                   .deadline = shard->loop().now() + kStageForkWait}});
+  }
+  questions = co_await ask_partitions(*shard, std::move(questions), &ask_fork_staging);
+  for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
+  co_return response;
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::PlanForkResponse> handle_plan_fork(
+    ApiContext& shard, RequestContext context, wire::PlanForkRequest request) {
+  return plan_fork(&shard, std::move(context), std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::StageForkResponse> handle_stage_fork(
+    ApiContext& shard, RequestContext context, wire::StageForkRequest request) {
+  return stage_fork(&shard, std::move(context), std::move(request));
+}
+
+}  // namespace
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_plan_fork(ApiContext& shard, Request request) {
+  return serve<wire::PlanForkRequest, wire::PlanForkResponse, &handle_plan_fork>(
+      shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_stage_fork(ApiContext& shard, Request request) {
+  return serve<wire::StageForkRequest, wire::StageForkResponse, &handle_stage_fork>(
+      shard, std::move(request));
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,91 @@
+// ConsumerGroupHeartbeat on its way to the coordinator. Order of checks as in KafkaApis.scala
+// (4.4).
+#include "apis/groups/consumer_groups.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apis/ask_coordinator.h"
+#include "apis/broker_services.h"
+
+namespace moldau::broker {
+namespace {
+
+using MemberBeat = wire::ConsumerGroupHeartbeatRequest;
+using MemberBeatResponse = wire::ConsumerGroupHeartbeatResponse;
+
+// Asks the authorizer of the coordinator's loop.
+class MemberRights final : public coord::TopicRights {
+ public:
+  MemberRights(const ApiContext& shard, const RequestContext& context)
+      : shard_(&shard), context_(&context) {}
+
+  [[nodiscard]] bool may_describe(const base::TopicName& topic) const override {
+    return may_see(*shard_, *context_, topic);
+  }
+
+ private:
+  const ApiContext* shard_;
+  const RequestContext* context_;
+};
+
+rt::Task<MemberBeatResponse> beat_here(ApiContext* shard, base::TopicIdPartition id,
+                                       RequestContext context, MemberBeat request) {
+  const MemberRights rights(*shard, context);
+  const coord::TopicRights* term = &rights;
+  co_return co_await serve_group(*shard, id, caller_of(context), std::move(request), term);
+}
+
+wire::ErrorCode check_beat_rights(const ApiContext& shard, const RequestContext& context,
+                                  const MemberBeat& request) {
+  if (!may(shard, context, Operation::kRead, request.group_id)) {
+    return wire::ErrorCode::kGroupAuthorizationFailed;
+  }
+  const auto& topics = request.subscribed_topic_names;
+  const bool hidden = topics && std::ranges::any_of(*topics, [&](const base::TopicName& topic) {
+                        return !may(shard, context, Operation::kDescribe, topic);
+                      });
+  return hidden ? wire::ErrorCode::kTopicAuthorizationFailed : wire::ErrorCode::kNone;
+}
+
+rt::Task<MemberBeatResponse> pass_beat_on(ApiContext* shard, RequestContext context,
+                                          MemberBeat request) {
+  const std::int16_t version = context.api_version;
+  if (const std::string_view why = why_no_consumer_protocol(*shard); !why.empty()) {
+    // Clients replace the message by one of their own.
+    shard->peer_log().write(base::LogLevel::kWarn,
+                            "{} (client id {}) asks for group.protocol=consumer: {}",
+                            {context.peer.to_string(), context.client_id, why});
+    auto refused = coord::refusal(request, version, wire::ErrorCode::kUnsupportedVersion);
+    refused.error_message = why;
+    co_return refused;
+  }
+  const wire::ErrorCode denied = check_beat_rights(*shard, context, request);
+  if (denied != wire::ErrorCode::kNone) co_return coord::refusal(request, version, denied);
+  const auto place = locate_coordinator(*shard, request.group_id);
+  if (!place) co_return coord::refusal(request, version, place.error());
+  co_return co_await rt::call(
+      shard->loop(), place->shard->loop(),
+      beat_here(place->shard, place->id, std::move(context), std::move(request)));
+}
+
+}  // namespace
+
+std::string_view why_no_consumer_protocol(const ApiContext& shard) {
+  if (!shard.broker().config().consumer_groups.enabled) {
+    return "The consumer protocol is turned off. Add consumer to "
+           "group.coordinator.rebalance.protocols and restart the node.";
+  }
+  if (shard.image()->feature_level(metadata::kGroupFeature) < 1) {
+    return "The consumer protocol is turned off. Raise the cluster's feature group.version to 1.";
+  }
+  return {};
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::ConsumerGroupHeartbeatResponse>
+handle_consumer_group_heartbeat(ApiContext& shard, RequestContext context,
+                                wire::ConsumerGroupHeartbeatRequest request) {
+  return pass_beat_on(&shard, std::move(context), std::move(request));
+}
+
+}  // namespace moldau::broker

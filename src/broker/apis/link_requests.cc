@@ -1,0 +1,144 @@
+// Who may manage links, look at them, and copy a topic by one.
+#include "apis/link_requests.h"
+
+#include <array>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "apis/may.h"
+#include "apis/security/residency_gate.h"
+#include "rt/call.h"
+#include "wire/link_commands.h"
+
+namespace moldau::broker {
+namespace {
+
+// Runs the task on loop 0, if the principal has that right on the cluster.
+template <class Response>
+rt::Task<Response> with_cluster_right(ApiContext* shard, RequestContext context,
+                                      Operation operation, rt::Task<Response> task) {
+  if (shard->authorizer().authorize(context, operation, ResourceType::kCluster, kClusterResource)) {
+    co_return co_await rt::call(shard->loop(), shard->broker().loop0(), std::move(task));
+  }
+  Response response;
+  response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+  co_return response;
+}
+
+// Checkpoints come every few seconds, so this tells neither the log nor the audit trail.
+rt::Task<wire::ChangeLinksResponse> decide_link_changes(BrokerServices* broker,
+                                                        wire::ChangeLinksRequest request) {
+  co_await broker->controller().take_turn();
+  co_return co_await broker->controller().serve(std::move(request));
+}
+
+std::string link_change_text(const wire::ManageLinkRequest& request) {
+  // By the number of the command.
+  constexpr std::array<std::string_view, 8> kDone = {"created link ",
+                                                     "deleted link ",
+                                                     "paused link ",
+                                                     "resumed link ",
+                                                     "began a switchover of link ",
+                                                     "cancelled the switchover of link ",
+                                                     "began a failover of link ",
+                                                     "forgot the copies in cluster "};
+  const auto command = static_cast<std::size_t>(request.command);
+  std::string text = std::string(command < kDone.size() ? kDone.at(command) : "") + request.name;
+  for (const auto& setting : request.settings) {
+    if (setting.name == wire::link_setting::kMode || setting.name == wire::link_setting::kSource) {
+      text += ", " + setting.name + "=" + setting.value;
+    }
+  }
+  return text;
+}
+
+rt::Task<wire::ManageLinkResponse> manage_and_tell(ApiContext* shard, RequestContext context,
+                                                   wire::ManageLinkRequest request) {
+  AdminChanges changes;
+  changes.add(link_change_text(request));
+  auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
+                                              shard->broker().links().manage(std::move(request)));
+  if (response.error_code == wire::ErrorCode::kNone) tell(shard->admin_log(), context, changes);
+  co_return response;
+}
+
+rt::Task<wire::VisitSourceResponse> admit_visit(ApiContext* shard, RequestContext context,
+                                                wire::VisitSourceRequest request) {
+  const ImagePtr image = shard->image();
+  const ResidencyGate gate(*shard, context, *image);
+  const config::LinkCaller caller =
+      config::LinkCaller::of(context.client_id).value_or(config::LinkCaller());
+  AdmittedVisit visit{.reader = {.cluster_id = std::move(request.cluster_id),
+                                 .merges = request.merges,
+                                 .link = caller.link,
+                                 .region = gate.client_region().value_or("")}};
+  const bool named = !caller.link.empty() && config::is_plain_name(visit.reader.cluster_id);
+  std::vector<wire::VisitSourceResponse::Topic> refused;
+  std::set<base::TopicName> seen;
+  for (auto& topic : request.topics) {
+    const auto refuse = [&](wire::ErrorCode error, std::string message) {
+      refused.emplace_back().name = topic.name;
+      refused.back().error_code = error;
+      refused.back().error_message = std::move(message);
+    };
+    if (!seen.insert(topic.name).second) continue;
+    if (!may(*shard, context, Operation::kRead, topic.name)) {
+      refuse(wire::ErrorCode::kTopicAuthorizationFailed,
+             context.principal.to_string() + " lacks Read on the topic at the source.");
+    } else if (!named) {
+      refuse(wire::ErrorCode::kInvalidRequest, "The request names no link, or no cluster.");
+    } else if (std::string why = gate.refusal(topic.name.view()); !why.empty()) {
+      refuse(wire::ErrorCode::kPolicyViolation, "The source refuses it. " + why);
+    } else {
+      visit.may_alter.push_back(shard->authorizer().allows(
+          context, Operation::kAlterConfigs, ResourceType::kTopic, topic.name.view()));
+      visit.topics.push_back(std::move(topic));
+    }
+  }
+  BrokerServices& broker = shard->broker();
+  auto response =
+      co_await rt::call(shard->loop(), broker.loop0(), broker.links().visit(std::move(visit)));
+  for (auto& topic : refused) response.topics.push_back(std::move(topic));
+  co_return response;
+}
+
+}  // namespace
+
+[[clang::coro_wrapper]] rt::Task<wire::ChangeLinksResponse> handle_change_links(
+    ApiContext& shard, RequestContext context, wire::ChangeLinksRequest request) {
+  return with_cluster_right(&shard, std::move(context), Operation::kClusterAction,
+                            decide_link_changes(&shard.broker(), std::move(request)));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::ManageLinkResponse> handle_manage_link(
+    ApiContext& shard, RequestContext context, wire::ManageLinkRequest request) {
+  return manage_and_tell(&shard, std::move(context), std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::DescribeLinksResponse> handle_describe_links(
+    ApiContext& shard, RequestContext context, wire::DescribeLinksRequest request) {
+  return with_cluster_right(&shard, std::move(context), Operation::kDescribe,
+                            shard.broker().links().describe(std::move(request)));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::ReportLinksResponse> handle_report_links(
+    ApiContext& shard, RequestContext context, wire::ReportLinksRequest request) {
+  return with_cluster_right(&shard, std::move(context), Operation::kClusterAction,
+                            shard.broker().links().report(std::move(request)));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::VisitSourceResponse> handle_visit_source(
+    ApiContext& shard, RequestContext context, wire::VisitSourceRequest request) {
+  return admit_visit(&shard, std::move(context), std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<wire::DescribeResidencyResponse> handle_describe_residency(
+    ApiContext& shard, RequestContext context, wire::DescribeResidencyRequest request) {
+  return with_cluster_right(&shard, std::move(context), Operation::kDescribe,
+                            shard.broker().links().describe_residency(request.all_topics));
+}
+
+}  // namespace moldau::broker

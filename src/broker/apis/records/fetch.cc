@@ -1,0 +1,410 @@
+// Fetch by consumers: one call to each loop that holds some of the partitions, all at the same time
+// (fetch_poll.h). The first loop to return ends the poll; the others are then told to return what
+// they have. On a loop, partitions are read in the order of the request or session. The
+// quiet partitions of a session are left out; when one of them changes, the fetch begins again.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "apis/handlers.h"
+#include "apis/records/fetch_poll.h"
+#include "apis/records/follower_fetch.h"
+#include "apis/records/leader_hint.h"
+#include "apis/security/residency_gate.h"
+#include "record/filter.h"
+#include "record/linked.h"
+#include "replication/route.h"
+#include "replication/topic_lookup.h"
+#include "rt/call.h"
+#include "rt/scope.h"
+
+namespace moldau::broker {
+namespace {
+
+// KIP-951. The current leader has its place since version 12, and is told from here on.
+constexpr std::int16_t kFetchHintVersion = 16;
+// Older clients do not know KAFKA_STORAGE_ERROR, and would give up.
+constexpr std::int16_t kFetchStorageErrorVersion = 6;
+// KIP-392: from here on a consumer names its rack.
+constexpr std::int16_t kFetchRackVersion = 11;
+// A client that may not wait here hears of new records so much later at most.
+constexpr base::Milliseconds32 kPauseMax(1000);
+
+using PartitionData = wire::FetchResponse::PartitionData;
+
+// One partition of the fetch as the answer names it, with what came of it.
+struct FetchAnswer {
+  base::TopicName topic;
+  base::TopicId topic_id;
+  PartitionData data;
+  // Of a partition that a loop has read to its end.
+  std::optional<std::pair<base::TopicIdPartition, std::size_t>> at_end_on;
+};
+
+// The partitions of one loop.
+struct Group {
+  std::size_t loop = 0;
+  std::vector<FetchItem> items;
+  std::size_t bytes_asked = 0;
+  bool answered = false;
+};
+
+rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
+  poll->end(shard.loop().index());
+  co_return;
+}
+
+class FetchOperation {
+ public:
+  FetchOperation(ApiContext& shard, const RequestContext& context,
+                 const wire::FetchRequest& request, FetchPlan plan, base::Instant began)
+      : shard_(shard), token_(context.peer_gone), plan_(std::move(plan)), first_(shard.loop()) {
+    const auto max_of_config = static_cast<std::size_t>(shard.broker().config().fetch.bytes_max);
+    bytes_max_ = std::min(static_cast<std::size_t>(std::max(request.max_bytes, 0)), max_of_config);
+    bytes_min_ = std::min(static_cast<std::size_t>(std::max(request.min_bytes, 0)), bytes_max_);
+    committed_ = request.isolation_level == kReadCommitted;
+    from_followers_ =
+        context.api_version >= kFetchRackVersion && shard.replicas().serves_from_followers();
+    if (from_followers_) rack_ = request.rack_id;
+    const ImagePtr image = shard.image();
+    items_.reserve(plan_.targets.size());
+    const ResidencyGate gate(shard, context, *image);
+    bool failed = false;
+    for (const FetchTarget& target : plan_.targets) {
+      failed = !resolve(*image, context, gate, target) || failed;
+    }
+    for (const auto& [loop, partitions] : plan_.quiet) group_of(loop);
+    const auto wait = std::max(request.max_wait_ms, base::Milliseconds32(0));
+    const bool waits = !failed && !shard.parks_too_many();
+    deadline_ = waits ? began + wait : shard.loop().now();
+    if (!failed && !waits) wait_refused_ = wait;
+  }
+
+  rt::Task<> run() {
+    if (groups_.empty()) co_return;
+    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_);
+    if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
+      Group& group = groups_.front();
+      keep(group,
+           co_await fetch_here(shard_, std::move(group.items), terms_of(group), poll, token_));
+      co_return settle(*poll);
+    }
+    rt::Scope scope(shard_.loop());
+    for (Group& group : groups_) scope.spawn(fetch_on(group, poll));
+    co_await first_.wait(token_);
+    for (const Group& group : groups_) {
+      if (!group.answered) scope.spawn(end_on(group.loop, poll));
+    }
+    co_await scope.join();
+    settle(*poll);
+    keep_within(bytes_max_);
+  }
+
+  // Tells the session which of its quiet partitions have changed. Returns the plan of another try
+  // when there is nothing to respond with without them.
+  [[nodiscard]] std::optional<FetchPlan> wake_changed() {
+    FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
+    if (session == nullptr || changed_.empty()) return std::nullopt;
+    for (const SessionPlace& place : changed_) session->wake(place);
+    const bool has_response = std::ranges::any_of(items_, [](const FetchAnswer& item) {
+      return item.data.error_code != wire::ErrorCode::kNone ||
+             (item.data.records && !item.data.records->empty());
+    });
+    if (has_response) return std::nullopt;
+    FetchPlan again = std::move(plan_);
+    again.targets = session->targets();
+    return again;
+  }
+
+  [[nodiscard]] const FetchPlan& plan() const { return plan_; }
+  [[nodiscard]] std::vector<FetchAnswer>& items() { return items_; }
+  // For records to come.
+  [[nodiscard]] base::Duration waited() const { return waited_; }
+  // Of the client, in place of a wait that was refused: so it asks no more often than if it had
+  // waited.
+  [[nodiscard]] base::Milliseconds32 pause() const { return pause_; }
+
+ private:
+  // False when the item's answer is an error already.
+  bool resolve(const metadata::Image& image, const RequestContext& context,
+               const ResidencyGate& gate, const FetchTarget& target) {
+    FetchAnswer& item = items_.emplace_back();
+    item.topic = target.topic;
+    item.topic_id = target.topic_id;
+    item.data.partition_index = target.partition;
+    const auto refuse = [&item](wire::ErrorCode error) {
+      set_error(item.data, error);
+      // What never came to a log has none, what a log refused has null: as Kafka.
+      if (error != wire::ErrorCode::kNotLeaderOrFollower) item.data.aborted_transactions.emplace();
+      return false;
+    };
+    const FoundTopic found = find_topic(image, target.topic, target.topic_id,
+                                        context.api_version >= kFetchTopicIdVersion);
+    if (!found.name.empty() && !shard_.authorizer().authorize(context, Operation::kRead,
+                                                              ResourceType::kTopic, found.name)) {
+      return refuse(wire::ErrorCode::kTopicAuthorizationFailed);
+    }
+    if (found.topic == nullptr) return refuse(found.error);
+    if (const std::string why = gate.refusal(found.name); !why.empty()) {
+      // The response has no place for a message.
+      shard_.peer_log().write(base::LogLevel::kWarn, "refusing a fetch of {} from {}: {}",
+                              {context.principal.to_string(), context.peer.to_string(), why});
+      return refuse(wire::ErrorCode::kPolicyViolation);
+    }
+    const metadata::Partition* partition = found.topic->partitions.find(target.partition);
+    if (partition == nullptr) return refuse(wire::ErrorCode::kUnknownTopicOrPartition);
+    const base::TopicIdPartition id{.topic_id = found.topic->id, .partition = target.partition};
+    const Route route = route_of(*partition, id, shard_.node_id(), shard_.broker().shard_count());
+    if (const auto* here = std::get_if<LoopRoute>(&route)) {
+      add_to_group(here->loop, target, id);
+      return true;
+    }
+    item.data.current_leader.leader_id = partition->leader;
+    item.data.current_leader.leader_epoch = partition->leader_epoch;
+    return refuse(wire::ErrorCode::kNotLeaderOrFollower);
+  }
+
+  Group* group_of(std::size_t loop) {
+    const auto group = std::ranges::find(groups_, loop, &Group::loop);
+    return group != groups_.end() ? &*group : &groups_.emplace_back(Group{.loop = loop});
+  }
+
+  void add_to_group(std::size_t loop, const FetchTarget& target, const base::TopicIdPartition& id) {
+    Group* group = group_of(loop);
+    const auto asked = static_cast<std::size_t>(std::max(target.bytes_max, 0));
+    group->bytes_asked += asked;
+    bytes_asked_ += asked;
+    group->items.push_back({.position = items_.size() - 1,
+                            .id = id,
+                            .current_leader_epoch = target.current_leader_epoch,
+                            .last_fetched_epoch = target.last_fetched_epoch,
+                            .next_offset = target.fetch_offset,
+                            .bytes_left = asked});
+  }
+
+  // All loops read at the same time. When the limit of the whole answer is less than what the
+  // partitions may bring together, each loop gets its part of it.
+  [[nodiscard]] FetchTerms terms_of(const Group& group) {
+    std::size_t bytes_max = bytes_max_;
+    if (bytes_asked_ > bytes_max_) {
+      const double part =
+          static_cast<double>(group.bytes_asked) / static_cast<double>(bytes_asked_);
+      bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_max_) * part);
+    }
+    FetchTerms terms{.deadline = deadline_,
+                     .bytes_max = bytes_max,
+                     .committed = committed_,
+                     .from_followers = from_followers_,
+                     .rack = rack_};
+    if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
+      terms.lease = plan_.lease;
+      terms.newly_quiet.swap(quiet->second);
+    }
+    return terms;
+  }
+
+  rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
+    ApiContext& target = shard_.broker().shard(group.loop);
+    const rt::StopToken token = &target == &shard_ ? token_ : rt::StopToken{};
+    keep(group, co_await rt::call(shard_.loop(), target.loop(),
+                                  fetch_here(target, std::move(group.items), terms_of(group),
+                                             std::move(poll), token)));
+    group.answered = true;
+    first_.set();
+  }
+
+  rt::Task<> end_on(std::size_t loop, std::shared_ptr<FetchPoll> poll) {
+    ApiContext& target = shard_.broker().shard(loop);
+    co_await rt::call(shard_.loop(), target.loop(), end_here(target, std::move(poll)));
+  }
+
+  // Each loop may have brought one batch beyond the limit. Clients have room for one in all
+  // (librdkafka closes the connection): what is too much is left for the next fetch, but never all.
+  void keep_within(std::size_t bytes) {
+    bool first = true;
+    for (FetchAnswer& item : items_) {
+      const std::size_t size = item.data.records ? item.data.records->size() : 0;
+      if (size == 0) continue;
+      if (!first && size > bytes) item.data.records.emplace();
+      bytes -= std::min(bytes, size);
+      first = false;
+    }
+  }
+
+  // When all loops have returned.
+  void settle(FetchPoll& poll) {
+    bool complete = false;
+    for (const Group& group : groups_) {
+      const FetchPoll::Place& place = poll.place(group.loop);
+      waited_ = std::max(waited_, place.waited);
+      complete = complete || place.complete;
+      changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
+    }
+    if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
+    if (complete || wait_refused_.count() == 0) return;
+    pause_ = std::min(wait_refused_, kPauseMax);
+    shard_.tell_parks_too_many();
+  }
+
+  void keep(const Group& group, std::vector<FetchItem> items) {
+    for (FetchItem& item : items) {
+      const bool read_nothing = !item.data.records || item.data.records->empty();
+      if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
+      item.data.partition_index = item.id.partition;
+      items_[item.position].data = std::move(item.data);
+    }
+  }
+
+  ApiContext& shard_;
+  rt::StopToken token_;  // the client has left
+  FetchPlan plan_;
+  base::Instant deadline_;
+  std::size_t bytes_max_ = 0;
+  std::size_t bytes_min_ = 0;
+  std::size_t bytes_asked_ = 0;
+  bool committed_ = false;
+  bool from_followers_ = false;
+  std::string rack_;
+  std::vector<FetchAnswer> items_;
+  std::vector<Group> groups_;  // in the order in which the request first names one of their items
+  std::vector<SessionPlace> changed_;
+  rt::Event first_;  // a loop has answered
+  base::Duration waited_{0};
+  base::Milliseconds32 wait_refused_{0};
+  base::Milliseconds32 pause_{0};
+};
+
+// Of what other regions have written, a merging link needs only the offsets.
+void empty_imports(PartitionData& data) {
+  if (!data.records || data.records->empty()) return;
+  base::ByteChain sent;
+  record::BatchIterator batches(data.records->flatten());
+  for (auto next = batches.next(); next; next = batches.next()) {
+    const std::optional<record::BatchView>& batch = *next;
+    if (!batch) {
+      data.records = std::move(sent);
+      return;
+    }
+    if (record::Origin::of(batch->header())) {
+      record::empty_batch(batch->header()).append_to(sent);
+    } else {
+      sent.append(batch->bytes());
+    }
+  }
+}
+
+// Consecutive partitions of one topic share an entry.
+void add_to(wire::FetchResponse& response, const FetchAnswer& item, PartitionData data) {
+  auto* last = response.responses.empty() ? nullptr : &response.responses.back();
+  if (last == nullptr || last->topic != item.topic || last->topic_id != item.topic_id) {
+    last = &response.responses.emplace_back();
+    last->topic = item.topic;
+    last->topic_id = item.topic_id;
+  }
+  last->partitions.push_back(std::move(data));
+}
+
+wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context,
+                                FetchOperation& operation) {
+  wire::FetchResponse response;
+  const ImagePtr image = shard.image();
+  LeaderHints hints(*image, context.listener->name);
+  const std::int32_t incremental = operation.plan().incremental;
+  FetchSession* session = incremental == 0 ? nullptr : shard.fetch_sessions().find(incremental);
+  for (FetchAnswer& item : operation.items()) {
+    if (context.api_version < kFetchStorageErrorVersion &&
+        item.data.error_code == wire::ErrorCode::kKafkaStorageError) {
+      item.data.error_code = wire::ErrorCode::kNotLeaderOrFollower;
+    }
+    if (context.api_version < kFetchHintVersion) item.data.current_leader = {};
+    hints.add(item.data.current_leader.leader_id);
+    const bool news = session == nullptr || session->is_news(item.topic, item.topic_id, item.data);
+    if (news) {
+      add_to(response, item, std::move(item.data));
+    } else if (item.at_end_on) {
+      session->let_rest(item.topic, item.topic_id, item.at_end_on->first, item.at_end_on->second);
+    }
+  }
+  response.session_id = incremental;
+  if (operation.plan().wants_session) {
+    response.session_id = shard.fetch_sessions().create(operation.plan(), response,
+                                                        context.api_version, shard.loop().now());
+  }
+  if (context.api_version >= kFetchHintVersion) hints.fill(response.node_endpoints);
+  return response;
+}
+
+// Of the answer that response_of() would make, with its size.
+std::size_t response_bytes(ApiContext& shard, const RequestContext& context,
+                           FetchOperation& operation) {
+  wire::FetchResponse response;
+  const FetchSession* session = shard.fetch_sessions().find(operation.plan().incremental);
+  for (const FetchAnswer& item : operation.items()) {
+    const bool news =
+        session == nullptr || session->would_be_news(item.topic, item.topic_id, item.data);
+    if (news) add_to(response, item, item.data);
+  }
+  return encoded_size(response, context.api_version) + sizeof(std::int32_t);
+}
+
+}  // namespace
+
+rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
+                                           wire::FetchRequest request, base::Duration* waited) {
+  wire::FetchResponse response;
+  auto plan = shard.fetch_sessions().plan(request, context.api_version, shard.loop().now());
+  Quotas& quotas = shard.quotas();
+  if (!plan) {
+    response.error_code = plan.error();
+    if (quotas.enabled()) response.throttle_time_ms = co_await quotas.pause_after_request(context);
+    co_return response;
+  }
+  const std::optional<std::int32_t> allowed =
+      quotas.enabled() ? quotas.fetch_bytes_max(context) : std::nullopt;
+  if (allowed) request.max_bytes = std::min(request.max_bytes, *allowed);
+  const base::Instant began = shard.loop().now();
+  std::optional<FetchOperation> last;
+  for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
+    co_await last.emplace(shard, context, request, std::move(*next), began).run();
+    if (waited != nullptr) *waited += last->waited();
+  }
+  FetchOperation& operation = *last;
+  if (const auto link = config::LinkCaller::of(context.client_id); link && link->skips_imports) {
+    for (FetchAnswer& item : operation.items()) empty_imports(item.data);
+  }
+  if (quotas.enabled()) {
+    const std::size_t bytes = allowed ? response_bytes(shard, context, operation) : 0;
+    response.throttle_time_ms = co_await quotas.pause_after_fetch(context, bytes);
+    // Without records, and for the session as if it had not been asked.
+    response.session_id = operation.plan().incremental;
+    if (response.throttle_time_ms.count() > 0) {
+      response.throttle_time_ms = std::max(response.throttle_time_ms, operation.pause());
+      co_return response;
+    }
+  }
+  response = response_of(shard, context, operation);
+  response.throttle_time_ms = operation.pause();
+  co_return response;
+}
+
+rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
+  wire::FetchRequest message;
+  if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
+  base::Duration waited(0);
+  const bool from_broker = is_from_broker(shard, request.context, message);
+  wire::FetchResponse response;
+  if (follower_of(message) >= base::BrokerId(0)) {
+    response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
+  } else {
+    response = co_await handle_fetch(shard, request.context, std::move(message), &waited);
+  }
+  Answer answered = throttled_answer(shard, request.context, response, response.throttle_time_ms);
+  answered.waiting = waited;
+  answered.to_follower = from_broker;
+  co_return answered;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,198 @@
+#include "apis/records/fetch_poll.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "apis/api_context.h"
+
+namespace moldau::broker {
+namespace {
+
+// The reads of one poll on one loop.
+class LoopReads {
+ public:
+  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
+      : shard_(shard),
+        items_(items),
+        terms_(terms),
+        bytes_left_(std::min(terms.bytes_max, shard.answer_budget().fetch_bytes_max())),
+        hold_(shard.answer_budget()) {}
+
+  // Reads every item that may have more, the first time all of them. Returns how much more there
+  // is for the answer than before.
+  rt::Task<std::size_t> read() {
+    std::size_t found = 0;
+    for (FetchItem& item : items_) {
+      if (!first_ && !has_news(item)) continue;
+      Partition* partition = shard_.partitions().find(item.id);
+      if (partition == nullptr) {
+        set_error(item.data, wire::ErrorCode::kNotLeaderOrFollower);
+        urgent_ = true;
+        continue;
+      }
+      if (first_ && redirects(*partition, item)) continue;
+      const ReadTerms terms = read_terms(*partition, item);
+      auto outcome = partition->try_read(terms);
+      if (!outcome) {
+        hold_.set(bytes_read_ + terms.bytes_max);
+        outcome = co_await partition->read(terms);
+      }
+      found += take(item, terms, *outcome);
+    }
+    first_ = false;
+    co_return found;
+  }
+
+  // Something that the client must hear of now, whatever min_bytes says; or records that would
+  // take room from other fetches while they wait for more.
+  [[nodiscard]] bool urgent() const {
+    return urgent_ || (bytes_read_ > 0 && !shard_.answer_budget().is_ample());
+  }
+
+  // False when something has moved since it was read.
+  [[nodiscard]] bool watch(rt::TimedEvent& event, std::deque<FetchWatch>& watches) const {
+    for (const FetchItem& item : items_) {
+      if (has_news(item)) return false;
+      shard_.partitions().find(item.id)->watch(watches.emplace_back(event));
+    }
+    return true;
+  }
+
+  // The quiet partitions of the session; null when it has none on this loop.
+  [[nodiscard]] QuietSlice* watch_quiet() const {
+    if (terms_.lease == nullptr) return nullptr;
+    QuietSlice& slice = shard_.replicas().quiet_partitions().slice_of(terms_.lease);
+    for (const QuietPartition& quiet : terms_.newly_quiet) {
+      Partition* partition = shard_.partitions().find(quiet.id);
+      slice.watch(quiet.place,
+                  partition != nullptr && is_as_told(*partition, quiet) ? partition : nullptr);
+    }
+    return &slice;
+  }
+
+ private:
+  [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {
+    return partition.check_read(quiet.current_leader_epoch, leader_only(partition)) ==
+               wire::ErrorCode::kNone &&
+           partition.readable_end(terms_.committed) <= quiet.fetch_offset &&
+           partition.readable_end(false) == quiet.high_watermark &&
+           partition.replica()->log_start() == quiet.log_start_offset;
+  }
+
+  [[nodiscard]] bool leader_only(const Partition& partition) const {
+    return !terms_.from_followers || !partition.serves_as_follower();
+  }
+
+  // Sends the consumer to a replica in its own rack (KIP-392).
+  bool redirects(const Partition& partition, FetchItem& item) {
+    if (!terms_.from_followers ||
+        partition.check_read(item.current_leader_epoch) != wire::ErrorCode::kNone) {
+      return false;
+    }
+    item.data.preferred_read_replica = partition.replica_in_rack(terms_.rack, item.next_offset);
+    if (item.data.preferred_read_replica == base::kNoBroker) return false;
+    item.data.high_watermark = partition.readable_end(false);
+    item.data.last_stable_offset = partition.readable_end(true);
+    item.data.log_start_offset = partition.replica()->log_start();
+    item.data.records.emplace();
+    urgent_ = true;
+    return true;
+  }
+
+  [[nodiscard]] ReadTerms read_terms(const Partition& partition, const FetchItem& item) const {
+    return {.position = {.fetch_offset = item.next_offset,
+                         .current_leader_epoch = item.current_leader_epoch,
+                         // Where the read goes on it follows what this log has just said.
+                         .last_fetched_epoch =
+                             has_records(item) ? base::kNoLeaderEpoch : item.last_fetched_epoch,
+                         .leader_only = leader_only(partition),
+                         .isolation = terms_.committed ? replica::Isolation::kCommitted
+                                                       : replica::Isolation::kHighWatermark},
+            .bytes_max = std::min(item.bytes_left, bytes_left_),
+            .at_least_one_batch = nothing_read_};
+  }
+
+  [[nodiscard]] static bool has_records(const FetchItem& item) {
+    return item.data.records && !item.data.records->empty();
+  }
+
+  std::size_t take(FetchItem& item, const ReadTerms& terms, ReadOutcome& outcome) {
+    const std::size_t size = outcome.records.size();
+    bytes_read_ += size;
+    hold_.set(bytes_read_);
+    const base::Offset upto = outcome.decision.upto;
+    const bool refused = outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging;
+    urgent_ = urgent_ || refused;
+    fill_partition_data(item.data, outcome);
+    if (refused) return 0;
+    item.next_offset = outcome.next_offset;
+    item.seen_end = std::max(item.seen_end, upto);
+    nothing_read_ = nothing_read_ && size == 0;
+    // A batch that is not readable to its end yet (nothing came although one batch might) is no
+    // reason to answer.
+    item.full = outcome.next_offset < upto && (size > 0 || !terms.at_least_one_batch);
+    // What the loop's limit holds back only the next fetch can bring; what the partition's own
+    // limit holds back counts as the most that the client wants of it.
+    if (item.full && terms.bytes_max < item.bytes_left) urgent_ = true;
+    const std::size_t found = item.full ? std::max(size, item.bytes_left) : size;
+    item.bytes_left -= std::min(item.bytes_left, size);
+    bytes_left_ -= std::min(bytes_left_, size);
+    return found;
+  }
+
+  [[nodiscard]] bool has_news(const FetchItem& item) const {
+    const Partition* partition = shard_.partitions().find(item.id);
+    if (partition == nullptr) return true;
+    if (partition->check_read(item.current_leader_epoch, leader_only(*partition)) !=
+        wire::ErrorCode::kNone) {
+      return true;
+    }
+    return !item.full &&
+           partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
+  }
+
+  ApiContext& shard_;
+  std::vector<FetchItem>& items_;
+  FetchTerms terms_;
+  std::size_t bytes_left_;
+  std::size_t bytes_read_ = 0;
+  AnswerBudget::Hold hold_;
+  bool first_ = true;
+  bool nothing_read_ = true;
+  bool urgent_ = false;
+};
+
+}  // namespace
+
+rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
+                                            FetchTerms terms, std::shared_ptr<FetchPoll> poll,
+                                            rt::StopToken token) {
+  LoopReads reads(shard, items, terms);
+  FetchPoll::Place& place = poll->place(shard.loop().index());
+  QuietSlice* quiet = reads.watch_quiet();
+  shard.log_store().reader_came();
+  for (;;) {
+    const std::size_t found = co_await reads.read();
+    place.complete = poll->add(found) || reads.urgent();
+    if (place.complete || place.ended || (quiet != nullptr && quiet->has_changed())) break;
+    if (shard.loop().now() >= terms.deadline) break;
+    rt::TimedEvent event(shard.loop(), terms.deadline);
+    std::deque<FetchWatch> watches;
+    if (!reads.watch(event, watches)) continue;
+    place.parked = &event;
+    const base::Instant parked_at = shard.loop().now();
+    if (quiet != nullptr) quiet->wait_with(event);
+    const bool woken = co_await event.wait(token);
+    if (quiet != nullptr) quiet->stop_waiting(event);
+    place.waited += shard.loop().now() - parked_at;
+    place.parked = nullptr;
+    if (!woken || !event.happened()) break;
+  }
+  shard.log_store().reader_left();
+  if (quiet != nullptr) place.changed = quiet->take_changed();
+  co_return items;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,206 @@
+#include "apis/records/follower_fetch.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "apis/broker_services.h"
+#include "replication/route.h"
+#include "replication/topic_lookup.h"
+#include "rt/call.h"
+#include "rt/scope.h"
+#include "wire/follower_probe.h"
+
+namespace moldau::broker {
+namespace {
+
+bool may_replicate(const ApiContext& shard, const RequestContext& context) {
+  return shard.authorizer().authorize(context, Operation::kClusterAction, ResourceType::kCluster,
+                                      kClusterResource);
+}
+
+rt::Task<FollowerNews> read_for_follower(ReplicaManager* replicas, FollowerFetch asked) {
+  co_return co_await replicas->follower_reads().fetch(std::move(asked));
+}
+
+rt::Task<> end_follower_wait(ReplicaManager* replicas, FollowerSessionKey session) {
+  replicas->follower_reads().end_wait(session);
+  co_return;
+}
+
+class FollowerFetchOperation {
+ public:
+  FollowerFetchOperation(ApiContext& shard, const RequestContext& context, FollowerSession& session)
+      : shard_(&shard),
+        context_(&context),
+        session_(&session),
+        image_(shard.image()),
+        by_loop_(session.has_slice.size()),
+        waits_(by_loop_.size()),
+        first_(shard.loop()) {}
+
+  void plan(const wire::FetchRequest& request) {
+    const bool allowed = may_replicate(*shard_, *context_);
+    for (FetchTarget& target : targets_of(request)) {
+      const wire::ErrorCode error =
+          allowed ? add(target) : wire::ErrorCode::kTopicAuthorizationFailed;
+      if (error == wire::ErrorCode::kNone) continue;
+      wire::FetchResponse::PartitionData data;
+      data.partition_index = target.partition;
+      set_error(data, error);
+      if (!allowed) data.aborted_transactions.emplace();
+      add_to_response(target.topic, target.topic_id, std::move(data));
+    }
+    for (const auto& topic : request.forgotten_topics_data) {
+      const metadata::Topic* known = find(topic.topic, topic.topic_id).topic;
+      for (const base::PartitionIndex index : topic.partitions) {
+        const base::TopicIdPartition id{known == nullptr ? topic.topic_id : known->id, index};
+        by_loop_[loop_of(id, by_loop_.size())].forgotten.push_back(id);
+      }
+    }
+    const bool waits = response_.responses.empty() && request.min_bytes > 0;
+    deadline_ = shard_->loop().now() + (waits ? request.max_wait_ms : base::Milliseconds32(0));
+    const std::int32_t bytes_max = shard_->broker().config().fetch.bytes_max;
+    bytes_max_ = static_cast<std::size_t>(std::clamp(request.max_bytes, 0, bytes_max));
+    broker_epoch_ = request.replica_state.replica_epoch;
+  }
+
+  rt::Task<> run() {
+    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
+      waits_[loop] = session_->has_slice[loop] || !by_loop_[loop].changed.empty();
+    }
+    const auto loops = static_cast<std::size_t>(std::ranges::count(waits_, true));
+    if (loops == 0) co_return;
+    rt::Scope scope(shard_->loop());
+    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
+      if (waits_[loop]) scope.spawn(fetch_on(loop, bytes_max_ / loops));
+    }
+    // A follower sends another request when it has a new partition to fetch.
+    co_await first_.wait(context_->next_request);
+    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
+      if (waits_[loop]) scope.spawn(end_on(loop));
+    }
+    co_await scope.join();
+  }
+
+  [[nodiscard]] bool session_lost() const { return session_lost_; }
+  [[nodiscard]] base::Duration waited() const { return waited_; }
+  [[nodiscard]] wire::FetchResponse& response() { return response_; }
+
+ private:
+  [[nodiscard]] FoundTopic find(const base::TopicName& name, const base::TopicId& id) const {
+    return find_topic(*image_, name, id, context_->api_version >= kFetchTopicIdVersion);
+  }
+
+  wire::ErrorCode add(const FetchTarget& target) {
+    const FoundTopic found = find(target.topic, target.topic_id);
+    if (found.topic == nullptr) return found.error;
+    if (found.topic->partitions.find(target.partition) == nullptr) {
+      return wire::ErrorCode::kUnknownTopicOrPartition;
+    }
+    const std::size_t loop = loop_of({found.topic->id, target.partition}, by_loop_.size());
+    by_loop_[loop].changed.emplace_back(target).topic_id = found.topic->id;
+    return wire::ErrorCode::kNone;
+  }
+
+  void add_to_response(const base::TopicName& name, const base::TopicId& id,
+                       wire::FetchResponse::PartitionData data) {
+    auto& topics = response_.responses;
+    if (topics.empty() || topics.back().topic_id != id || topics.back().topic != name) {
+      topics.emplace_back().topic = name;
+      topics.back().topic_id = id;
+    }
+    topics.back().partitions.push_back(std::move(data));
+  }
+
+  rt::Task<> fetch_on(std::size_t loop, std::size_t bytes_max) {
+    FollowerFetch asked = std::move(by_loop_[loop]);
+    asked.session = session_->key;
+    asked.first = !session_->has_slice[loop];
+    asked.last = session_->id == 0;
+    asked.follower = session_->follower;
+    asked.broker_epoch = broker_epoch_;
+    asked.deadline = deadline_;
+    asked.bytes_max = bytes_max;
+    session_->has_slice[loop] = true;
+    ApiContext& there = shard_->broker().shard(loop);
+    FollowerNews news = co_await rt::call(shard_->loop(), there.loop(),
+                                          read_for_follower(&there.replicas(), std::move(asked)));
+    session_lost_ = session_lost_ || news.session_lost;
+    waited_ = std::max(waited_, news.waited);
+    for (FollowerNews::Item& item : news.items) {
+      if (context_->api_version >= kFetchTopicIdVersion) {
+        add_to_response({}, item.topic_id, std::move(item.data));
+      } else if (const metadata::Topic* topic = image_->topic(item.topic_id)) {
+        item.data.unknown_tags.clear();  // Most of these versions cannot carry tagged fields.
+        add_to_response(topic->name, {}, std::move(item.data));
+      }
+    }
+    waits_[loop] = false;
+    first_.set();
+  }
+
+  rt::Task<> end_on(std::size_t loop) {
+    ApiContext& there = shard_->broker().shard(loop);
+    co_await rt::call(shard_->loop(), there.loop(),
+                      end_follower_wait(&there.replicas(), session_->key));
+  }
+
+  ApiContext* shard_;
+  const RequestContext* context_;
+  FollowerSession* session_;
+  ImagePtr image_;
+  std::vector<FollowerFetch> by_loop_;
+  std::vector<bool> waits_;  // by loop: it has not returned
+  rt::Event first_;          // a loop has returned
+  base::Instant deadline_;
+  std::size_t bytes_max_ = 0;
+  base::BrokerEpoch broker_epoch_{-1};
+  bool session_lost_ = false;
+  base::Duration waited_{0};
+  wire::FetchResponse response_;
+};
+
+}  // namespace
+
+bool is_from_broker(const ApiContext& shard, const RequestContext& context,
+                    const wire::FetchRequest& request) {
+  return shard.image()->broker(follower_of(request)) != nullptr &&
+         shard.authorizer().allows(context, Operation::kClusterAction, ResourceType::kCluster,
+                                   kClusterResource);
+}
+
+rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestContext context,
+                                                    wire::FetchRequest request,
+                                                    base::Duration* waited) {
+  FollowerSessions& sessions = shard->replicas().follower_sessions();
+  wire::FetchResponse response;
+  if (is_from_broker(*shard, context, request)) {
+    FetchContacts& contacts = shard->replicas().fetch_contacts();
+    contacts.heard.insert(follower_of(request));
+    if (wire::has_follower_probe_tag(request.unknown_tags)) {
+      contacts.probing.insert(follower_of(request));
+      response.unknown_tags.push_back(wire::follower_probe_tag());
+      co_return response;
+    }
+  }
+  const auto session = sessions.begin_fetch(request, follower_of(request), shard->loop().now());
+  if (!session) {
+    response.error_code = session.error();
+    co_return response;
+  }
+  FollowerFetchOperation operation(*shard, context, **session);
+  operation.plan(request);
+  co_await operation.run();
+  sessions.end_fetch(**session, operation.session_lost(), shard->loop().now());
+  *waited += operation.waited();
+  if (operation.session_lost()) {
+    response.error_code = wire::ErrorCode::kFetchSessionIdNotFound;
+    co_return response;
+  }
+  operation.response().session_id = (*session)->id;
+  co_return std::move(operation.response());
+}
+
+}  // namespace moldau::broker

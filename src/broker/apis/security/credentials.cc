@@ -1,0 +1,243 @@
+// Source: KafkaApis.scala, ControllerApis.scala, DelegationTokenManager.java (4.4).
+#include "apis/security/credentials.h"
+
+#include <algorithm>
+#include <set>
+#include <type_traits>
+
+#include "apis/admin/controller.h"
+#include "apis/forward.h"
+#include "rt/work.h"
+#include "security/scram.h"
+#include "server/logins.h"
+#include "wire/describe_delegation_token_request.h"
+#include "wire/describe_delegation_token_response.h"
+#include "wire/sasl_authenticate_request.h"
+#include "wire/sasl_authenticate_response.h"
+#include "wire/sasl_handshake_request.h"
+#include "wire/sasl_handshake_response.h"
+
+namespace moldau::broker {
+namespace {
+
+// The messages of tokens name the requester from this version on.
+constexpr std::int16_t kTokenRequesterSince = 3;
+
+// A login never gets here: the connection serves it.
+template <class Message, class Response>
+rt::Task<Answer> refuse_outside_login(ApiContext* shard, Request request) {
+  Message message;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  const RequestContext& context = request.context;
+  Response response;
+  response.error_code = wire::ErrorCode::kIllegalSaslState;
+  if constexpr (requires { response.error_message; }) {
+    response.error_message = "SaslAuthenticate request received after successful authentication";
+  } else if (!has_sasl(context.listener->protocol)) {
+    shard->peer_log().write(
+        base::LogLevel::kInfo,
+        "the client at {} wants to log in with SASL, and listener {} has none: it needs "
+        "security.protocol={}",
+        {context.peer.to_string(), context.listener->name, to_string(context.listener->protocol)});
+  }
+  co_return answer(*shard, context, response);
+}
+
+// Nobody gets a token without a login, or for a token.
+bool may_handle_tokens(const RequestContext& context) {
+  if (context.principal.by_token) return false;
+  // The broker has looked at the client's listener.
+  if (context.forwarded) return true;
+  const config::SecurityProtocol protocol = context.listener->protocol;
+  return has_sasl(protocol) ||
+         (protocol == config::SecurityProtocol::kSsl && context.principal.name != Principal().name);
+}
+
+Principal token_owner(const RequestContext& context,
+                      const wire::CreateDelegationTokenRequest& message) {
+  const std::string name = message.owner_principal_name.value_or("");
+  if (name.empty()) return context.principal;
+  return {.type = message.owner_principal_type.value_or(""), .name = name};
+}
+
+template <class Message>
+wire::ErrorCode token_refusal(const ApiContext& shard, const RequestContext& context,
+                              const Message& message) {
+  if (!may_handle_tokens(context)) return wire::ErrorCode::kDelegationTokenRequestNotAllowed;
+  if constexpr (std::is_same_v<Message, wire::CreateDelegationTokenRequest>) {
+    const std::string owner = token_owner(context, message).to_string();
+    if (owner != context.principal.to_string() &&
+        !shard.authorizer().authorize(context, Operation::kCreateTokens, ResourceType::kUser,
+                                      owner)) {
+      return wire::ErrorCode::kDelegationTokenAuthorizationFailed;
+    }
+  }
+  return wire::ErrorCode::kNone;
+}
+
+template <class Message>
+rt::Task<Answer> change_token(ApiContext* shard, Request request) {
+  constexpr bool kCreates = std::is_same_v<Message, wire::CreateDelegationTokenRequest>;
+  const RequestContext& context = request.context;
+  controller::SentBy<Message> sent;
+  Message& message = sent;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  ResponseOf<Message> response;
+  response.error_code = token_refusal(*shard, context, message);
+  if (response.error_code != wire::ErrorCode::kNone) {
+    response.expiry_timestamp_ms = base::kNoTimestamp;
+    if constexpr (kCreates) {
+      response.issue_timestamp_ms = base::kNoTimestamp;
+      response.max_timestamp_ms = base::kNoTimestamp;
+    }
+  } else if (context.listener->kind == ListenerKind::kBroker) {
+    co_return co_await forward<Message>(*shard, std::move(request));
+  } else {
+    sent.principal = context.principal.to_string();
+    response =
+        co_await rt::call(shard->loop(), shard->broker().loop0(),
+                          decide<controller::SentBy<Message>>(shard->broker(), context, sent));
+  }
+  if constexpr (kCreates) {
+    const Principal owner = token_owner(context, message);
+    response.principal_type = owner.type;
+    response.principal_name = owner.name;
+    if (context.api_version >= kTokenRequesterSince) {
+      response.token_requester_principal_type = context.principal.type;
+      response.token_requester_principal_name = context.principal.name;
+    }
+  }
+  Answer answered = answer(*shard, context, response);
+  answered.not_controller = says_not_controller(response);
+  co_return answered;
+}
+
+std::pair<std::string, std::string> type_and_name(const std::string& principal) {
+  const std::size_t colon = principal.find(':');
+  return {principal.substr(0, colon), principal.substr(colon + 1)};
+}
+
+wire::DescribeDelegationTokenResponse::DescribedDelegationToken described_token(
+    const wire::DelegationTokenRecord& token, std::int16_t version) {
+  wire::DescribeDelegationTokenResponse::DescribedDelegationToken told;
+  std::tie(told.principal_type, told.principal_name) = type_and_name(token.owner);
+  if (version >= kTokenRequesterSince) {
+    std::tie(told.token_requester_principal_type, told.token_requester_principal_name) =
+        type_and_name(token.requester);
+  }
+  told.issue_timestamp = token.issue_timestamp;
+  told.expiry_timestamp = token.expiration_timestamp;
+  told.max_timestamp = token.max_timestamp;
+  told.token_id = token.token_id;
+  for (const std::string& renewer : token.renewers) {
+    auto& each = told.renewers.emplace_back();
+    std::tie(each.principal_type, each.principal_name) = type_and_name(renewer);
+  }
+  return told;
+}
+
+// Without their HMACs.
+wire::DescribeDelegationTokenResponse visible_tokens(
+    const ApiContext& shard, const RequestContext& context,
+    const wire::DescribeDelegationTokenRequest& message) {
+  std::set<std::string> owners;
+  if (message.owners) {
+    for (const auto& each : *message.owners) {
+      owners.insert(each.principal_type + ":" + each.principal_name);
+    }
+  }
+  const std::set<std::string> asker{context.principal.to_string()};
+  const Authorizer& rights = shard.authorizer();
+  wire::DescribeDelegationTokenResponse response;
+  const ImagePtr image = shard.image();
+  for (const auto& [id, token] : image->tokens()) {
+    const auto concerns = [&of = token](const std::set<std::string>& principals) {
+      const auto is_one = [&](const std::string& name) { return principals.contains(name); };
+      return is_one(of.owner) || is_one(of.requester) || std::ranges::any_of(of.renewers, is_one);
+    };
+    if (message.owners && !concerns(owners)) continue;
+    if (concerns(asker) ||
+        rights.allows(context, Operation::kDescribe, ResourceType::kDelegationToken, id) ||
+        rights.allows(context, Operation::kDescribeTokens, ResourceType::kUser, token.owner)) {
+      response.tokens.push_back(described_token(token, context.api_version));
+    }
+  }
+  return response;
+}
+
+rt::Task<Answer> describe_tokens(ApiContext* shard, Request request) {
+  const RequestContext& context = request.context;
+  wire::DescribeDelegationTokenRequest message;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  base::Milliseconds32 throttle(0);
+  if (has_quotas(*shard)) throttle = co_await pause_after_request(*shard, context);
+  wire::DescribeDelegationTokenResponse response;
+  const std::string* secret = &shard->broker().config().tokens.secret;
+  if (!may_handle_tokens(context) || secret->empty()) {
+    response.error_code = may_handle_tokens(context)
+                              ? wire::ErrorCode::kDelegationTokenAuthDisabled
+                              : wire::ErrorCode::kDelegationTokenRequestNotAllowed;
+    co_return throttled_answer(*shard, context, response, throttle);
+  }
+  // All tokens may be many MB: not for many clients at a time.
+  const auto turn = co_await shard->long_answers().lock();
+  while (shard->answer_budget().full()) {
+    const bool wanted = co_await shard->answer_budget().returned(context.peer_gone);
+    if (!wanted) co_return Answer{.frame = std::nullopt, .close = true};
+  }
+  response = visible_tokens(*shard, context, message);
+  std::vector<std::string> ids;
+  ids.reserve(response.tokens.size());
+  for (const auto& token : response.tokens) ids.push_back(token.token_id);
+  const std::vector<std::string> hmacs =
+      co_await rt::run_work(shard->loop(), [key = *secret, texts = std::move(ids)]() mutable {
+        for (std::string& text : texts) text = security::token_hmac(key, text);
+        return std::move(texts);
+      });
+  for (std::size_t i = 0; i < hmacs.size(); ++i) {
+    response.tokens[i].hmac = base::SharedBytes::copy_of(hmacs[i]);
+  }
+  co_return throttled_answer(*shard, context, response, throttle);
+}
+
+}  // namespace
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_sasl_handshake(ApiContext& shard, Request request) {
+  return refuse_outside_login<wire::SaslHandshakeRequest, wire::SaslHandshakeResponse>(
+      &shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_sasl_authenticate(ApiContext& shard,
+                                                                 Request request) {
+  return refuse_outside_login<wire::SaslAuthenticateRequest, wire::SaslAuthenticateResponse>(
+      &shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_alter_scram_credentials(ApiContext& shard,
+                                                                       Request request) {
+  using Message = wire::AlterUserScramCredentialsRequest;
+  if (request.context.listener->kind == ListenerKind::kBroker) {
+    return forward<Message>(shard, std::move(request));
+  }
+  return serve_forwarded<Message, ResponseOf<Message>,
+                         &handle_by_controller<Message, Operation::kAlter>>(shard,
+                                                                            std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_create_token(ApiContext& shard, Request request) {
+  return change_token<wire::CreateDelegationTokenRequest>(&shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_renew_token(ApiContext& shard, Request request) {
+  return change_token<wire::RenewDelegationTokenRequest>(&shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_expire_token(ApiContext& shard, Request request) {
+  return change_token<wire::ExpireDelegationTokenRequest>(&shard, std::move(request));
+}
+
+[[clang::coro_wrapper]] rt::Task<Answer> serve_describe_tokens(ApiContext& shard, Request request) {
+  return describe_tokens(&shard, std::move(request));
+}
+
+}  // namespace moldau::broker

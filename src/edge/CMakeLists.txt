@@ -1,2 +1,0 @@
-add_module(edge
-  DEPS base config rt wire security client relay server node console)

@@ -1,0 +1,2 @@
+add_module(gateway
+  DEPS base config rt wire record metadata coord client tunnel server replication coordinator apis)

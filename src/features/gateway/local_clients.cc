@@ -1,0 +1,89 @@
+// Finds the broker that a local client dials, and serves the connections to this one.
+#include "gateway/local_clients.h"
+
+#include <utility>
+
+#include "apis/api_context.h"
+#include "apis/broker_services.h"
+#include "gateway/internal/local_connections.h"
+
+namespace moldau::broker {
+namespace {
+
+// No listener has the port 0.
+const rt::Endpoint& this_node_address() {
+  static const rt::Endpoint address{.host = "this-node", .port = 0};
+  return address;
+}
+
+std::optional<base::BrokerId> broker_at(const metadata::Image& image, std::string_view listener,
+                                        const rt::Endpoint& address) {
+  for (const auto& [id, broker] : image.brokers()) {
+    const metadata::Endpoint* endpoint = broker.fenced ? nullptr : broker.endpoint(listener);
+    if (endpoint != nullptr && endpoint->host == address.host && endpoint->port == address.port) {
+      return id;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& links)
+    : shard_(&shard), links_(&links), scope_(shard.loop()) {
+  listener_.name = shard.broker().config().network.inter_broker_listener;
+}
+
+client::ClusterOptions LocalClients::options(const LocalClient& who) {
+  client::ClusterOptions options;
+  options.bootstrap = {this_node_address()};
+  options.channel.client_id = who.client_id;
+  options.channel.dial = [this, who](const rt::Endpoint& to) { return dial(who, to); };
+  // Asking is cheap, and a topic that is gone should not be waited for.
+  options.metadata_max_age = std::chrono::seconds(1);
+  options.patience = std::chrono::seconds(2);
+  options.call_timeout = std::chrono::seconds(30);
+  return options;
+}
+
+rt::IoResult<rt::ConnectionPtr> LocalClients::dial(const LocalClient& who, const rt::Endpoint& to) {
+  const BrokerServices& broker = shard_->broker();
+  if (scope_.stop_requested() || !broker.serving() || !broker.config().is_broker) {
+    return std::unexpected(rt::IoError{.code = rt::IoErrorCode::kRefused});
+  }
+  const std::optional<base::BrokerId> node = to == this_node_address()
+                                                 ? shard_->node_id()
+                                                 : broker_at(*shard_->image(), listener_.name, to);
+  if (!node) return std::unexpected(rt::IoError{.code = rt::IoErrorCode::kUnreachable});
+  if (*node == shard_->node_id()) {
+    gateway::PipeEnds ends = gateway::open_pipe(scope_, who.peer, to);
+    scope_.spawn(serve(std::move(ends.server), who.principal));
+    return std::move(ends.client);
+  }
+  tunnel::Opening opening;
+  opening.principal_type = who.principal.type;
+  opening.principal_name = who.principal.name;
+  opening.by_token = who.principal.by_token;
+  opening.peer = who.peer;
+  opening.listener = listener_.name;
+  opening.advertised = to;
+  opening.hops = 1;
+  return gateway::connection_over(links_->open(*node, opening));
+}
+
+rt::Task<> LocalClients::serve(rt::ConnectionPtr connection, Principal principal) {
+  const auto here =
+      connections_.emplace(connections_.end(), *shard_, listener_, std::move(connection));
+  here->vouch_for(std::move(principal));
+  if (scope_.stop_requested()) here->close();
+  co_await here->run();
+  connections_.erase(here);
+}
+
+rt::Task<> LocalClients::stop() {
+  scope_.stop();
+  for (ClientConnection& connection : connections_) connection.close();
+  co_await scope_.join();
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,41 @@
+// LocalClients lets code of this node use the Kafka client in the name of somebody else. The
+// client's connections are no sockets: to this node a pipe in memory, to every other broker a
+// stream on its link. Each ends in a ClientConnection that knows the principal, so ACLs, quotas and
+// limits apply as on a port. The client finds leaders and coordinators as any other does, by the
+// addresses of the inter-broker listener. One for each loop, used only there.
+#pragma once
+
+#include <list>
+
+#include "client/cluster.h"
+#include "rt/net.h"
+#include "rt/scope.h"
+#include "server/client_connection.h"
+#include "server/local_client.h"
+#include "tunnel/tunnels.h"
+
+namespace moldau::broker {
+
+class ApiContext;
+
+class LocalClients {
+ public:
+  LocalClients(ApiContext& shard, tunnel::Tunnels& links);
+
+  // For a client::Cluster on this loop. It connects only while the node serves as a broker.
+  [[nodiscard]] client::ClusterOptions options(const LocalClient& who);
+  // After the partitions and coordinators have stopped, which ends what the requests wait for.
+  rt::Task<> stop();
+
+ private:
+  rt::IoResult<rt::ConnectionPtr> dial(const LocalClient& who, const rt::Endpoint& to);
+  rt::Task<> serve(rt::ConnectionPtr connection, Principal principal);
+
+  ApiContext* shard_;
+  tunnel::Tunnels* links_;
+  ListenerInfo listener_;
+  std::list<ClientConnection> connections_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+}  // namespace moldau::broker

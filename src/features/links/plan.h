@@ -1,0 +1,142 @@
+// What is to be done next with a linked topic. Each function compares what is with what should be,
+// and yields at most one change for each topic. So every step can be repeated after a crash, by any
+// broker. docs/operating/links.md has the states. Pure; any loop.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "config/residency.h"
+#include "links/link_spec.h"
+#include "links/linked_topic.h"
+#include "wire/visit_source_request.h"
+#include "wire/visit_source_response.h"
+
+namespace moldau::links {
+
+// Clusters that may copy one topic.
+inline constexpr std::size_t kReadersMax = 32;
+// Below this a compacted mirror does not count as having missed tombstones.
+inline constexpr base::Milliseconds64 kTombstoneWindowMin{10'000};
+
+// What a link has learned of one topic at its source.
+struct SourceTopic {
+  base::TopicName name;
+  base::TopicId id;
+  std::size_t partitions = 0;
+  std::size_t replicas = 0;
+  config::Values settings;  // that a mirror takes over
+  // Only Moldau tells these: moldau.link.* and moldau.residency.
+  config::Values linked;
+  bool is_moldau = false;
+  // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
+  // empty.
+  Offsets ends;
+
+  [[nodiscard]] bool compacted() const;
+};
+
+// Whether a mirror takes this setting over. `is_default`: nobody has set it at the source.
+[[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
+                                       bool is_default);
+
+struct Situation {
+  const metadata::Image* image = nullptr;
+  const Reports* reports = nullptr;
+  base::Timestamp now{0};
+  std::int16_t default_replicas = 1;
+};
+
+struct Plan {
+  std::string_view state;  // a wire::link_word
+  std::string problem;
+  std::vector<Change> changes;
+  // The mirror has all records. The change may be made once the groups' offsets are copied.
+  bool drained = false;
+};
+
+// --- mirror_plan.cc
+
+// What to tell the source of a topic that a link's pattern matches.
+[[nodiscard]] wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image,
+                                                        const LinkSpec& link,
+                                                        const SourceTopic& source);
+[[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
+                               const SourceTopic& source);
+
+// --- promotion_plan.cc
+
+// The steps that need no source: those of a promotion, and of failing back.
+[[nodiscard]] bool is_in_transition(config::LinkState state);
+[[nodiscard]] std::vector<Change> plan_transition(const Situation& situation,
+                                                  const LocalTopic& topic, bool compacted);
+// Where a topic that begins to fail back now puts its divergent tail.
+[[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
+// The value of moldau.link.tail.of for that side topic.
+[[nodiscard]] std::string tail_mark(const LocalTopic& topic);
+// Creates a topic with as many partitions and replicas, and with the same residency rule.
+[[nodiscard]] Change derived_topic(const LocalTopic& topic, std::string name);
+
+// --- merge_plan.cc
+
+// Which tombstones one peer and this cluster are done with. The peer reports how far it has read
+// our log and where its own ends. Once we have read its log up to there, nothing older than those
+// tombstones can come from it, and it has them.
+class Settlement {
+ public:
+  void hear(const Offsets& has_read, const Offsets& ends);
+  void have_read(const Offsets& checkpoint);
+  [[nodiscard]] const Offsets& agreed() const { return agreed_; }
+
+ private:
+  struct Report {
+    base::Offset has_read;
+    base::Offset end;
+  };
+
+  std::vector<std::optional<Report>> pending_;
+  Offsets agreed_;
+};
+
+// What the manager of the links remembers of a merged topic; it may forget it at any time.
+struct MergeMemory {
+  std::int64_t step = -1;
+  std::map<std::string, Settlement, std::less<>> settlements;  // by link
+  std::map<std::string, base::Timestamp, std::less<>> checkpointed;
+};
+
+[[nodiscard]] std::string conflict_topic_name(std::string_view topic);
+// Why the two topics cannot be merged; empty when they can.
+[[nodiscard]] std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted,
+                                        const SourceTopic& source);
+// Only for topics without such a refusal.
+[[nodiscard]] Plan plan_merge(const Situation& situation, const LinkSpec& link,
+                              const SourceTopic& source, const std::string& peer_cluster_id,
+                              MergeMemory& memory);
+
+// --- visit_plan.cc
+
+struct Visitor {
+  config::LinkReader reader;
+  bool may_alter = false;  // the settings of the topic
+};
+
+// What a source stores when a link visits one of its topics, or why it refuses.
+[[nodiscard]] std::expected<std::optional<Change>, std::string> plan_visit(
+    const LocalTopic& topic, bool compacted, const Visitor& visitor,
+    const wire::VisitSourceRequest::Topic& asked);
+// Whether the answer needs reports of the topic's leaders.
+[[nodiscard]] bool tells_ends(const LocalTopic& topic, bool compacted, bool merges);
+void answer_visit(const LocalTopic& topic, const Reports& reports,
+                  wire::VisitSourceResponse::Topic& answer);
+// Removes what the topic knows of that cluster; nothing when that is nothing.
+[[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,
+                                                    std::string_view cluster_id);
+
+}  // namespace moldau::links

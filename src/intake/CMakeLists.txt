@@ -1,1 +1,0 @@
-add_module(intake DEPS base config rt wire record logformat client server node console)

@@ -1,0 +1,255 @@
+#include "controller_server/controller_driver.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "base/assert.h"
+#include "raft/quorum_config.h"
+#include "wire/quorum_silence.h"
+#include "wire/session_timeout.h"
+
+namespace moldau::broker {
+namespace {
+
+static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
+
+// Upkeep that comes so late shows that this process was paused or starved.
+constexpr base::Duration kStall = std::chrono::milliseconds(250);
+// What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
+constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
+
+// An operator should know what the cluster has finalized and does not get.
+void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
+  std::map<std::string, std::int16_t> levels(image.features().begin(), image.features().end());
+  if (const auto version = image.metadata_version()) {
+    levels.emplace(metadata::kMetadataVersionFeature, version->level());
+  }
+  for (const auto& [name, level] : levels) {
+    if (metadata::supported_range(name).contains(level)) continue;
+    LOG_INFO(loop.log(), "controller",
+             "the feature {feature} stays finalized at level {level}: this version does not serve "
+             "it, and keeps its records",
+             name, level);
+  }
+}
+
+}  // namespace
+
+ControllerDriver::ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller::Settings settings,
+                                   std::vector<metadata::Record> bootstrap)
+    : loop_(&loop),
+      raft_(&raft),
+      node_id_(settings.node_id),
+      bootstrap_(std::move(bootstrap)),
+      session_timeout_(settings.controller.broker_session_timeout),
+      watch_(loop, {.self = settings.node_id,
+                    .listener = settings.inter_broker_listener,
+                    .on_death = [this] { end_dead_sessions(); }}),
+      core_(std::move(settings)),
+      scope_(loop) {}
+
+void ControllerDriver::start() { scope_.spawn(run_upkeep()); }
+
+rt::Task<> ControllerDriver::stop() {
+  co_await watch_.stop();
+  co_await scope_.stop_and_join();
+}
+
+controller::Context ControllerDriver::context(security::MutationQuota* quota) const {
+  return {.now = loop_->now(),
+          .next_offset = raft_->next_offset(),
+          .chance = loop_->rng(),
+          .quota = quota,
+          .wall_now = loop_->wall_now()};
+}
+
+// A decision about many partitions (a broker that comes or goes) may be larger than one batch. Its
+// last record makes it final: should the lead be lost in between, the next one decides the rest.
+ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Record> records) {
+  Appended last;
+  while (!records.empty()) {
+    const auto batch = records.first(std::min(records.size(), raft::kAtomicRecordsMax));
+    last = append_batch(batch);
+    if (!last) return last;
+    records = records.subspan(batch.size());
+  }
+  return last;
+}
+
+ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Record> records,
+                                                    AdminChanges& changes) {
+  const metadata::Image before = core_.image();
+  const Appended last = append(records);
+  if (last) changes = changes_of(records, before, core_.image());
+  return last;
+}
+
+ControllerDriver::Appended ControllerDriver::append_batch(
+    std::span<const metadata::Record> records) {
+  std::vector<base::SharedBytes> values;
+  values.reserve(records.size());
+  for (const metadata::Record& record : records) {
+    auto value = metadata::encode_record(record);
+    if (!value) {
+      fail("a decided record cannot be written: " + value.error().message);
+      return std::unexpected(wire::ErrorCode::kNotController);
+    }
+    values.push_back(std::move(*value));
+  }
+  const auto appended = raft_->append(epoch_, values);
+  if (!appended) return std::unexpected(appended.error());
+  const auto replayed = core_.replay(records, appended->base_offset);
+  if (!replayed) {
+    fail("a decided record does not apply: " + replayed.error().message);
+    return std::unexpected(wire::ErrorCode::kNotController);
+  }
+  replayed_to_ = appended->last_offset;
+  return appended->last_offset;
+}
+
+void ControllerDriver::handle_commit(const raft::CommittedBatch& batch) {
+  if (failed_) return;
+  if (batch.last_offset > replayed_to_) {
+    std::vector<metadata::Record> records;
+    records.reserve(batch.records.size());
+    for (const base::SharedBytes& value : batch.records) {
+      auto record = metadata::decode_record(value);
+      if (!record) {
+        return fail("the metadata log has an unreadable record in the batch at offset " +
+                    std::to_string(batch.base_offset.value()) + ": " + record.error().message);
+      }
+      records.push_back(std::move(*record));
+    }
+    const auto replayed = core_.replay(records, batch.base_offset);
+    if (!replayed) {
+      return fail("the metadata log does not apply at offset " +
+                  std::to_string(batch.base_offset.value()) + ": " + replayed.error().message);
+    }
+    replayed_to_ = batch.last_offset;
+  }
+  core_.committed(batch.last_offset + 1);
+  // Not while it reads of brokers of the past.
+  if (batch.last_offset + 1 >= raft_->high_watermark()) watch_.follow(core_.image());
+}
+
+void ControllerDriver::begin_snapshot(raft::SnapshotId id, base::Timestamp) {
+  snapshot_.emplace(metadata::Image{});
+  snapshot_end_ = id.offset;
+}
+
+void ControllerDriver::handle_snapshot_records(std::span<const base::SharedBytes> records) {
+  if (failed_) return;
+  for (const base::SharedBytes& value : records) {
+    const auto record = metadata::decode_record(value);
+    if (!record) return fail("the snapshot has an unreadable record: " + record.error().message);
+    const auto applied = snapshot_->apply(*record);
+    if (!applied) return fail("the snapshot does not apply: " + applied.error().message);
+  }
+}
+
+void ControllerDriver::end_snapshot() {
+  if (failed_) return;
+  const base::Offset last = snapshot_end_ - 1;
+  metadata::Image image = snapshot_->take_image();
+  snapshot_.reset();
+  const auto loaded = core_.load(image, last);
+  if (!loaded) return fail("the snapshot does not load: " + loaded.error().message);
+  replayed_to_ = last;
+}
+
+void ControllerDriver::handle_leader_change(const raft::LeaderAndEpoch& leader) {
+  if (core_.active()) {
+    core_.deactivate();
+    replayed_to_ = core_.last_offset();  // What was not committed is undone.
+  }
+  epoch_ = leader.epoch;
+  if (failed_ || leader.leader != node_id_) return;
+  if (auto why = core_.why_refused(bootstrap_)) {
+    // Nobody else could lead either: the node must stop.
+    failed_ = std::move(why);
+    return;
+  }
+  const controller::Upkeep first = core_.activate(context(), bootstrap_);
+  if (!first.records.empty() && !append(first.records)) {
+    raft_->resign(epoch_);
+    return;
+  }
+  LOG_INFO(loop_->log(), "controller", "leads the metadata quorum in epoch {epoch}", epoch_);
+  log_kept_features(*loop_, core_.image());
+  end_dead_sessions();
+}
+
+void ControllerDriver::end_dead_sessions() {
+  watch_.for_each_dead(
+      loop_->now() - session_timeout_,
+      [this](base::BrokerId id, base::BrokerEpoch epoch) { core_.died(id, epoch); });
+  if (pause_ != nullptr) pause_->set();
+}
+
+std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
+    const wire::BrokerHeartbeatRequest& request) {
+  if (!core_.active()) return std::nullopt;
+  core_.heard(request, loop_->now());
+  if (request.want_shut_down) return std::nullopt;
+  const metadata::BrokerRegistration* broker = core_.image().broker(request.broker_id);
+  if (broker == nullptr || broker->fenced || request.want_fence) return std::nullopt;
+  auto decision = core_.decide(context(), request);
+  if (!decision.records.empty() || decision.response.error_code != wire::ErrorCode::kNone) {
+    return std::nullopt;
+  }
+  add_session_tags(decision.response);
+  return std::move(decision.response);
+}
+
+void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response) const {
+  response.unknown_tags.push_back(wire::quorum_silence_tag(raft_->quorum_silence()));
+  response.unknown_tags.push_back(wire::session_timeout_tag(session_timeout_));
+}
+
+rt::Task<bool> ControllerDriver::room(base::Instant deadline) {
+  while (core_.active() && !core_.may_append() && !scope_.stop_requested()) {
+    const base::LeaderEpoch epoch = epoch_;
+    const auto committed = co_await raft_->wait_committed(epoch, replayed_to_, deadline);
+    // From here on it fails at once, until the feed has told us of the next leader.
+    if (!committed && epoch_ == epoch) co_return false;
+  }
+  co_return true;
+}
+
+rt::Task<> ControllerDriver::run_upkeep() {
+  bool lost = false;
+  base::Instant retry_at;
+  while (!scope_.stop_requested()) {
+    const base::Instant wake_at =
+        core_.active() && !lost ? std::max(core_.wake_at(), retry_at) : base::kNever;
+    rt::TimedEvent pause(*loop_, wake_at);
+    pause_ = &pause;
+    co_await pause.wait(scope_.token());
+    pause_ = nullptr;
+    lost = !co_await room(base::kNever);
+    if (lost || scope_.stop_requested()) continue;
+    retry_at = do_upkeep() ? base::Instant() : loop_->now() + kRefusedUpkeepPause;
+  }
+}
+
+bool ControllerDriver::do_upkeep() {
+  while (core_.active() && core_.may_append() && core_.wake_at() <= loop_->now()) {
+    if (core_.wake_at() + kStall < loop_->now()) core_.stalled(loop_->now());
+    const controller::Upkeep upkeep = core_.tick(context());
+    if (!append(upkeep.records)) return false;
+    if (!upkeep.note.empty()) LOG_INFO(loop_->log(), "controller", "{}", upkeep.note);
+    if (upkeep.records.empty()) break;
+  }
+  return true;
+}
+
+void ControllerDriver::fail(std::string why) {
+  if (failed_) return;
+  LOG_ERROR(loop_->log(), "controller", "{error}; this node gives up the lead of the quorum", why);
+  failed_ = std::move(why);
+  core_.deactivate();
+  raft_->resign(epoch_);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,138 @@
+// ControllerDriver pumps the pure controller core: it replays committed batches, appends what the
+// core decides through the raft driver, and answers once that is committed. While this node leads
+// the quorum it also runs the core's upkeep (sessions, elections, NoOp records). It decides
+// nothing. A replay that fails means that log and code disagree: the node gives up the lead and
+// failed() says why. Lives on loop 0.
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "controller/controller.h"
+#include "controller_server/admin_changes.h"
+#include "controller_server/broker_watch.h"
+#include "controller_server/controller_answers.h"
+#include "controller_server/request_deadline.h"
+#include "metadata/delta.h"
+#include "metadata/record.h"
+#include "quorum/raft_driver.h"
+#include "rt/scope.h"
+#include "rt/sleep.h"
+#include "rt/timed_event.h"
+
+namespace moldau::broker {
+
+class ControllerDriver final : public RaftListener {
+ public:
+  ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller::Settings settings,
+                   std::vector<metadata::Record> bootstrap);
+
+  void start();
+  rt::Task<> stop();
+
+  [[nodiscard]] bool active() const { return core_.active(); }
+  void set_voters(std::vector<base::BrokerId> voters, std::int16_t kraft_version) {
+    core_.set_voters(std::move(voters), kraft_version);
+  }
+  void set_heartbeat_connection(base::BrokerId broker, BrokerWatch::OpenFlag open) {
+    watch_.set_heartbeat_connection(broker, std::move(open));
+  }
+  // Lets one caller through in each turn of the loop. Clients' requests wait here before serve(),
+  // so that heartbeats and the quorum's fetches wait for one decision and not for a flood of them.
+  rt::Task<> take_turn() {
+    const auto turn = co_await turns_.lock();
+    co_await rt::sleep_for(*loop_, {});
+  }
+  [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
+  [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
+
+  // Decides, appends, waits for the commit, answers. kNotController inside the answer when this
+  // node does not lead, or lost the lead before the commit; kRecordListTooLarge when the decision
+  // does not fit into one batch; kRequestTimedOut when the client's time was over before the
+  // decision, or before the commit: then the change may still come.
+  // The quota, if any, outlives the call, and so does `changes`, which gets what was committed.
+  template <class Request, class Response = ResponseOf<Request>>
+  rt::Task<Response> serve(Request request, security::MutationQuota* quota = nullptr,
+                           AdminChanges* changes = nullptr, bool forwarded = false);
+
+  // RaftListener
+  void handle_commit(const raft::CommittedBatch& batch) override;
+  void begin_snapshot(raft::SnapshotId id, base::Timestamp last_contained_log_time) override;
+  void handle_snapshot_records(std::span<const base::SharedBytes> records) override;
+  void end_snapshot() override;
+  void handle_leader_change(const raft::LeaderAndEpoch& leader) override;
+
+ private:
+  [[nodiscard]] controller::Context context(security::MutationQuota* quota = nullptr) const;
+  // Appends and replays at once: the last offset, or why the append was refused.
+  using Appended = std::expected<base::Offset, wire::ErrorCode>;
+  Appended append(std::span<const metadata::Record> records);
+  Appended append_batch(std::span<const metadata::Record> records);
+  Appended append(std::span<const metadata::Record> records, AdminChanges& changes);
+  // Waits until the core may append, or does not lead; false when raft has lost the lead and the
+  // core will hear so later, and when the deadline came first.
+  rt::Task<bool> room(base::Instant deadline);
+  rt::Task<> run_upkeep();
+  // False when the quorum refuses its records.
+  [[nodiscard]] bool do_upkeep();
+  void end_dead_sessions();
+  // The response to a heartbeat that only keeps a session. It waits for no commit: the broker sends
+  // one heartbeat at a time, and a slow disk here would get it fenced.
+  std::optional<wire::BrokerHeartbeatResponse> keep_session(
+      const wire::BrokerHeartbeatRequest& request);
+  void add_session_tags(wire::BrokerHeartbeatResponse& response) const;
+  void fail(std::string why);
+
+  rt::Loop* loop_;
+  rt::Mutex turns_{*loop_};
+  RaftDriver* raft_;
+  base::BrokerId node_id_;
+  std::vector<metadata::Record> bootstrap_;
+  base::Duration session_timeout_;
+  BrokerWatch watch_;
+  controller::Controller core_;
+  base::LeaderEpoch epoch_{-1};   // while leading
+  base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
+  std::optional<std::string> failed_;
+  rt::TimedEvent* pause_ = nullptr;  // of the upkeep task
+  // A snapshot that is being loaded.
+  std::optional<metadata::Delta> snapshot_;
+  base::Offset snapshot_end_{-1};
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+template <class Request, class Response>
+rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQuota* quota,
+                                           AdminChanges* changes, bool forwarded) {
+  if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
+    if (auto response = keep_session(request)) co_return std::move(*response);
+  }
+  const base::Instant deadline = deadline_of(request, loop_->now());
+  const bool room_left = co_await room(deadline);
+  if (loop_->now() >= deadline) co_return refuse_all(request, wire::ErrorCode::kRequestTimedOut);
+  if (!room_left || !core_.active()) co_return refuse_all(request, wire::ErrorCode::kNotController);
+  const base::LeaderEpoch epoch = epoch_;
+  controller::Context asked = context(quota);
+  asked.forwarded = forwarded;
+  auto decision = core_.decide(asked, request);
+  // What the answer relies on may not be committed either: it is not to tell of a change that a
+  // lost lead undoes.
+  Appended last = replayed_to_;
+  AdminChanges appended;
+  if (!decision.records.empty()) last = append(decision.records, appended);
+  if (!last) co_return refuse_all(request, last.error());
+  const auto committed = co_await raft_->wait_committed(epoch, *last, deadline);
+  if (!committed) co_return refuse_all(request, committed.error());
+  if (changes != nullptr) *changes = std::move(appended);
+  if (pause_ != nullptr) pause_->set();
+  if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
+    add_session_tags(decision.response);
+  }
+  co_return std::move(decision.response);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,153 @@
+// Peers that have our cluster id and another metadata log. Nothing that they say counts, not even
+// their epoch, so the voters that share our log elect a leader among themselves. Where too few of
+// those are left, this replica stops and keeps its log.
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "raft/raft.h"
+
+namespace moldau::raft {
+namespace {
+
+constexpr std::string_view kLostQuorumRemedy =
+    ". Voters were emptied, formatted again or restored from a backup. This node stops and keeps "
+    "its committed metadata. docs/operating/quorum-recovery.md shows how to rebuild the "
+    "quorum from this node or to give up its metadata";
+
+template <class Message>
+std::optional<Lineage> sender_of(const Message& message) {
+  return std::visit(
+      [](const auto& each) -> std::optional<Lineage> {
+        if constexpr (requires { each.sender; }) return each.sender;
+        return std::nullopt;
+      },
+      message);
+}
+
+template <class Message>
+void sign(Message& message, const Lineage& own) {
+  std::visit(
+      [&own](auto& each) {
+        if constexpr (requires { each.sender; }) each.sender = each.sender.value_or(own);
+      },
+      message);
+}
+
+// It names no leader and no epoch: ours mean nothing in the sender's log.
+Response rejection_of(const Request& request) {
+  constexpr auto kError = wire::ErrorCode::kInconsistentClusterId;
+  if (std::holds_alternative<VoteRequest>(request)) return VoteResponse{.error = kError};
+  if (std::holds_alternative<FetchRequest>(request)) return FetchResponse{.error = kError};
+  if (std::holds_alternative<BeginQuorumEpochRequest>(request)) {
+    return BeginQuorumEpochResponse{.error = kError};
+  }
+  if (std::holds_alternative<EndQuorumEpochRequest>(request)) {
+    return EndQuorumEpochResponse{.error = kError};
+  }
+  return FetchSnapshotResponse{.error = kError};
+}
+
+}  // namespace
+
+Lineage Raft::lineage(base::LeaderEpoch marked) const {
+  Lineage own{
+      .replica = options_.self, .founded = log_.committed().founded, .mark = log_.mark_of(marked)};
+  if (const auto offset = log_.voters_offset(); offset && is_voter()) {
+    own.voters_offset = std::max(*offset, base::Offset(0));
+  }
+  return own;
+}
+
+void Raft::sign_output() {
+  const Lineage own = lineage(log_.last_epoch());
+  for (Send& send : out_.send) sign(send.request, own);
+  for (Answer& answer : out_.answer) sign(answer.response, own);
+}
+
+std::optional<std::string> Raft::why_foreign(const Lineage& peer) const {
+  const Committed& committed = log_.committed();
+  if (peer.founded && committed.founded) {
+    if (peer.founded != committed.founded) return "its log has another first record";
+  } else if (const VoterSet* settled = log_.voters_before(committed.end.offset)) {
+    // A voter's new disk is added by a record that comes after those which name the old disk.
+    const VoterNode* voter = settled->find(peer.replica.id);
+    if (voter != nullptr && !voter->is(peer.replica) && peer.voters_offset &&
+        *peer.voters_offset < committed.end.offset) {
+      return "it acts as a voter in the place of " + voter->key.to_string();
+    }
+    // A log that has had no other voter from its first record on cannot have made the peer one.
+    if (peer.voters_offset && committed.founded && log_.has_had_only_voter(options_.self)) {
+      return "it acts as a voter, and this node has always been the only one";
+    }
+  }
+  if (!peer.mark) return std::nullopt;
+  const auto ours = log_.mark_of(peer.mark->epoch);
+  if (!ours || ours == peer.mark) return std::nullopt;
+  return "epoch " + std::to_string(ours->epoch.value()) + " has other records there";
+}
+
+bool Raft::note_if_foreign(const Lineage& peer) {
+  const auto why = why_foreign(peer);
+  if (!why) {
+    foreign_voters_.erase(peer.replica.id);
+    return false;
+  }
+  const std::string finding = "node " + peer.replica.to_string() +
+                              " has this cluster's id and another metadata log (" + *why + ")";
+  if (logged_foreign_.size() >= kVotersMax) logged_foreign_.clear();
+  if (logged_foreign_.insert(peer.replica).second) {
+    fault(finding +
+          ", and is ignored. If one of the two nodes was formatted again, empty that node and "
+          "start it with --cluster-id alone");
+  }
+  if (peer.replica.id == options_.self.id || !voters().is_voter(peer.replica)) return true;
+  foreign_voters_.insert(peer.replica.id);
+  if (!in_touch(now_.instant) && foreign_voters_.size() + voters().majority() > voters().size()) {
+    out_.fatal = finding + ", and no majority of the voters has this node's log" +
+                 std::string(kLostQuorumRemedy);
+  }
+  return true;
+}
+
+bool Raft::reject_foreign(const input::PeerRequest& input) {
+  const auto sender = sender_of(input.request);
+  if (!sender || !note_if_foreign(*sender)) return false;
+  // An elected leader expects one of its voters here, so clients of its cluster come here too.
+  const auto* begin = std::get_if<BeginQuorumEpochRequest>(&input.request);
+  if (begin != nullptr && begin->voter.value_or(ReplicaKey{}).id == options_.self.id &&
+      (!is_for_us(begin->voter) || voters().is_only_voter(options_.self))) {
+    out_.fatal = "this node belongs to a second quorum with its cluster's id: node " +
+                 sender->replica.to_string() +
+                 " leads a quorum that has another metadata log and a voter with this node's id. "
+                 "To join that quorum, move this node's data directories aside and start it with "
+                 "--cluster-id alone. Never format a new disk with --standalone";
+  }
+  Response response = rejection_of(input.request);
+  // With our mark of the same epoch the sender comes to the same finding.
+  sign(response, lineage(sender->mark.value_or(EpochMark{}).epoch));
+  out_.answer.push_back({.id = input.id, .response = std::move(response), .attach = {}});
+  return true;
+}
+
+bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
+  const auto sender = sender_of(response);
+  if (!sender || !note_if_foreign(*sender)) return false;
+  if (auto* follower = std::get_if<internal::Follower>(&state_);
+      follower != nullptr && follower->leader == from) {
+    leader_does_not_listen(*follower);
+  }
+  return true;
+}
+
+bool Raft::keeps_committed(base::Offset end) {
+  const base::Offset committed = std::max(log_.committed().end.offset, log_.start_offset());
+  if (end >= committed) return true;
+  out_.fatal = "node " + std::to_string(leader_id().value_or(base::kNoBroker).value()) +
+               " leads epoch " + std::to_string(epoch_.value()) +
+               " without the committed metadata at offsets " + std::to_string(end.value()) +
+               " to " + std::to_string(committed.value() - 1) + std::string(kLostQuorumRemedy);
+  return false;
+}
+
+}  // namespace moldau::raft

@@ -1,0 +1,504 @@
+#include "server/client_connection.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/endian.h"
+#include "rt/sleep.h"
+#include "server/client_software.h"
+#include "server/login_session.h"
+#include "server/processor.h"
+#include "server/proxy_header.h"
+#include "server/request_trace.h"
+#include "server/served_link.h"
+#include "tunnel/stream.h"
+#include "wire/frame.h"
+#include "wire/registry.h"
+#include "wire/request_header.h"
+
+namespace moldau::broker {
+namespace {
+
+// Answers that are ready together leave in one send, up to this many, in pieces: one that was taken
+// is progress that look() sees, so they are small where that may decide.
+constexpr std::size_t kAnswersPerSendMax = 16;
+constexpr std::size_t kSendPieceBytes = std::size_t{128} << 10;
+
+// From the refusal of a login until the connection is closed, unless the client closes it first:
+// kafka-python drops a response that arrives together with the end of the connection.
+constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
+
+std::size_t piece_bytes(const AnswerBudget& budget) {
+  return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
+}
+
+using FrameSize = std::array<std::byte, sizeof(std::int32_t)>;
+
+}  // namespace
+
+ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& listener,
+                                   rt::ConnectionPtr connection, tunnel::Stream* stream)
+    : processor_(&processor),
+      listener_(&listener),
+      connection_(std::move(connection)),
+      stream_(stream),
+      frames_(*connection_, processor.frame_budget(), processor.limits().request_bytes_max),
+      changed_(processor.loop()),
+      moved_at_(processor.loop().now()),
+      progress_at_(moved_at_),
+      within_budget_at_(moved_at_),
+      scope_(processor.loop()) {
+  // The node that relays a frame has counted it already. If it waited here too, two nodes that
+  // relay to each other could wait for ever.
+  if (stream != nullptr && stream->opening().hops > 0) frames_.prefer();
+  if (stream == nullptr && has_sasl(listener.protocol)) {
+    login_ = std::make_unique<LoginSession>(processor, listener);
+  }
+}
+
+ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
+
+ClientConnection::Look ClientConnection::look(base::Instant now) {
+  if (is_link_) return {};
+  if (stream_ != nullptr) sent_bytes_ = stream_->bytes_sent();
+  const std::uint64_t moved = frames_.received_bytes() + sent_bytes_;
+  // An answer that waits for the one before it is not the peer's fault.
+  const bool holds_memory = frames_.waits_for_peer() || sending_;
+  if (moved != moved_bytes_) {
+    moved_bytes_ = moved;
+    moved_at_ = now;
+  }
+  if (!holds_memory || moved - progress_bytes_ >= kProgressBytesMin) {
+    progress_bytes_ = moved;
+    progress_at_ = now;
+  }
+  if (!frames_.over_budget() || !processor_->frame_budget().contended()) within_budget_at_ = now;
+  const bool stalls = now - progress_at_ > kStallMax;
+  const bool keeps_others = now - within_budget_at_ > kOverBudgetMax;
+  return {.idle = now - moved_at_,
+          .stalls_in_frame = frames_.waits_for_peer() && (stalls || keeps_others),
+          .stalls_in_answer = sending_ && stalls};
+}
+
+void ClientConnection::close() {
+  if (closing_) return;
+  closing_ = true;
+  if (login_ != nullptr) login_->stop();
+  if (stream_ != nullptr && handed_back_) stream_->close_because(tunnel::kHandedBack);
+  connection_->close();
+  scope_.stop();
+  changed_.notify_all();
+}
+
+void ClientConnection::hand_back() {
+  handed_back_ = true;
+  scope_.stop();
+  if (slots_.empty()) close();
+}
+
+rt::Task<> ClientConnection::run() {
+  if (listener_->routed) session_ = processor_->open_session(*this);
+  scope_.spawn(write_answers());
+  if (login_ != nullptr) scope_.spawn(close_without_login());
+  co_await read_requests();
+  // What was accepted is served to its end: its answers may still reach a half-closed peer.
+  while (!slots_.empty() && !closing_) co_await changed_.wait();
+  close();
+  co_await scope_.join();
+  session_.reset();
+  // Whoever gave up waiting for an answer had good reason to: that request counts, too.
+  const base::Instant now = processor_->loop().now();
+  for (const Slot& slot : slots_) {
+    if (slot.ready) processor_->count_request(slot.request, slot.request.phases(now, now), peer());
+  }
+}
+
+rt::Task<> ClientConnection::read_requests() {
+  while (!closing_) {
+    if (alone_ && !co_await request_alone_ends()) co_return;
+    const bool may_pause =
+        processor_->quotas().enabled() || muted_until_ > processor_->loop().now();
+    if (may_pause && !co_await pause_ends()) co_return;
+    if (is_full()) co_await wait_for_room();
+    if (closing_) co_return;
+    if (login_ != nullptr) {
+      const std::size_t most = processor_->limits().request_bytes_max;
+      frames_.set_frame_bytes_max(
+          login_->has_logged_in() ? most : std::min(most, login_->frame_bytes_max()));
+    }
+    auto frame = co_await frames_.next(scope_.token());
+    if (!frame) {
+      if (frame.error() == FrameError::kNegative || frame.error() == FrameError::kOversized) {
+        refuse_size(frames_.refused_size());
+      }
+      co_return;
+    }
+    if (!co_await dispatch(std::move(*frame))) co_return;
+  }
+}
+
+bool ClientConnection::is_full() const {
+  return slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax ||
+         processor_->answer_budget().full();
+}
+
+rt::Task<> ClientConnection::wait_for_room() {
+  while (!closing_ && (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax)) {
+    co_await changed_.wait();
+  }
+  // Controllers and followers never wait for clients.
+  if (listener_->kind == ListenerKind::kController || of_follower_) co_return;
+  while (!closing_ && processor_->answer_budget().full()) {
+    co_await processor_->answer_budget().returned(scope_.token());
+  }
+}
+
+rt::Task<bool> ClientConnection::request_alone_ends() {
+  const auto begun = co_await frames_.begin();
+  // The client has closed its side: it may still read the answer, but it waits for nothing more.
+  if (!begun) scope_.stop();
+  if (next_request_) next_request_->request_stop();
+  while (begun && alone_ && !closing_) co_await changed_.wait();
+  co_return begun && !closing_;
+}
+
+// Only begun: a whole frame would hold memory that others wait for. What is whole already when an
+// answer brings the pause is served, and the pause begins behind it.
+rt::Task<bool> ClientConnection::pause_ends() {
+  const auto begun = co_await frames_.begin();
+  while (begun && !closing_ && muted_until_ > processor_->loop().now()) {
+    co_await rt::sleep_until(processor_->loop(), muted_until_, scope_.token());
+  }
+  co_return begun && !closing_;
+}
+
+rt::Task<> ClientConnection::close_without_login() {
+  if (!co_await login_->times_out()) co_return;
+  processor_->peer_log().write(base::LogLevel::kInfo,
+                               "closing the connection from {} on listener {}: it has not logged "
+                               "in within moldau.sasl.login.timeout.ms",
+                               {peer().to_string(), listener_->name});
+  close();
+}
+
+RequestContext ClientConnection::context() const {
+  RequestContext made{.listener = listener_, .peer = connection_->peer()};
+  const rt::TlsPeer* tls = connection_->tls();
+  made.server_name = tls == nullptr || tls->server_name.empty() ? authority_ : tls->server_name;
+  if (login_ != nullptr) {
+    made.principal = login_->principal();
+  } else if (vouched_) {
+    made.principal = *vouched_;
+  } else if (tls != nullptr && !tls->principal.empty()) {
+    made.principal.name = tls->principal;
+  }
+  return made;
+}
+
+bool ClientConnection::asks_for_link(const base::SharedBytes& frame) const {
+  return frame.size() >= 2 * sizeof(std::int16_t) &&
+         base::load_be<std::int16_t>(frame.data()) == tunnel::kTunnelApiKey && stream_ == nullptr &&
+         listener_->kind == ListenerKind::kBroker && (login_ == nullptr || login_->is_current());
+}
+
+std::optional<ServedApi> ClientConnection::read_header(Request& request) {
+  if (login_ != nullptr && login_->expects_bare_message()) {
+    request.context.api_key = wire::ApiKey::kSaslAuthenticate;
+    return ServedApi{.key = request.context.api_key, .min_version = 0, .max_version = 0};
+  }
+  const base::SharedBytes& frame = request.frame;
+  if (frame.size() < 2 * sizeof(std::int16_t)) {
+    refuse("the frame is too short for a request header, bytes",
+           static_cast<std::int64_t>(frame.size()));
+    return std::nullopt;
+  }
+  const auto key = base::load_be<std::int16_t>(frame.data());
+  const auto version = base::load_be<std::int16_t>(frame.data() + sizeof(std::int16_t));
+  const std::optional<ServedApi> api = processor_->served_api(key, listener_->kind);
+  if (!api) {
+    refuse("this listener does not serve api key", key);
+    return std::nullopt;
+  }
+  wire::Reader in(frame);
+  wire::RequestHeader header;
+  if (!wire::decode_request_header(header, in)) {
+    refuse("unreadable request header of api key", key);
+    return std::nullopt;
+  }
+  const bool served = version >= api->min_version && version <= api->max_version;
+  if (!served && api->key != wire::ApiKey::kApiVersions) {
+    constexpr std::size_t kClientIdShown = 100;
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: client \"{}\" sent {} in the unsupported "
+        "version {}; versions {} to {} are served",
+        {connection_->peer().to_string(), listener_->name,
+         header.client_id.value_or("").substr(0, kClientIdShown), wire::find_api(key)->name,
+         version, api->min_version, api->max_version});
+    return std::nullopt;
+  }
+  request.body_from = in.position();
+  if (served && api->key == wire::ApiKey::kApiVersions) {
+    drops_unlisted_brokers_ = drops_unlisted_brokers(in, version);
+  }
+  request.context.drops_unlisted_brokers = drops_unlisted_brokers_;
+  request.context.client_id = std::move(header.client_id).value_or("");
+  request.context.api_key = api->key;
+  request.context.api_version = version;
+  request.context.correlation_id = header.correlation_id;
+  return api;
+}
+
+rt::Task<bool> ClientConnection::dispatch(Frame frame) {
+  const base::Instant arrived = processor_->loop().now();
+  if (asks_for_link(frame.bytes)) {
+    co_await become_link(std::move(frame));
+    co_return false;
+  }
+  Request request{.context = context(), .frame = frame.bytes};
+  request.context.peer_gone = scope_.token();
+  const std::optional<ServedApi> api = read_header(request);
+  if (!api) co_return false;
+  using Verdict = LoginSession::Verdict;
+  const std::int16_t version = request.context.api_version;
+  const Verdict verdict = login_ == nullptr ? Verdict::kServe : login_->judge(api->key, version);
+  if (verdict == Verdict::kRefuse) {
+    frame.share.release();
+    co_await login_->refuse(std::move(request.context));
+    co_return false;
+  }
+  if (!api->pipelined) {
+    while (running_ > 0 && !closing_) co_await changed_.wait();
+  }
+  if (handed_back_) co_return false;
+  Slot& slot = slots_.emplace_back(std::move(frame.share));
+  slot.request = {.api_key = api->key,
+                  .api_version = version,
+                  .correlation_id = request.context.correlation_id,
+                  .client_id = request.context.client_id,
+                  .arrived = arrived,
+                  .began = arrived,
+                  .ready = arrived};
+  slot.logs_in = verdict == Verdict::kLogIn;
+  request.share = &slot.share;
+  if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
+  ++running_;
+  processor_->request_began(may_wait_for_others(api->key));
+  if (!api->pipelined) {
+    alone_ = true;
+    request.context.next_request = rt::StopToken(next_request_.emplace());
+    scope_.spawn(serve_alone(*api, std::move(request), slot));
+    co_return true;
+  }
+  scope_.spawn(serve(*api, std::move(request), slot));
+  co_return true;
+}
+
+rt::Task<> ClientConnection::become_link(Frame frame) {
+  frame.share.release();
+  while (!slots_.empty() && !closing_) co_await changed_.wait();
+  if (closing_) co_return;
+  is_link_ = true;
+  co_await serve_link(processor_, connection_.get(), context(), std::move(frame.bytes));
+}
+
+void ClientConnection::speak_for_client(RequestContext& context, bool alone) {
+  const tunnel::Opening& opening = stream_->opening();
+  context.principal.type = opening.principal_type;
+  context.principal.name = opening.principal_name;
+  context.principal.by_token = opening.by_token;
+  context.server_name = opening.server_name;
+  context.relayed = &opening;
+  ++stream_requests_;
+  // Only a node wakes its streams; an edge's clients are handed back as those of a socket are.
+  if (alone && opening.hops > 0) context.peer_gone = stream_->patience(stream_requests_);
+}
+
+rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& slot) {
+  co_await serve(api, std::move(request), slot);
+  alone_ = false;
+}
+
+rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
+  slot.request.began = processor_->loop().now();
+  base::Logger& log = processor_->loop().log();
+  const bool traced = !slot.logs_in && log.enabled(base::LogLevel::kTrace);
+  if (traced) [[unlikely]] {
+    trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
+  }
+  Quotas& quotas = processor_->quotas();
+  auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt;
+  rt::Task<Answer> handler = slot.logs_in          ? login_->serve(std::move(request))
+                             : session_ == nullptr ? processor_->serve_request(std::move(request))
+                                                   : session_->serve(std::move(request));
+  if (owner) {
+    slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner), std::move(handler));
+  } else {
+    slot.answer = co_await std::move(handler);
+  }
+  if (slot.answer.frame && traced) [[unlikely]] {
+    trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
+  }
+  if (slot.answer.to_follower && !std::exchange(of_follower_, true)) frames_.prefer();
+  slot.ready = true;
+  slot.request.ready = processor_->loop().now();
+  slot.request.committing = slot.answer.committing;
+  slot.request.waiting = api.waits_for_others(listener_->kind)
+                             ? slot.request.ready - slot.request.began
+                             : slot.answer.waiting;
+  --running_;
+  processor_->request_ended(may_wait_for_others(api.key));
+  slot.share.release();
+  if (!slot.answer.errors.empty()) processor_->stats().of(api.key).errors += slot.answer.errors;
+  if (slot.answer.throttle.count() > 0) {
+    processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
+    muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
+  }
+  unsent_bytes_ += slot.answer_bytes();
+  processor_->answer_budget().add(slot.answer_bytes());
+  changed_.notify_all();
+}
+
+rt::Task<> ClientConnection::write_answers() {
+  while (!closing_) {
+    if (slots_.empty() || !slots_.front().ready) {
+      co_await changed_.wait();
+      continue;
+    }
+    if (!co_await send_ready()) co_return close();
+  }
+}
+
+rt::Task<bool> ClientConnection::send_ready() {
+  std::array<FrameSize, kAnswersPerSendMax> sizes;
+  std::vector<base::Bytes> slices;
+  std::vector<MappedSlice> mapped;
+  std::size_t count = 0;
+  std::size_t total = 0;
+  bool hang_up = false;
+  const base::Instant sending = processor_->loop().now();
+  for (const Slot& slot : slots_) {
+    if (!slot.ready || count == kAnswersPerSendMax || hang_up) break;
+    hang_up = slot.answer.close;
+    if (slot.answer.frame) {
+      base::store_be(sizes[count].data(), static_cast<std::int32_t>(slot.answer.frame->size()));
+      slices.emplace_back(sizes[count]);
+      for (const auto& part : slot.answer.frame->parts()) {
+        if (const auto* mapping = static_cast<const rt::FileMapping*>(part.mapping())) {
+          mapped.push_back({.index = slices.size(), .range = mapping->range_of(part.span())});
+        }
+        slices.push_back(part.span());
+      }
+      total += sizes[count].size() + slot.answer.frame->size();
+    }
+    ++count;
+  }
+  sending_ = true;
+  if (stream_ != nullptr) {
+    for (std::size_t i = 0; i < count; ++i) {
+      const std::optional<base::ByteChain>& frame = slots_[i].answer.frame;
+      if (frame && !co_await send_on_stream(&processor_->loop(), stream_, *frame)) co_return false;
+    }
+  } else if (!mapped.empty()) {
+    if (!co_await send_with_files(slices, std::move(mapped))) co_return false;
+  } else if (total > piece_bytes(processor_->answer_budget())) {
+    if (!co_await send_in_pieces(slices)) co_return false;
+  } else if (!slices.empty()) {
+    if (!co_await connection_->send(slices)) co_return false;
+    sent_bytes_ += total;
+  }
+  sending_ = false;
+  const base::Instant sent = processor_->loop().now();
+  if (hang_up && slots_[count - 1].logs_in) {
+    co_await rt::sleep_for(processor_->loop(), kRefusalReadTime, scope_.token());
+  }
+  for (std::size_t i = 0; i < count; ++i) {
+    const ServedRequest& request = slots_.front().request;
+    processor_->count_request(request, request.phases(sending, sent), peer());
+    const std::size_t bytes = slots_.front().answer_bytes();
+    unsent_bytes_ -= bytes;
+    processor_->answer_budget().give_back(bytes);
+    slots_.pop_front();
+  }
+  changed_.notify_all();
+  co_return !hang_up && !(handed_back_ && slots_.empty());
+}
+
+rt::Task<bool> ClientConnection::send_with_files(std::span<const base::Bytes> slices,
+                                                 std::vector<MappedSlice> mapped) {
+  std::size_t next = 0;
+  for (auto& [index, range] : mapped) {
+    if (!co_await send_in_pieces(slices.subspan(next, index - next))) co_return false;
+    next = index + 1;
+    while (range.length > 0) {
+      const std::size_t piece = std::min(range.length, piece_bytes(processor_->answer_budget()));
+      if (!co_await connection_->send_file(range.file, range.position, piece)) co_return false;
+      sent_bytes_ += piece;
+      range.position += piece;
+      range.length -= piece;
+    }
+  }
+  co_return co_await send_in_pieces(slices.subspan(next));
+}
+
+rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> slices) {
+  std::vector<base::Bytes> piece;
+  std::size_t sent_of_first = 0;
+  while (!slices.empty()) {
+    const std::size_t most = piece_bytes(processor_->answer_budget());
+    std::size_t room = most;
+    piece.clear();
+    while (!slices.empty() && room > 0) {
+      const base::Bytes rest = slices.front().subspan(sent_of_first);
+      piece.push_back(rest.first(std::min(rest.size(), room)));
+      room -= piece.back().size();
+      sent_of_first += piece.back().size();
+      if (sent_of_first < slices.front().size()) break;
+      slices = slices.subspan(1);
+      sent_of_first = 0;
+    }
+    const auto sent = co_await connection_->send(piece);
+    if (!sent) co_return false;
+    sent_bytes_ += most - room;
+  }
+  co_return true;
+}
+
+void ClientConnection::refuse_size(std::int32_t size) {
+  const bool is_tls = size >> 16 == 0x1603;
+  // "GET ", "POST", "HEAD"
+  const bool is_http = size == 0x47455420 || size == 0x504f5354 || size == 0x48454144;
+  if (is_tls || is_http) {
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: the client speaks {}, and this listener "
+        "does not; it serves Kafka clients with security.protocol={}",
+        {peer().to_string(), listener_->name, is_tls ? "TLS" : "HTTP",
+         to_string(listener_->protocol)});
+  } else if (begins_proxy_header(size)) {
+    processor_->peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {} on listener {}: it sends a PROXY header where none is "
+        "expected; set moldau.proxy.protocol for the listener, or let the load balancer send none",
+        {peer().to_string(), listener_->name});
+  } else if (login_ != nullptr && !login_->has_logged_in()) {
+    refuse("a frame before the login may have 0.." + std::to_string(login_->frame_bytes_max()) +
+               " bytes (sasl.server.max.receive.size), not",
+           size);
+  } else {
+    refuse("a frame may have 0.." + std::to_string(processor_->limits().request_bytes_max) +
+               " bytes (socket.request.max.bytes), not",
+           size);
+  }
+}
+
+void ClientConnection::refuse(std::string_view why, std::int64_t detail) {
+  processor_->peer_log().write(base::LogLevel::kWarn,
+                               "closing the connection from {} on listener {}: {} {}",
+                               {connection_->peer().to_string(), listener_->name, why, detail});
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,160 @@
+// ClientConnection serves one connection: it reads frames, dispatches them to handlers and writes
+// the answers in the order of the requests. A request starts when the one before it is done, as in
+// Kafka, except that requests of pipelined APIs (Produce) overlap up to kPipelinedRequestsMax.
+// Back-pressure is not reading: no further request is read while that many are unanswered, while
+// more than kUnsentBytesMax of answers were not taken by the peer, or while the loop's AnswerBudget
+// is full. Only the first bytes of one more request are read beside a request that others may not
+// overlap: so a client that leaves is noticed while its long poll waits, which then ends. Malformed
+// input closes the connection, with one line in the log. One loop.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "rt/net.h"
+#include "rt/scope.h"
+#include "rt/sync.h"
+#include "server/frame_reader.h"
+#include "server/request.h"
+#include "server/session.h"
+#include "server/slow_requests.h"
+
+namespace moldau::tunnel {
+class Stream;
+}
+
+namespace moldau::broker {
+
+class Processor;
+class LoginSession;
+
+inline constexpr std::size_t kPipelinedRequestsMax = 16;
+// Answers that the peer has not taken; the last one may lie beyond it.
+inline constexpr std::size_t kUnsentBytesMax = std::size_t{1} << 20;
+// A peer that holds memory of the node (part of a frame, an answer) gets on by so much in so long,
+// or it is cut off when memory is short: others wait for it as long.
+inline constexpr std::size_t kProgressBytesMin = std::size_t{16} << 10;
+inline constexpr base::Duration kStallMax = std::chrono::seconds(2);
+// A frame that went over the loop's budget gets so long while others wait, however it gets on.
+inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
+
+class ClientConnection {
+ public:
+  // `stream` is the connection itself when that is a stream of a link: its client has logged in at
+  // the other end.
+  ClientConnection(Processor& processor, const ListenerInfo& listener, rt::ConnectionPtr connection,
+                   tunnel::Stream* stream = nullptr);
+  ClientConnection(const ClientConnection&) = delete;
+  ClientConnection& operator=(const ClientConnection&) = delete;
+  ~ClientConnection();
+
+  // Serves until the peer leaves, an error, or close(); returns when nothing is in flight any more.
+  rt::Task<> run();
+  void close();
+  // Starts no further request, ends those that wait for others, and closes when all responses have
+  // left.
+  void hand_back();
+  // The host name from a PROXY header, which counts when TLS tells none. Before run().
+  void set_authority(std::string name) { authority_ = std::move(name); }
+  // The client has logged in to another part of this node. Before run().
+  void vouch_for(Principal principal) { vouched_ = std::move(principal); }
+
+  // What the Server sees when it looks, every second.
+  struct Look {
+    base::Duration idle{0};  // since bytes last moved, in either direction
+    // The peer holds memory of that kind and does not get on.
+    bool stalls_in_frame = false;
+    bool stalls_in_answer = false;
+  };
+  [[nodiscard]] Look look(base::Instant now);
+  [[nodiscard]] const rt::Endpoint& peer() const { return connection_->peer(); }
+
+ private:
+  // One request, from its arrival until its answer is written.
+  struct Slot {
+    explicit Slot(FrameBudget::Share held) : share(std::move(held)) {}
+    FrameBudget::Share share;
+    bool ready = false;
+    bool logs_in = false;
+    Answer answer;
+    ServedRequest request;
+    [[nodiscard]] std::size_t answer_bytes() const {
+      return answer.frame ? answer.frame->size() : 0;
+    }
+  };
+
+  rt::Task<> read_requests();
+  // False when no other request will come.
+  rt::Task<bool> request_alone_ends();
+  // Waits for the next request, and until the pause after the last answer is over. False when there
+  // is none.
+  rt::Task<bool> pause_ends();
+  rt::Task<> write_answers();
+  // False when the connection has to be closed.
+  rt::Task<bool> dispatch(Frame frame);
+  // What all requests of the connection have in common.
+  [[nodiscard]] RequestContext context() const;
+  [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
+  // Completes the request's context; nothing when the connection has to be closed.
+  [[nodiscard]] std::optional<ServedApi> read_header(Request& request);
+  rt::Task<> close_without_login();
+  void refuse_size(std::int32_t size);
+  rt::Task<> become_link(Frame frame);
+  void speak_for_client(RequestContext& context, bool alone);
+  rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
+  rt::Task<> serve(ServedApi api, Request request, Slot& slot);
+  [[nodiscard]] bool is_full() const;
+  rt::Task<> wait_for_room();
+  rt::Task<bool> send_ready();
+  // One of the slices of a send, which goes from its file to the socket.
+  struct MappedSlice {
+    std::size_t index = 0;
+    rt::FileRange range;
+  };
+  rt::Task<bool> send_with_files(std::span<const base::Bytes> slices,
+                                 std::vector<MappedSlice> mapped);
+  rt::Task<bool> send_in_pieces(std::span<const base::Bytes> slices);
+  void refuse(std::string_view why, std::int64_t detail);
+
+  Processor* processor_;
+  const ListenerInfo* listener_;
+  rt::ConnectionPtr connection_;
+  std::string authority_;
+  std::optional<Principal> vouched_;
+  tunnel::Stream* stream_;
+  std::uint64_t stream_requests_ = 0;
+  bool is_link_ = false;
+  std::unique_ptr<LoginSession> login_;  // on a listener with SASL
+  FrameReader frames_;
+  std::deque<Slot> slots_;  // in order of arrival; references stay valid
+  rt::Signal changed_;
+  bool closing_ = false;
+  bool handed_back_ = false;
+  std::unique_ptr<Session> session_;  // of a routed listener
+  std::size_t running_ = 0;           // slots without their answer
+  bool alone_ = false;                // a request is served that others may not overlap
+  bool of_follower_ = false;
+  bool drops_unlisted_brokers_ = false;
+  std::optional<rt::StopSource> next_request_;  // of the request that is served alone
+  base::Instant muted_until_;                   // by the last answers
+  std::size_t unsent_bytes_ = 0;
+  std::uint64_t sent_bytes_ = 0;
+  bool sending_ = false;  // it is the peer who has to go on
+  // Of the last look() that saw bytes move, and of the last that saw enough of them.
+  std::uint64_t moved_bytes_ = 0;
+  base::Instant moved_at_;
+  std::uint64_t progress_bytes_ = 0;
+  base::Instant progress_at_;
+  base::Instant within_budget_at_;  // or nobody waited
+  rt::Scope scope_;                 // last: its frames use the members above
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,143 @@
+// Processor is the network side of one loop: the memory budgets, quotas and counters that its
+// connections share. It knows no API: the class that derives from it says which APIs are served,
+// and serves them. One for each loop, used only there.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "base/time.h"
+#include "config/broker_config.h"
+#include "rt/loop.h"
+#include "rt/sync.h"
+#include "server/admissions.h"
+#include "server/answer_budget.h"
+#include "server/audit_log.h"
+#include "server/frame_budget.h"
+#include "server/paced_log.h"
+#include "server/quotas.h"
+#include "server/request.h"
+#include "server/request_stats.h"
+#include "server/session.h"
+#include "server/slow_requests.h"
+#include "tunnel/opening.h"
+#include "tunnel/tunnel_stats.h"
+
+namespace moldau::broker {
+
+class ClientConnection;
+class Logins;
+
+struct NetworkLimits {
+  std::size_t request_bytes_max = 0;  // socket.request.max.bytes
+  std::size_t frame_bytes_max = 0;    // all request frames of the loop
+  std::size_t answer_bytes_max = 0;   // all answers of the loop that peers have not taken
+  std::size_t parked_max = 0;         // requests of the loop that may wait for what others do
+  base::Duration idle_max{0};         // connections.max.idle.ms; negative: never
+};
+
+// What the processors of a node share.
+struct SharedNetwork {
+  const config::BrokerConfig* config = nullptr;
+  rt::Loops loops;
+  Admissions* admissions = nullptr;  // lives on loop 0
+  rt::StopToken stopping;            // of loop 0
+  Logins* logins = nullptr;
+};
+
+class Processor {
+ public:
+  Processor(rt::Loop& loop, const SharedNetwork& shared);
+  Processor(const Processor&) = delete;
+  Processor& operator=(const Processor&) = delete;
+  virtual ~Processor() = default;
+
+  // Nothing when that kind of listener does not serve the key.
+  [[nodiscard]] virtual std::optional<ServedApi> served_api(std::int16_t key,
+                                                            ListenerKind listener) const = 0;
+  // Only for a request of an API that served_api() knows.
+  virtual rt::Task<Answer> serve_request(Request request) = 0;
+  // Asked for each connection of a routed listener. Null: serve_request() serves it.
+  [[nodiscard]] virtual std::unique_ptr<Session> open_session(ClientConnection& /*connection*/) {
+    return nullptr;
+  }
+
+  // The response to who asks for a link; whether it may keep one that it has; and why a stream may
+  // not open on it, which is empty when it may.
+  [[nodiscard]] virtual tunnel::Welcome welcome(const RequestContext& asker,
+                                                const tunnel::Hello& hello) const;
+  [[nodiscard]] virtual bool may_keep_link(const RequestContext& asker,
+                                           const tunnel::Hello& hello) const;
+  [[nodiscard]] virtual std::string stream_refusal(const tunnel::Hello& hello,
+                                                   const tunnel::Opening& opening) const;
+  [[nodiscard]] tunnel::TunnelStats& served_links() { return served_links_; }
+
+  [[nodiscard]] rt::Loop& loop() const { return *loop_; }
+  [[nodiscard]] const NetworkLimits& limits() const { return limits_; }
+  [[nodiscard]] FrameBudget& frame_budget() { return frame_budget_; }
+  [[nodiscard]] AnswerBudget& answer_budget() { return answer_budget_; }
+  // Held while an answer is made that may be very large.
+  [[nodiscard]] rt::Mutex& long_answers() { return long_answers_; }
+  [[nodiscard]] Quotas& quotas() { return quotas_; }
+  [[nodiscard]] const Quotas& quotas() const { return quotas_; }
+  [[nodiscard]] const Admissions& admissions() const { return *shared_.admissions; }
+
+  // Waits until the node takes one more connection of a client, and counts it until leave().
+  rt::Task<Admission> admit(Arrival arrival);
+  rt::Task<> leave(Arrival arrival);
+  // Open connections of this loop.
+  [[nodiscard]] std::size_t connections() const { return connections_; }
+  [[nodiscard]] std::uint64_t connections_accepted() const { return connections_accepted_; }
+
+  // `parks`: it may wait for what others do.
+  void request_began(bool parks) {
+    ++requests_running_;
+    requests_parked_ += parks ? 1 : 0;
+  }
+  void request_ended(bool parks) {
+    --requests_running_;
+    requests_parked_ -= parks ? 1 : 0;
+  }
+  [[nodiscard]] std::size_t requests_running() const { return requests_running_; }
+  [[nodiscard]] std::size_t requests_parked() const { return requests_parked_; }
+  // With the request that asks: it shall not wait if it can be answered without. Joins wait all the
+  // same: a connection has one at most, and a group could not settle without its members.
+  [[nodiscard]] bool parks_too_many() const { return requests_parked_ > limits_.parked_max; }
+  // The log shall say that a request was answered for that reason.
+  void tell_parks_too_many();
+  // The answer has left, or nobody wants it any more.
+  void count_request(const ServedRequest& request, const PhaseTimes& phases,
+                     const rt::Endpoint& peer);
+  [[nodiscard]] SlowRequests& slow_requests() { return slow_requests_; }
+  // Of all partitions of the loop, also of those that are gone.
+  [[nodiscard]] Traffic& traffic() { return stats_.traffic; }
+  [[nodiscard]] RequestStats& stats() { return stats_; }
+  [[nodiscard]] const RequestStats& stats() const { return stats_; }
+  // For what peers do wrong.
+  [[nodiscard]] PacedLog& peer_log() { return peer_log_; }
+  [[nodiscard]] Logins& logins() const { return *shared_.logins; }
+  [[nodiscard]] AuditLog& audit() { return audit_; }
+
+ private:
+  rt::Loop* loop_;
+  SharedNetwork shared_;
+  NetworkLimits limits_;
+  FrameBudget frame_budget_;
+  AnswerBudget answer_budget_;
+  rt::Mutex long_answers_;
+  RequestStats stats_;
+  tunnel::TunnelStats served_links_;
+  PacedLog peer_log_;
+  PacedLog parked_log_;
+  AuditLog audit_;
+  SlowRequests slow_requests_;
+  std::size_t requests_running_ = 0;
+  std::size_t requests_parked_ = 0;  // of these
+  std::size_t connections_ = 0;
+  std::uint64_t connections_accepted_ = 0;
+  Quotas quotas_;
+};
+
+}  // namespace moldau::broker

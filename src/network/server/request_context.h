@@ -1,0 +1,72 @@
+// RequestContext is who asks for what: it accompanies a request from the connection to every
+// handler, so that authorization, quotas and listener rules need no handler to change. The listener
+// outlives its requests. Values otherwise; any loop, but for peer_gone.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/ids.h"
+#include "config/broker_config.h"
+#include "config/relay_settings.h"
+#include "config/routing_settings.h"
+#include "rt/net.h"
+#include "rt/stop.h"
+#include "wire/api_key.h"
+
+namespace moldau::tunnel {
+struct Opening;
+}
+
+namespace moldau::broker {
+
+enum class ListenerKind : std::uint8_t { kBroker, kController };
+
+struct ListenerTls;
+
+struct ListenerInfo {
+  std::string name;  // "PLAINTEXT", "CONTROLLER"
+  ListenerKind kind = ListenerKind::kBroker;
+  rt::Endpoint bind;
+  rt::Endpoint advertised;
+  config::SecurityProtocol protocol = config::SecurityProtocol::kPlaintext;
+  std::shared_ptr<ListenerTls> tls = nullptr;
+  // Its requests may be for any node (moldau.routing=any).
+  bool routed = false;
+  config::RoutingView view = config::RoutingView::kAuto;
+  config::RelaySettings relay{};
+  // Of a stream on a link: the node that routes it, and the principal of the edge that it passes.
+  base::BrokerId entry{-1};
+  std::string edge{};
+};
+
+struct Principal {
+  std::string type = "User";
+  std::string name = "ANONYMOUS";
+  bool by_token = false;  // it has logged in with a delegation token
+
+  [[nodiscard]] std::string to_string() const { return type + ":" + name; }
+};
+
+struct RequestContext {
+  const ListenerInfo* listener = nullptr;
+  Principal principal;
+  rt::Endpoint peer;
+  std::string server_name;  // TLS SNI, empty without TLS
+  std::string client_id;
+  wire::ApiKey api_key{};
+  std::int16_t api_version = 0;
+  base::CorrelationId correlation_id;
+  bool forwarded = false;  // it came in an Envelope
+  // Stops when the client has closed its side: nobody waits for a long poll any more. Only on the
+  // loop of the connection; empty for requests that came another way.
+  rt::StopToken peer_gone;
+  // The same, and also stops when another request waits behind this one.
+  rt::StopToken next_request;
+  // It came over a link, on the stream with this opening, which outlives it.
+  const tunnel::Opening* relayed = nullptr;
+  bool drops_unlisted_brokers = false;  // client_software.h
+};
+
+}  // namespace moldau::broker

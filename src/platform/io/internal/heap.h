@@ -1,0 +1,20 @@
+// The process's heap: what it holds, and giving free pages back. The allocator is tcmalloc
+// (docs/internals/decisions/0022-the-allocator.md); a build with a sanitizer has that one's, of
+// which nothing is told here. Any thread; not a loop's, since the allocator is locked meanwhile.
+#pragma once
+
+#include <cstddef>
+
+namespace moldau::io::internal {
+
+struct HeapUse {
+  std::size_t used_bytes = 0;
+  std::size_t free_bytes = 0;       // kept for later; not what the system has got back
+  std::size_t trimmable_bytes = 0;  // of these in whole pages
+};
+
+[[nodiscard]] HeapUse heap_use();
+// Gives the trimmable bytes back to the system.
+void trim_heap();
+
+}  // namespace moldau::io::internal

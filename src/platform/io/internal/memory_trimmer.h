@@ -1,0 +1,47 @@
+// MemoryTrimmer gives freed heap memory back to the system when the node is quiet. The allocator
+// keeps what was freed for the next frame, which is right under load (fresh pages are what costs,
+// see docs/internals/decisions/0001-disk-backends.md) and wrong for hours after it. Lives on loop
+// 0: looks every few seconds, and trims on a pool thread.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/time.h"
+#include "rt/loop.h"
+
+namespace moldau::io::internal {
+
+struct Shared;
+
+class MemoryTrimmer {
+ public:
+  MemoryTrimmer(Shared& shared, rt::Loops loops);
+  ~MemoryTrimmer();
+
+  // Loop 0, around its life.
+  void start();
+  void stop();
+
+ private:
+  static constexpr base::Duration kLookEvery = std::chrono::seconds(5);
+  // Of the loops' time since the last look: above it the node is not quiet.
+  static constexpr std::int64_t kBusyPermilleMax = 50;
+  // Less is not worth it.
+  static constexpr std::size_t kTrimBytesMin = std::size_t{16} << 20;
+
+  struct Look : rt::Timer {
+    explicit Look(MemoryTrimmer& trimmer);
+    MemoryTrimmer* owner;
+  };
+  void look();
+  [[nodiscard]] base::Duration busy() const;
+
+  Shared* shared_;
+  rt::Loops loops_;
+  Look timer_;
+  base::Duration busy_before_{0};
+};
+
+}  // namespace moldau::io::internal

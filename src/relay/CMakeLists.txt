@@ -1,7 +1,0 @@
-add_module(relay
-  DEPS base rt wire client peers
-  TEST_DEPS sim_runtime OWN_FUZZERS)
-# Without the files that dial, which would bring the whole client into the fuzzers' build.
-add_fuzzer(relay_link_fuzz
-  SOURCES link_fuzz.cc link.cc stream.cc internal/lane.cc messages.cc opening.cc repeats.cc
-  DEPS sim_runtime rt wire base)
