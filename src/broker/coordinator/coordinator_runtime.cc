@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
 #include "record/builder.h"
@@ -117,6 +118,9 @@ rt::Task<> CoordinatorRuntime::run() {
 // Not active afterwards when the log cannot be read, and so until the partition is elected again:
 // with a record missing, clients would go back to older offsets or epochs.
 rt::Task<> CoordinatorRuntime::load() {
+  ASSERT(running_);
+  ASSERT(!active_);
+  ASSERT(in_flight_.empty());
   loading_ = true;
   begin_load();
   const bool may_load = co_await kind_->loads.acquire(1, scope_.token());
@@ -139,6 +143,7 @@ rt::Task<> CoordinatorRuntime::load() {
     abandon_load();
     co_return;
   }
+  ASSERT(partition_->replica()->high_watermark() >= *loaded);
   in_flight_.push_back({.batch = coord::kLoadedBatch, .end = *loaded});
   active_ = true;
   activate();
@@ -148,6 +153,7 @@ rt::Task<> CoordinatorRuntime::load() {
 // A new leader's high watermark lags. The records above it may have been acknowledged, or may yet
 // be truncated, so no response can rest on either state. The sessions of members start afterwards.
 rt::Task<> CoordinatorRuntime::wait_until_committed(base::Offset end) {
+  ASSERT(loading_);
   while (leads() && partition_->replica()->high_watermark() < end) {
     rt::TimedEvent pause(loop(), base::kNever);
     pause_ = &pause;
@@ -180,6 +186,7 @@ rt::Task<> CoordinatorRuntime::lead() {
 }
 
 void CoordinatorRuntime::end_term() {
+  ASSERT(running_);
   if (std::exchange(active_, false)) resign();
   unwritten_.clear();
   in_flight_.clear();
@@ -201,10 +208,14 @@ rt::Task<> CoordinatorRuntime::write() {
 }
 
 void CoordinatorRuntime::write_batch() {
+  ASSERT(in_charge());
+  ASSERT(!loading_);
+  ASSERT(!unwritten_.empty());
   std::size_t count = 1;
   const std::optional<coord::TxnMarker>& marker = unwritten_.front().marker;
   const Written end = marker ? write_marker_batch(*marker) : write_record_batch(count);
   if (!end) return refuse_unwritten(end.error());
+  ASSERT(count <= unwritten_.size());
   in_flight_.push_back({.batch = unwritten_[count - 1].batch, .end = *end});
   unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(count));
 }
@@ -281,6 +292,7 @@ void CoordinatorRuntime::undo_lost() {
 }
 
 void CoordinatorRuntime::settle() {
+  ASSERT(in_charge());
   undo_lost();
   const base::Offset committed_end = base::planted(base::PlantedBug::kGroupAnswerBeforeSync)
                                          ? partition_->log()->end_offset()

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -76,6 +77,7 @@ void MarkerSender::route(const Part& part) {
 
 void MarkerSender::enqueue(base::BrokerId leader, Part part) {
   Lane& lane = lanes_[leader];
+  ASSERT(lane.senders <= kMarkerRequestsMax);
   lane.queued.push_back(std::move(part));
   // A sender starts on the next turn of the loop, and takes all that has come until then.
   if (lane.sender_starting || lane.senders == kMarkerRequestsMax) return;
@@ -110,6 +112,7 @@ std::vector<MarkerSender::Part> MarkerSender::fill(Lane& lane,
 
 rt::Task<> MarkerSender::drain(base::BrokerId leader) {
   Lane& lane = lanes_[leader];
+  ASSERT(lane.sender_starting);
   lane.sender_starting = false;
   while (!lane.queued.empty() && !scope_.stop_requested()) {
     wire::WriteTxnMarkersRequest request;
@@ -123,6 +126,7 @@ rt::Task<> MarkerSender::drain(base::BrokerId leader) {
     }
     for (const Part& part : parts) settle(part, results[part.job->markers.producer.id]);
   }
+  ASSERT(lane.senders > 0);
   --lane.senders;
 }
 
@@ -163,6 +167,8 @@ void MarkerSender::settle(const Part& part,
 }
 
 void MarkerSender::written(Job& job, const base::TopicPartition& partition) {
+  // A partition is in one part at a time, so a transaction completes once.
+  ASSERT(job.markers.partitions.contains(partition));
   job.markers.partitions.erase(partition);
   if (!job.markers.partitions.empty()) return;
   if (const std::shared_ptr<MarkerTerm> term = job.term.lock()) {
@@ -171,6 +177,8 @@ void MarkerSender::written(Job& job, const base::TopicPartition& partition) {
 }
 
 void MarkerSender::retry(Part part, wire::ErrorCode why) {
+  ASSERT(!part.partitions.empty());
+  ASSERT(why != wire::ErrorCode::kNone);
   if (scope_.stop_requested() || part.job->term.expired()) return;
   retries_ += part.partitions.size();
   if (scope_.loop().now() - part.job->began > kMarkerPatience) {

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "coordinator/transaction_host.h"
 #include "metadata/metadata_version.h"
 
@@ -44,6 +45,8 @@ void TransactionDriver::take(txn::Output output) {
 }
 
 void TransactionDriver::begin_load() {
+  ASSERT(core_ == nullptr);
+  ASSERT(counted_bytes_ == 0);
   core_ = std::make_unique<txn::TransactionCoordinator>(host_->settings_, host_->outcomes_);
 }
 
@@ -54,6 +57,7 @@ std::expected<void, std::string> TransactionDriver::replay(const coord::LoadedRe
 void TransactionDriver::abandon_load() { core_.reset(); }
 
 void TransactionDriver::activate() {
+  ASSERT(term_ == nullptr);
   term_ = std::make_shared<MarkerTerm>(MarkerTerm{.owner = this});
   count_bytes(core_->memory_bytes());
 }
@@ -87,6 +91,7 @@ std::optional<std::int32_t> TransactionDriver::coordinator_epoch() const {
 }
 
 void TransactionDriver::markers_written(const base::TransactionalId& id) {
+  ASSERT(active());
   take(core_->markers_written(id, moment()));
 }
 
