@@ -84,6 +84,22 @@ TEST_F(DeposedBroker, ServesNoReadWhenItIsCutOff) {
   EXPECT_EQ(served_by(third), kAll);
 }
 
+TEST_F(DeposedBroker, GivesNoSequenceError) {
+  const auto produce = [&](int id, std::int32_t sequence) {
+    return cluster.produce(id, "t", {.producer_id = 5, .sequence = sequence});
+  };
+  create({leader, third, active});
+  ASSERT_EQ(produce(leader, 0), wire::ErrorCode::kNone);
+  EXPECT_EQ(produce(leader, 2), wire::ErrorCode::kOutOfOrderSequenceNumber);
+  cluster.isolate(leader);
+  reassign({third, active});
+  ASSERT_EQ(produce(third, 1), wire::ErrorCode::kNone);
+  EXPECT_EQ(produce(leader, 2), wire::ErrorCode::kNotLeaderOrFollower);
+  EXPECT_TRUE(cluster.leads(leader, "t"));
+  EXPECT_TRUE(cluster.broker(leader).session_lease().holds(cluster.broker(leader).loop0().now()));
+  EXPECT_EQ(produce(third, 2), wire::ErrorCode::kNone);
+}
+
 TEST_F(DeposedBroker, IsNotConfirmedByASuccessorThatHasPassedThePartitionOn) {
   create({leader, third});
   cluster.world.cut(cluster.machine(leader), cluster.machine(active));

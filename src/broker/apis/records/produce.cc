@@ -9,6 +9,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/on_partition.h"
 #include "apis/records/leader_hint.h"
 #include "apis/security/residency_gate.h"
 #include "apis/transactions/txn_verifier.h"
@@ -202,12 +203,14 @@ class LoopProduce {
 
 // A deposed leader lacks the batches that its successor took. Its sequence error would make the
 // producer start its numbers anew, and so repeat records, or fail.
-void doubt_sequence_error(ApiContext& shard, const Partition& partition, ProduceOutcome& outcome) {
-  if (outcome.error != wire::ErrorCode::kOutOfOrderSequenceNumber) return;
-  if (partition.replica() == nullptr || partition.replica()->is_sole()) return;
-  if (shard.broker().session_lease().holds(shard.loop().now())) return;
-  outcome = {};
-  outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
+rt::Task<> doubt_sequence_error(ApiContext* shard, Partition* partition, ProduceOutcome* outcome) {
+  const Partition::Use use(*partition);
+  if (partition->is_leader()) {
+    const bool deposed = co_await may_be_deposed(shard, partition);
+    if (!deposed) co_return;
+  }
+  *outcome = {};
+  outcome->error = wire::ErrorCode::kNotLeaderOrFollower;
 }
 
 rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> items,
@@ -222,7 +225,8 @@ rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> item
     Partition* partition = shard.partitions().find(item.id);
     if (partition == nullptr) continue;
     partition->count_refused_append();
-    doubt_sequence_error(shard, *partition, item.outcome);
+    if (item.outcome.error != wire::ErrorCode::kOutOfOrderSequenceNumber) continue;
+    co_await doubt_sequence_error(&shard, partition, &item.outcome);
   }
   co_return Produced{.items = std::move(items), .busy = busy, .committing = produce.committing()};
 }
