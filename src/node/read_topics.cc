@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/shard.h"
+#include "replication/uncounted_replicas.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 
@@ -22,7 +23,8 @@ void add_registration(const metadata::Partition& registered, const config::Topic
   seen.replicas = registered.replicas.size();
   seen.in_sync = registered.isr.size();
   const auto wanted = static_cast<std::size_t>(config.min_insync_replicas);
-  seen.in_sync_min = std::min(wanted, seen.replicas);
+  seen.in_sync_min =
+      std::min(wanted, seen.replicas - static_cast<std::size_t>(uncounted_replicas(registered)));
 }
 
 // One that rests: nobody has ever written to it.

@@ -57,6 +57,7 @@ void Replica::become_leader(const Registration& registration, base::Instant now,
   partition_epoch_ = registration.partition_epoch;
   set_peers(registration);
   set_isr(registration.isr, out);
+  uncounted_replicas_ = registration.uncounted_replicas;
   out.role_changed = !was_leader || new_epoch;
   if (out.role_changed) {
     // The epoch is announced even before its first record, so that a follower which holds records
@@ -87,6 +88,8 @@ void Replica::set_isr(const std::vector<base::BrokerId>& isr, Output& out) {
   for (Peer& peer : peers_) {
     if (contains(isr_, peer.id) && !contains(isr, peer.id)) {
       peer = Peer{.id = peer.id, .log_start = peer.log_start, .status = peer.status};
+      // It may be an eligible replica now, which only the next registration shows.
+      uncounted_replicas_ = 0;
     }
   }
   out.isr_changed = isr != isr_;
@@ -354,7 +357,8 @@ const Replica::Peer* Replica::find_peer(base::BrokerId id) const {
 }
 
 std::int32_t Replica::effective_min_isr() const {
-  return std::min(options_.min_insync_replicas, static_cast<std::int32_t>(peers_.size()) + 1);
+  const std::int32_t replicas = static_cast<std::int32_t>(peers_.size()) + 1;
+  return std::min(options_.min_insync_replicas, replicas - uncounted_replicas_);
 }
 
 bool Replica::under_min_isr() const {

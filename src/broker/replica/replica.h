@@ -54,6 +54,8 @@ struct Registration {
   base::PartitionEpoch partition_epoch{-1};
   std::vector<base::BrokerId> replicas;
   std::vector<base::BrokerId> isr;
+  // So many of the replicas do not raise the effective min.insync.replicas, until the ISR shrinks.
+  std::int32_t uncounted_replicas = 0;
 };
 
 // What the metadata says of a broker that holds another replica of this partition.
@@ -325,6 +327,7 @@ class Replica {
   base::BrokerId leader_{-1};
   base::LeaderEpoch leader_epoch_{-1};
   base::PartitionEpoch partition_epoch_{-1};
+  std::int32_t uncounted_replicas_ = 0;
   base::Offset log_start_;
   base::Offset log_end_;
   base::Offset durable_end_;

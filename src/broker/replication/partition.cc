@@ -4,6 +4,7 @@
 
 #include "lookup/key_index.h"
 #include "replication/replica_manager.h"
+#include "replication/uncounted_replicas.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -159,12 +160,14 @@ void Partition::set_registration(const metadata::Partition& registration) {
     return;
   }
   const bool led = is_leader();
-  apply(replica_->step(replica::Registration{.leader = registration.leader,
-                                             .leader_epoch = registration.leader_epoch,
-                                             .partition_epoch = registration.partition_epoch,
-                                             .replicas = ids_of(registration.replicas),
-                                             .isr = ids_of(registration.isr)},
-                       now()));
+  apply(
+      replica_->step(replica::Registration{.leader = registration.leader,
+                                           .leader_epoch = registration.leader_epoch,
+                                           .partition_epoch = registration.partition_epoch,
+                                           .replicas = ids_of(registration.replicas),
+                                           .isr = ids_of(registration.isr),
+                                           .uncounted_replicas = uncounted_replicas(registration)},
+                     now()));
   if (!led && is_leader() &&
       registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
     ++replicas_->traffic().unclean_elections;

@@ -1,0 +1,27 @@
+// A partition with fewer replicas than min.insync.replicas takes writes while all are in sync. If
+// the replicas that a reassignment adds counted, they would stop writes until they have caught up.
+// Pure; any loop.
+#pragma once
+
+#include <cstdint>
+
+#include "metadata/image.h"
+
+namespace moldau::broker {
+
+// How many replicas do not raise the effective min.insync.replicas. Controllers count all replicas,
+// and rely on no record being committed without an eligible replica. So all count while one exists.
+[[nodiscard]] inline std::int32_t uncounted_replicas(const metadata::Partition& partition) {
+  if (!partition.eligible_leader_replicas.empty()) return 0;
+  std::int32_t adding = 0;
+  for (const base::BrokerId id : partition.replicas) {
+    if (partition.adding_replicas.contains(id)) {
+      ++adding;
+    } else if (!partition.isr.contains(id)) {
+      return 0;
+    }
+  }
+  return adding;
+}
+
+}  // namespace moldau::broker
