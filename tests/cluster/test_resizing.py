@@ -86,6 +86,7 @@ def test_a_grown_cluster_outlives_its_first_node(folder):
             for topic in ("strict", "bulk"):
                 cluster.run("produce", topic, text="meanwhile\n")
             cluster.create_topic("late", 1, "--replication-factor", 1)
+        expect(min_isr(cluster, "strict") == 2, "an interrupted run lowered min.insync.replicas")
         said = cluster.run("cluster", "replicate", "--execute", "--throttle", "1GB").stdout
         expect("can lose any one node" in said, said)
         expect_safe(cluster, "strict", "bulk", "late", "__consumer_offsets", "__transaction_state")

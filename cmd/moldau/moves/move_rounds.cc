@@ -1,57 +1,20 @@
 #include "cmd/moldau/moves/move_rounds.h"
 
-#include <algorithm>
+#include <utility>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
-#include "client/settings_admin.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
 #include "cmd/moldau/moves/move_throttle.h"
-#include "cmd/moldau/moves/setting_steps.h"
-#include "survey/min_isr.h"
 
 namespace moldau::cmd {
 namespace {
 
 constexpr int kMoveRoundsMax = 10;
-
-// A partition with fewer replicas than min.insync.replicas takes writes while all are in sync. A
-// replica that is being added counts too, and so would stop writes until it has caught up. Such a
-// topic therefore has, during the copy, the minimum that was in effect for it.
-rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* cluster,
-                                                           const MovePlan* plan,
-                                                           const MoveRequest* request,
-                                                           rt::StopToken interrupted) {
-  std::set<base::TopicName> topics;
-  std::map<base::TopicName, std::size_t> fewest;
-  for (const PartitionMove& move : *plan) {
-    topics.insert(move.id.topic);
-    std::size_t& replicas = fewest.try_emplace(move.id.topic, move.from.size()).first->second;
-    replicas = std::min(replicas, move.from.size());
-  }
-  const auto min_isrs = CO_TRY(co_await survey::read_min_isrs(cluster, std::move(topics)));
-  SettingSteps lower;
-  SettingSteps restore;
-  for (const auto& [topic, min_isr] : min_isrs) {
-    if (min_isr.value <= fewest[topic]) continue;
-    lower.push_back(min_isr_step(topic, fewest[topic]));
-    restore.push_back(min_isr_step(topic, min_isr.value));
-    if (!min_isr.own) restore.back().change.value.reset();
-  }
-  auto result = co_await apply_steps(cluster, lower);
-  if (result) result = co_await execute_plan(cluster, plan, request, interrupted);
-  if (result) result = co_await apply_steps(cluster, restore);
-  if (result) co_return result;
-  for (const SettingStep& step : restore) {
-    print_error("min.insync.replicas may still be lowered for the copy; after the moves, run: " +
-                step.command());
-  }
-  co_return result;
-}
 
 }  // namespace
 
@@ -96,7 +59,7 @@ rt::Task<client::ClientResult<Placement>> move_in_rounds(client::Cluster* cluste
                                          round, planned.plan.front().id.to_string()));
     }
     if (round > 0 && !request->json) print_move_plan(planned.placement, planned.plan, 0);
-    CO_TRY(co_await move_without_refusals(cluster, &planned.plan, request, interrupted));
+    CO_TRY(co_await execute_plan(cluster, &planned.plan, request, interrupted));
     planned = CO_TRY(co_await plan_at_rest(cluster, request, interrupted));
   }
   if (interrupted.stop_requested()) co_return std::unexpected(client::Cluster::stopped());
