@@ -77,6 +77,13 @@ class Broker final : public BrokerServices {
   [[nodiscard]] bool left_unclean() const { return left_unclean_; }
   // Ends when something happened that the node cannot go on with; says what.
   [[nodiscard]] rt::Task<std::string> failure(rt::StopToken token);
+  // The node has ended on purpose. A restart would end the same way, or take back a node.id that
+  // another process has by now.
+  [[nodiscard]] bool failed_permanently() const {
+    return (raft_ != nullptr && raft_->failed_permanently()) ||
+           (quorum_check_ != nullptr && quorum_check_->failed()) ||
+           (lifecycle_ != nullptr && lifecycle_->session().ended());
+  }
   // failure() has ended because an operator unregistered the broker, which is no fault.
   [[nodiscard]] bool unregistered() const {
     return lifecycle_ != nullptr &&

@@ -156,7 +156,7 @@ void LoopRaftDriver::step(raft::Input input) {
 void LoopRaftDriver::take(raft::Output out) {
   if (wake_.armed()) loop_->disarm(wake_);
   if (wake_.queue != nullptr) loop_->withdraw(wake_);
-  if (out.fatal) return fail(std::move(*out.fatal));
+  if (out.fatal) return fail_permanently(std::move(*out.fatal));
   if (out.wake_at != base::kNever) loop_->arm(wake_, out.wake_at);
   if (out.high_watermark) committed_ = std::max(committed_, *out.high_watermark);
   note_committed();
@@ -301,6 +301,12 @@ rt::Task<> LoopRaftDriver::clean_regularly(rt::StopToken token) {
                             .retention_bytes = options_.retention_bytes,
                             .retention_time = options_.retention_time});
   }
+}
+
+void LoopRaftDriver::fail_permanently(std::string why) {
+  if (failed_) return;
+  failed_permanently_ = true;
+  fail(std::move(why));
 }
 
 void LoopRaftDriver::fail(std::string why) {

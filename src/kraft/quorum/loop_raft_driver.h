@@ -58,6 +58,7 @@ class LoopRaftDriver final : public RaftDriver {
   std::vector<base::BrokerId> earlier_voters() const override { return earlier_voters_; }
   raft::KRaftVersion kraft_version() const override { return core_.log().kraft_version(); }
   const std::optional<std::string>& failed() const override { return failed_; }
+  bool failed_permanently() const override { return failed_permanently_; }
 
   rt::Task<wire::VoteResponse> vote(wire::VoteRequest request, RaftRequestInfo info) override;
   rt::Task<wire::BeginQuorumEpochResponse> begin_quorum_epoch(wire::BeginQuorumEpochRequest request,
@@ -98,6 +99,7 @@ class LoopRaftDriver final : public RaftDriver {
   void note_leadership();
   void note_committed();
   void fail(std::string why);
+  void fail_permanently(std::string why);
   void log_role();
   // loop_raft_voters.cc
   rt::Task<raft::VoterChangeResponse> ask_change(raft::VoterChangeRequest request);
@@ -145,6 +147,7 @@ class LoopRaftDriver final : public RaftDriver {
   std::optional<base::Offset> voters_logged_;
   std::string last_fault_;
   std::optional<std::string> failed_;
+  bool failed_permanently_ = false;
   rt::TimedEvent* drained_ = nullptr;  // of shut_down()
   rt::Scope scope_;
 };

@@ -26,7 +26,7 @@ void LoopRaftDriver::check_levels() {
   const auto committed = core_.leader_high_watermark();
   if (!committed || feed_.next_offset() < *committed || core_.leading()) return;
   if (auto problem = levels_.problem()) {
-    fail(std::move(*problem));
+    fail_permanently(std::move(*problem));
     return;
   }
   levels_served_ = true;

@@ -153,12 +153,13 @@ rt::Task<std::optional<std::string>> QuorumCheck::duplicate_id(std::vector<PeerR
 rt::Task<std::expected<void, std::string>> QuorumCheck::before_start(rt::StopToken token) {
   named_ = co_await other_named_nodes(loop_, config_);
   const QuorumStanding own = standing();
-  if (auto problem = own_quorum_problem(own)) co_return std::unexpected(std::move(*problem));
+  failed_ = own_quorum_problem(own);
+  if (failed_) co_return std::unexpected(*failed_);
   if (own.voters.is_only_voter(own.self) && (own.has_records || named_.empty())) co_return {};
   std::vector<PeerReport> peers = co_await ask_all(token);
-  auto problem = peers_problem(own, peers);
-  if (!problem) problem = co_await duplicate_id(std::move(peers), token);
-  if (problem) co_return std::unexpected(std::move(*problem));
+  failed_ = peers_problem(own, peers);
+  if (!failed_) failed_ = co_await duplicate_id(std::move(peers), token);
+  if (failed_) co_return std::unexpected(*failed_);
   co_return {};
 }
 

@@ -141,6 +141,8 @@ class RaftDriver {
   [[nodiscard]] virtual std::vector<base::BrokerId> earlier_voters() const = 0;
   [[nodiscard]] virtual raft::KRaftVersion kraft_version() const = 0;
   [[nodiscard]] virtual const std::optional<std::string>& failed() const = 0;
+  // The failure is a decision not to take part in this quorum, which a restart does not change.
+  [[nodiscard]] virtual bool failed_permanently() const { return false; }
 
   // ---- RPCs of the controller listener (DescribeQuorum also of brokers)
 
