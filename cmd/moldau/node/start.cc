@@ -53,6 +53,7 @@ struct StartOptions {
   std::size_t cores = 0;
   std::string disk = "auto";
   std::string log_level = "info";
+  int permanent_exit_code = kExitFailed;
   int cluster_nodes = 0;
   bool secure = false;
   std::optional<std::uint16_t> first_port;
@@ -219,7 +220,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
 }
 
 // Below TimeoutStopSec of the packaged unit, so that the log has the reason.
-void set_stop_deadline(bool json_log) {
+void set_stop_deadline(bool json_log, int exit_code) {
   constexpr std::chrono::seconds kStopTimeMax(110);
   io::exit_after(kStopTimeMax,
                  io::log_line(json_log ? io::LogFormat::kJson : io::LogFormat::kText,
@@ -227,11 +228,11 @@ void set_stop_deadline(bool json_log) {
                               {"the stop that began at this time has not ended within {seconds} s: "
                                "the node exits, and the next start recovers its data directories",
                                {std::to_string(kStopTimeMax.count())}}),
-                 kExitFailed);
+                 exit_code);
 }
 
 rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
-                       std::optional<std::string> cluster_id) {
+                       std::optional<std::string> cluster_id, int permanent_exit_code) {
   rt::Loop& loop = runtime.loop(0);
   for (const config::Problem& problem : loaded.problems) {
     LOG_WARN(loop.log(), "config", "{}", problem.message);
@@ -246,10 +247,11 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
   scope.spawn(wait_for_signal(runtime, node, scope.token(), end));
   const bool well = co_await serve_with_console(node, runtime, end, scope);
   co_await scope.stop_and_join();
-  set_stop_deadline(loaded.config.json_log);
+  const int failure_code = node.failed_permanently() ? permanent_exit_code : kExitFailed;
+  set_stop_deadline(loaded.config.json_log, failure_code);
   co_await node.stop();
   LOG_INFO(loop.log(), "server", "stopped");
-  co_return well && !node.left_unclean() ? kExitDone : kExitFailed;
+  co_return well && !node.left_unclean() ? kExitDone : failure_code;
 }
 
 int start_cluster(const StartOptions& options) {
@@ -296,7 +298,8 @@ int start(const StartOptions& options) {
       loaded->config, {.cores = (*runtime)->loops().size(), .memory_limit = io::memory_limit()});
   std::error_code unknown;
   loaded->config.log.working_directory = std::filesystem::current_path(unknown).string();
-  return (*runtime)->run(run_node(**runtime, *loaded, options.cluster_id));
+  return (*runtime)->run(
+      run_node(**runtime, *loaded, options.cluster_id, options.permanent_exit_code));
 }
 
 // An option that is short for an override.
@@ -342,6 +345,12 @@ void add_start(CLI::App& app, Action& action) {
       ->add_option("--cluster-id", options->cluster_id,
                    "The cluster that the node belongs to; empty directories get this id")
       ->envname("CLUSTER_ID");
+  command
+      ->add_option(
+          "--permanent-exit-code", options->permanent_exit_code,
+          "The exit code when the node must not be restarted, as when its id is taken (default: 1)")
+      ->check(CLI::Range(1, 125))
+      ->excludes(cluster);
   command->add_option("--cores", options->cores,
                       "Event loops (default: the cores this process may use)");
   command->add_option("--disk", options->disk, "How files are written: auto, uring or workers")
