@@ -57,6 +57,10 @@ void BrokerChannels::brokers_changed() {
   for (const auto& listener : listeners_) listener();
 }
 
+void BrokerChannels::abandon(base::BrokerId broker, std::string_view why) {
+  for (const Link& link : links_[broker]) link.channel->abandon(why);
+}
+
 rt::Task<> BrokerChannels::stop() {
   stopped_ = true;
   for (const auto& [broker, links] : links_) {

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -43,6 +44,8 @@ class BrokerChannels {
 
   // Ends the connections, idle ones too, to brokers that were fenced or have registered anew.
   void brokers_changed();
+  // Ends the connections to one broker. Calls in flight fail with this reason.
+  void abandon(base::BrokerId broker, std::string_view why);
 
   // For others who dial the same brokers. They live as long as the pool.
   [[nodiscard]] std::optional<Peer> locate(base::BrokerId broker) const { return locate_(broker); }
