@@ -56,6 +56,35 @@ TEST(Unreachable, BothEndsOfACutLinkGoOnWithTheThirdBroker) {
   }
 }
 
+TEST(Unreachable, WithTransactionsOneEndOfACutLinkYieldsUntilTheLinkIsBack) {
+  TestCluster cluster(TestCluster::Settings{{"auto.leader.rebalance.enable", "true"},
+                                            {"leader.imbalance.check.interval.seconds", "1"}});
+  const std::string state = "__transaction_state";
+  cluster.create(state, {2, 1, 3});
+  create_topics(cluster);
+  block(cluster, "12 21");
+  const auto has_yielded = [&] {
+    return cluster.leads(1, "t") && cluster.leads(3, "u") && cluster.leads(3, state);
+  };
+  ASSERT_TRUE(
+      cluster.eventually([&] { return has_yielded() && cluster.isr(3, "u").size() > 1; }, 8s));
+  EXPECT_EQ(cluster.produce(1, "t", {}, -1, 2s), ErrorCode::kNone);
+  EXPECT_EQ(cluster.produce(3, "u", {}, -1, 2s), ErrorCode::kNone);
+  EXPECT_FALSE(cluster.eventually([&] { return !has_yielded(); }, 15s));
+  block(cluster, "");
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.isr(2, "u") == Ids{1, 2, 3}; }, 45s));
+}
+
+TEST(Unreachable, NobodyYieldsToABrokerThatReachesNoOther) {
+  TestCluster cluster;
+  cluster.create("__transaction_state", {3, 2, 1});
+  create_topics(cluster);
+  block(cluster, "21 31 12 13");
+  EXPECT_FALSE(cluster.eventually(
+      [&] { return !cluster.leads(2, "u") || !cluster.leads(3, "__transaction_state"); }, 15s));
+  EXPECT_TRUE(cluster.leads(2, "t"));
+}
+
 TEST(Unreachable, ALeaderHandsOverUntilItIsReachedAgain) {
   for (const char* paths : {"21 31", "21 31 12 13"}) {
     SCOPED_TRACE(paths);

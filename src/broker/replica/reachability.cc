@@ -12,6 +12,11 @@ constexpr base::Duration kContactTimeout = std::chrono::seconds(2);
 // After a longer gap between rounds this broker stood still, and requests may wait in its sockets.
 constexpr base::Duration kRoundGapMax = std::chrono::milliseconds(1250);
 
+std::size_t times_dropped_by(const ReachabilityRound& round, base::BrokerId leader) {
+  const auto found = round.dropped_by.find(leader);
+  return found == round.dropped_by.end() ? 0 : found->second;
+}
+
 }  // namespace
 
 base::Duration silence_limit(base::Duration session_timeout) {
@@ -22,6 +27,13 @@ bool should_hand_over(const ReachabilityVerdict& verdict, const BrokerSet& follo
                       const BrokerSet& candidates) {
   return std::ranges::includes(verdict.silent, followers) &&
          std::ranges::any_of(candidates, [&](auto id) { return verdict.successors.contains(id); });
+}
+
+bool should_yield(const ReachabilityVerdict& verdict, const BrokerSet& in_sync,
+                  const BrokerSet& candidates) {
+  // The controller may elect any member, so the silent ones leave the ISR first.
+  return !verdict.yields_to.empty() && std::ranges::includes(verdict.connected, in_sync) &&
+         std::ranges::any_of(candidates, [&](auto id) { return in_sync.contains(id); });
 }
 
 void Reachability::track_contact(const ReachabilityRound& round, base::Instant now) {
@@ -38,14 +50,18 @@ void Reachability::track_contact(const ReachabilityRound& round, base::Instant n
 void Reachability::track_followers(const ReachabilityRound& round, base::Instant now) {
   std::erase_if(followers_,
                 [&](const auto& entry) { return !round.followers.contains(entry.first); });
+  std::erase_if(yields_to_, [&](auto id) { return !round.followers.contains(id); });
   for (const base::BrokerId id : round.followers) {
     Follower& follower = followers_.try_emplace(id, Follower{.quiet_since = now}).first->second;
     const auto found = round.probed.find(id);
     const auto probe_was = [&](ProbeResult result) {
       return found != round.probed.end() && found->second == result;
     };
+    const std::size_t dropped = times_dropped_by(round, id);
+    follower.dropped = std::min(follower.dropped, dropped);
     if (round.heard.contains(id) || probe_was(ProbeResult::kCannotCallBack)) {
-      follower = {.quiet_since = now, .was_heard = true};
+      follower = {.quiet_since = now, .was_heard = true, .dropped = dropped};
+      yields_to_.erase(id);
     } else if (probe_was(ProbeResult::kWillCallBack)) {
       follower.first_response = follower.first_response.value_or(now);
       follower.last_response = now;
@@ -72,7 +88,12 @@ Reachability::Output Reachability::step(const ReachabilityRound& round, base::In
     if (now - in_contact_since_ >= limit) out.verdict.leave_isr.insert(id);
     const base::Instant first = follower.first_response.value_or(follower.last_response);
     if (left_behind || follower.last_response - first >= limit) out.verdict.successors.insert(id);
+    if (!out.verdict.leave_isr.contains(id) || follower.first_response) continue;
+    out.verdict.cut.insert(id);
+    // Only a leader that other brokers reach takes a silent follower out of its ISRs.
+    if (times_dropped_by(round, id) > follower.dropped) yields_to_.insert(id);
   }
+  out.verdict.yields_to = yields_to_;
   // Any broker's call back shows that this one can be reached.
   if (now - heard_any_at_ >= kProbeAfter) out.probe = round.brokers;
   return out;

@@ -2,7 +2,11 @@
 // is. A follower that sends no fetch may only be slow, throttled or in a long poll, so the broker
 // probes it: it asks for a call back. Silence alone changes nothing, because it looks the same when
 // the whole network is down. A follower leaves the ISR only while other brokers get through, and a
-// leader hands over only to a broker that is known to work. Pure; one owner.
+// leader hands over only to a broker that is known to work.
+//
+// Transactions need a path between each coordinator and each leader. So when two working brokers
+// lose each other, the one with the higher id yields: it hands all its partitions over until the
+// link is back. Pure; one owner.
 #pragma once
 
 #include <chrono>
@@ -37,6 +41,8 @@ struct ReachabilityRound {
   BrokerSet followers;  // those with a replica of a partition that this one leads or handed over
   // Partitions whose ISR has several brokers, but not this broker's online replica.
   std::size_t isrs_without_self = 0;
+  // The same by leader, for the leaders that this broker would yield to.
+  std::map<base::BrokerId, std::size_t> dropped_by;
   // Since the last round.
   BrokerSet heard;
   std::map<base::BrokerId, ProbeResult> probed;
@@ -47,6 +53,8 @@ struct ReachabilityVerdict {
   BrokerSet silent;      // have not reached it for the silence limit
   BrokerSet leave_isr;   // silent, while other brokers got through
   BrokerSet successors;  // silent, and known to work
+  BrokerSet cut;         // leave the ISR, and do not respond to probes either
+  BrokerSet yields_to;   // cut, and have gone on with other brokers
 
   friend bool operator==(const ReachabilityVerdict&, const ReachabilityVerdict&) = default;
 };
@@ -55,6 +63,10 @@ struct ReachabilityVerdict {
 // controller could elect cleanly in place of this leader.
 [[nodiscard]] bool should_hand_over(const ReachabilityVerdict& verdict, const BrokerSet& followers,
                                     const BrokerSet& candidates);
+
+// Likewise. `in_sync`: the other members of the ISR.
+[[nodiscard]] bool should_yield(const ReachabilityVerdict& verdict, const BrokerSet& in_sync,
+                                const BrokerSet& candidates);
 
 class Reachability {
  public:
@@ -72,12 +84,14 @@ class Reachability {
     // The first and last of an unbroken series of probes whose call back has not come.
     std::optional<base::Instant> first_response;
     base::Instant last_response;
+    std::size_t dropped = 0;  // the lowest count of dropped_by since it was heard
   };
 
   void track_contact(const ReachabilityRound& round, base::Instant now);
   void track_followers(const ReachabilityRound& round, base::Instant now);
 
   std::map<base::BrokerId, Follower> followers_;
+  BrokerSet yields_to_;  // outlasts a pause of this broker, so that leaderships do not flap
   std::optional<base::Instant> last_round_;
   base::Instant heard_any_at_;
   base::Instant in_contact_since_;

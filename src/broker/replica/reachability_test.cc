@@ -48,7 +48,7 @@ void act(base::BrokerId id, Behaviour behaviour, bool probed, ReachabilityRound&
   if (behaviour == kCut) round.probed[id] = ProbeResult::kFailed;
 }
 
-// `connected` is of the last round.
+// `connected` and `yields_to` are of the last round.
 ReachabilityVerdict run(Row row) {
   row.phases.insert(row.phases.begin(), {20s, kFetches, kFetches});
   Reachability core;
@@ -62,6 +62,7 @@ ReachabilityVerdict run(Row row) {
                               .brokers = set_of("23"),
                               .followers = set_of(row.followers),
                               .isrs_without_self = phase.isrs_without_self};
+      round.dropped_by[base::BrokerId(2)] = phase.isrs_without_self;
       act(base::BrokerId(2), phase.two, out.probe.contains(base::BrokerId(2)), round);
       act(base::BrokerId(3), phase.three, out.probe.contains(base::BrokerId(3)), round);
       out = core.step(round, now);
@@ -70,6 +71,7 @@ ReachabilityVerdict run(Row row) {
     }
   }
   all.connected = out.verdict.connected;
+  all.yields_to = out.verdict.yields_to;
   return all;
 }
 
@@ -113,6 +115,28 @@ TEST(Reachability, OnlyARequestShowsThatABrokerGetsThroughAgain) {
   const Phase stood_still{9s, kOnlyResponds, kOnlyResponds, 0, 9s};
   EXPECT_EQ(run({.phases = {unreachable, stood_still}}).connected, set_of(""));
   EXPECT_EQ(run({.phases = {unreachable, {1s, kCallsBack, kCut}}}).connected, set_of("2"));
+}
+
+TEST(Reachability, ABrokerYieldsToOneThatWentOnWithoutItUntilTheLinkIsBack) {
+  const auto yields = [](std::vector<Phase> phases) {
+    return run({.phases = std::move(phases)}).yields_to == set_of("2");
+  };
+  const Phase dropped{5s, kCut, kFetches, 1};
+  EXPECT_TRUE(yields({dropped}));
+  EXPECT_TRUE(yields({dropped, {9s, kCut, kFetches, 0, 9s}})) << "it stood still";
+  EXPECT_FALSE(yields({dropped, {1s, kCallsBack, kFetches, 1}})) << "the link is back";
+  EXPECT_FALSE(yields({{9s, kCut, kFetches}})) << "the other one may reach nobody";
+  EXPECT_FALSE(yields({{1s, kFetches, kFetches, 1}, dropped})) << "it was behind before";
+  EXPECT_FALSE(yields({{9s, kCut, kCut, 1}})) << "nobody reaches it";
+}
+
+TEST(Reachability, APartitionIsYieldedOnlyToConnectedMembersOfItsIsr) {
+  const ReachabilityVerdict verdict{.connected = set_of("3"), .yields_to = set_of("2")};
+  EXPECT_TRUE(should_yield(verdict, set_of("3"), set_of("3")));
+  EXPECT_FALSE(should_yield(verdict, set_of("23"), set_of("23")));
+  EXPECT_FALSE(should_yield(verdict, set_of("3"), {}));
+  EXPECT_FALSE(should_yield(verdict, {}, set_of("3")));
+  EXPECT_FALSE(should_yield({.connected = set_of("3")}, set_of("3"), set_of("3")));
 }
 
 TEST(Reachability, ALeaderHandsOverOnlyWithoutFollowersAndWithASuccessor) {

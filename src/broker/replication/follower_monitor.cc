@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replication/replica_manager.h"
+#include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/fetch_request.h"
@@ -21,6 +22,10 @@ rt::Task<FetchContacts> take_fetch_contacts(ReplicaManager* replicas) {
 }
 
 rt::Task<bool> apply_verdict_on(ReplicaManager* replicas, replica::ReachabilityVerdict verdict) {
+  // Markers and verifications then look for the leader again, which may be another one by now.
+  for (const base::BrokerId id : verdict.cut) {
+    replicas->brokers().abandon(id, "the broker responds to no probe");
+  }
   co_return replicas->partitions().apply_reachability(verdict);
 }
 
@@ -35,6 +40,7 @@ void add_to_round(const metadata::BrokerRegistration& self, const metadata::Part
   } else if (partition.isr.size() > 1 && !partition.isr.contains(self.id) &&
              !partition.adding_replicas.contains(self.id)) {
     ++round.isrs_without_self;
+    if (partition.leader < self.id) ++round.dropped_by[partition.leader];
   }
 }
 
@@ -99,10 +105,13 @@ void FollowerMonitor::read_metadata() {
   round_.brokers = std::move(brokers);
   round_.followers.clear();
   round_.isrs_without_self = 0;
+  round_.dropped_by.clear();
   if (self == nullptr) return;
   for (const auto& [id, topic] : image_->topics()) {
     for (const auto& [index, partition] : topic->partitions) add_to_round(*self, partition, round_);
   }
+  // Without transactions, both ends of a cut link can lead.
+  if (image_->topic(kTransactionsTopic) == nullptr) round_.dropped_by.clear();
 }
 
 void FollowerMonitor::send(base::BrokerId to, bool probe) {
@@ -147,6 +156,14 @@ void FollowerMonitor::log_changes(const replica::ReachabilityVerdict& verdict) c
              "go on without it where min.insync.replicas allows. Check the network between the two",
              id, limit.count());
     scope_.loop().mark("follower went silent");
+  }
+  for (const base::BrokerId id : verdict.yields_to) {
+    if (applied_.yields_to.contains(id)) continue;
+    LOG_WARN(
+        scope_.loop().log(), "replication",
+        "broker {broker} and this broker cannot reach each other, which stops transactions; this "
+        "broker hands its partitions over until they can. Check the network between the two",
+        id);
   }
   for (const base::BrokerId id : verdict.successors) {
     if (applied_.successors.contains(id)) continue;

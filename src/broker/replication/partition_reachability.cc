@@ -23,7 +23,10 @@ bool has_better_leader(const metadata::Image& image, const metadata::Partition& 
       candidates.insert(id);
     }
   }
-  return replica::should_hand_over(verdict, followers, candidates);
+  replica::BrokerSet in_sync(registration.isr.begin(), registration.isr.end());
+  in_sync.erase(registration.leader);
+  return replica::should_hand_over(verdict, followers, candidates) ||
+         replica::should_yield(verdict, in_sync, candidates);
 }
 
 }  // namespace
@@ -33,7 +36,8 @@ void Partition::apply_reachability(const metadata::Image& image,
   if (!replicated_ || stopped_ || unavailable() != wire::ErrorCode::kNone) return;
   const metadata::Partition* registration = image.partition(id_);
   if (registration == nullptr || registration->partition_epoch != core().partition_epoch()) return;
-  if (handed_over_ && verdict.connected.contains(registration->leader)) {
+  if (handed_over_ && verdict.yields_to.empty() &&
+      verdict.connected.contains(registration->leader)) {
     handed_over_ = false;
     replicas_->partitions().follow(*this, *registration);
   }
@@ -41,7 +45,8 @@ void Partition::apply_reachability(const metadata::Image& image,
   if (may_withdraw() && has_better_leader(image, *registration, verdict)) {
     handed_over_ = true;
     replicas_->loop().mark("unreachable leader handed over");
-    withdraw("none of its followers can reach this broker");
+    withdraw(verdict.yields_to.empty() ? "none of its followers can reach this broker"
+                                       : "this broker and another leader cannot reach each other");
   } else if (!verdict.leave_isr.empty()) {
     apply(core().step(
         replica::FollowersSilent{.ids = {verdict.leave_isr.begin(), verdict.leave_isr.end()},
