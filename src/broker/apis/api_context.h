@@ -9,6 +9,7 @@
 #include "apis/admin/broker_heartbeat.h"
 #include "apis/lately_fenced.h"
 #include "apis/leader_check.h"
+#include "apis/newer_leaders.h"
 #include "apis/security/standard_authorizer.h"
 #include "apis/transactions/txn_verifier.h"
 #include "coordinator/group_host.h"
@@ -54,6 +55,7 @@ class ApiContext : public Processor {
   [[nodiscard]] virtual TxnVerifier& txn_verifier() = 0;
   [[nodiscard]] LatelyFenced& lately_fenced() { return lately_fenced_; }
   [[nodiscard]] LeaderCheck& leader_check() { return leader_check_; }
+  [[nodiscard]] NewerLeaders& newer_leaders() { return newer_leaders_; }
   [[nodiscard]] HeartbeatConnections& heartbeat_connections() { return heartbeat_connections_; }
   [[nodiscard]] virtual ForkStagings& fork_stagings() = 0;
   // For what admin requests change.
@@ -71,6 +73,7 @@ class ApiContext : public Processor {
   TransactionHost* transactions_;
   LatelyFenced lately_fenced_;
   LeaderCheck leader_check_{*this};
+  NewerLeaders newer_leaders_{*this};
   HeartbeatConnections heartbeat_connections_;
   AdminLog admin_log_;
   AdminLog purge_log_;

@@ -198,6 +198,7 @@ class MetadataAnswer {
     if (request_.include_cluster_authorized_operations) {
       response_.cluster_authorized_operations = cluster_operations(shard_, context_);
     }
+    shard_.newer_leaders().correct(response_);
     return std::move(response_);
   }
 

@@ -41,22 +41,24 @@ Coordinator refuse_type(std::string key, std::int8_t type) {
 }
 
 // Both kinds of keys have one hash.
-Coordinator find(const ApiContext& shard, const RequestContext& context,
-                 std::string_view topic_name, std::string key) {
+Coordinator find(ApiContext& shard, const RequestContext& context, std::string_view topic_name,
+                 std::string key) {
   const ImagePtr image = shard.image();
   const metadata::Topic* topic = image->topic(topic_name);
   if (topic == nullptr) return refuse(std::move(key), ErrorCode::kCoordinatorNotAvailable);
   const auto partitions = static_cast<std::int32_t>(topic->partitions.size());
-  const metadata::Partition* partition =
-      topic->partitions.find(coord::partition_of_group(base::GroupId(key), partitions));
-  const metadata::BrokerRegistration* broker =
-      partition == nullptr ? nullptr : image->broker(partition->leader);
+  const base::PartitionIndex index = coord::partition_of_group(base::GroupId(key), partitions);
+  const metadata::Partition* partition = topic->partitions.find(index);
+  if (partition == nullptr) return refuse(std::move(key), ErrorCode::kCoordinatorNotAvailable);
+  const base::BrokerId leader = shard.newer_leaders().leader_of(
+      {.topic_id = topic->id, .partition = index}, partition->leader);
+  const metadata::BrokerRegistration* broker = image->broker(leader);
   const metadata::Endpoint* endpoint =
       broker == nullptr || broker->fenced ? nullptr : broker->endpoint(context.listener->name);
   if (endpoint == nullptr) return refuse(std::move(key), ErrorCode::kCoordinatorNotAvailable);
   Coordinator found;
   found.key = std::move(key);
-  found.node_id = partition->leader;
+  found.node_id = leader;
   found.host = endpoint->host;
   found.port = endpoint->port;
   return found;

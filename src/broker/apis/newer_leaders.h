@@ -1,0 +1,48 @@
+// NewerLeaders sends clients on from a broker that was fenced and cannot learn it, because it does
+// not reach the active controller or its metadata disk hangs. Its image still names it as leader
+// and coordinator, and a client that asks only this broker would wait until the fault ends.
+//
+// While the broker has no lease, clients' requests make it ask other brokers for their Metadata.
+// No request waits for that. Only a higher leader epoch counts, so a broker that is further behind
+// does no harm. The result goes to clients alone: replicas take their roles from the image. One
+// loop.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <set>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "rt/task.h"
+#include "wire/metadata_response.h"
+
+namespace moldau::broker {
+
+class ApiContext;
+
+class NewerLeaders {
+ public:
+  explicit NewerLeaders(ApiContext& shard) : shard_(&shard) {}
+
+  [[nodiscard]] base::BrokerId leader_of(const base::TopicIdPartition& id, base::BrokerId in_image);
+  // `response` was made from the image in this turn of the loop.
+  void correct(wire::MetadataResponse& response);
+
+ private:
+  void refresh();
+  void forget_if_outdated();
+  rt::Task<> ask(base::BrokerId peer);
+  void learn(const wire::MetadataResponse& response);
+
+  ApiContext* shard_;
+  // Only partitions of the image at image_offset_.
+  std::map<base::TopicIdPartition, wire::MetadataResponse::MetadataResponsePartition> newer_;
+  base::Offset image_offset_;
+  std::set<base::BrokerId> asking_;
+  std::size_t next_peer_ = 0;
+  base::Instant ask_at_;
+  base::Instant read_topics_at_;
+};
+
+}  // namespace moldau::broker
