@@ -81,7 +81,7 @@ class Broker final : public BrokerServices {
   // another process has by now.
   [[nodiscard]] bool failed_permanently() const {
     return (raft_ != nullptr && raft_->failed_permanently()) ||
-           (quorum_check_ != nullptr && quorum_check_->failed()) ||
+           (quorum_check_ != nullptr && quorum_check_->failed_permanently()) ||
            (lifecycle_ != nullptr && lifecycle_->session().ended());
   }
   // failure() has ended because an operator unregistered the broker, which is no fault.

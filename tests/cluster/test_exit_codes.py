@@ -2,7 +2,6 @@
 
 import pathlib
 import socket
-import subprocess
 
 from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
 
@@ -15,11 +14,9 @@ def unit_setting(key):
 
 
 def launch_as_unit(node):
-    node.write_settings()
-    _, *arguments = unit_setting("ExecStart")
-    arguments[arguments.index("--config") + 1] = node.SETTINGSFILE
-    with node.log.open("a") as log:
-        node.process = subprocess.Popen([MOLDAU, *arguments], stdout=log, stderr=log)
+    node.command = [MOLDAU, *unit_setting("ExecStart")[1:]]
+    node.command[node.command.index("--config") + 1] = str(node.file)
+    node.launch()
 
 
 def is_restarted(node):

@@ -143,6 +143,7 @@ rt::Task<std::optional<std::string>> QuorumCheck::duplicate_id(std::vector<PeerR
     PeerReport twin{.node = {.id = config_->node_id, .address = address}};
     co_await ask(&twin, token);
     if (twin.cluster_id != cluster_id_ || !twin.configured) continue;
+    failed_permanently_ = true;
     co_return "node.id " + std::to_string(config_->node_id.value()) +
         " is taken: a controller with that id runs at " + address.to_string() +
         "; stop that one, or give this node an id of its own and format it anew";
@@ -153,13 +154,15 @@ rt::Task<std::optional<std::string>> QuorumCheck::duplicate_id(std::vector<PeerR
 rt::Task<std::expected<void, std::string>> QuorumCheck::before_start(rt::StopToken token) {
   named_ = co_await other_named_nodes(loop_, config_);
   const QuorumStanding own = standing();
-  failed_ = own_quorum_problem(own);
-  if (failed_) co_return std::unexpected(*failed_);
+  if (auto problem = own_quorum_problem(own)) {
+    failed_permanently_ = true;
+    co_return std::unexpected(std::move(*problem));
+  }
   if (own.voters.is_only_voter(own.self) && (own.has_records || named_.empty())) co_return {};
   std::vector<PeerReport> peers = co_await ask_all(token);
-  failed_ = peers_problem(own, peers);
-  if (!failed_) failed_ = co_await duplicate_id(std::move(peers), token);
-  if (failed_) co_return std::unexpected(*failed_);
+  auto problem = peers_problem(own, peers);
+  if (!problem) problem = co_await duplicate_id(std::move(peers), token);
+  if (problem) co_return std::unexpected(std::move(*problem));
   co_return {};
 }
 

@@ -34,6 +34,9 @@ class QuorumCheck {
   // Why the node must stop. Only before it first met a leader: a node that has been part of its
   // cluster waits for it, whatever else turns up at those addresses.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
+  // before_start() found the fault in this node. What other nodes report may pass, as a stale name
+  // does.
+  [[nodiscard]] bool failed_permanently() const { return failed_permanently_; }
   // Whom the node waits for; empty while it has a leader.
   [[nodiscard]] const std::string& waiting() const { return waiting_; }
 
@@ -53,6 +56,7 @@ class QuorumCheck {
   client::ChannelSecurity security_;
   std::vector<NamedNode> named_;
   std::optional<std::string> failed_;
+  bool failed_permanently_ = false;
   std::string waiting_;
 };
 
