@@ -21,6 +21,14 @@ void add_compaction_marks(wire::FetchResponse::PartitionData& data, const storag
       {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto})};
 }
 
+bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartition& id,
+                        base::BrokerId replica) {
+  const metadata::Partition* partition = image.partition(id);
+  const metadata::BrokerRegistration* broker = image.broker(replica);
+  return partition != nullptr && broker != nullptr && partition->replicas.contains(replica) &&
+         !broker->has_online_dir(partition->directory_of(replica));
+}
+
 }  // namespace
 
 // The partitions of one session on one loop.
@@ -58,6 +66,7 @@ class FollowerSlice {
     std::uint64_t counted_in = 0;  // the last fetch that counted as the follower's progress
     std::uint64_t listed_in = 0;   // the last fetch whose response has an item of it
     std::size_t item = 0;
+    base::PartitionEpoch seen_epoch{-1};  // the partition's, at the last fetch that was counted
     Stage stage = Stage::kUnchanged;
   };
 
@@ -66,6 +75,7 @@ class FollowerSlice {
   rt::Task<> read_changed();
   // The read that the entry needs; nothing when it is done with.
   [[nodiscard]] std::optional<ReadTerms> look_at(Entry& entry);
+  void count_progress(Entry& entry, Partition& partition);
   void take(Entry& entry, ReadOutcome outcome);
   [[nodiscard]] wire::FetchResponse::PartitionData& item_of(Entry& entry);
 
@@ -83,6 +93,7 @@ class FollowerSlice {
   FollowerNews news_;
   base::Instant deadline_;
   std::size_t bytes_left_ = 0;
+  bool session_continues_ = false;
   bool has_records_ = false;
   bool ended_ = false;
   rt::TimedEvent* waiting_ = nullptr;
@@ -94,6 +105,7 @@ rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
   ++fetch_number_;
   deadline_ = asked.deadline;
   bytes_left_ = asked.bytes_max;
+  session_continues_ = !asked.last;
   has_records_ = false;
   ended_ = false;
   take_changes(asked);
@@ -184,8 +196,7 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
     partition->watch_for(entry.position.replica, entry);
     // Only a request shows where the follower is. Once for each, or a wait would count as one.
     if (std::exchange(entry.counted_in, fetch_number_) != fetch_number_) {
-      partition->log()->follower_fetches(entry.position.replica, entry.position.fetch_offset);
-      partition->follower_fetched(entry.position, entry.log_start);
+      count_progress(entry, *partition);
       outcome = partition->check_follower_fetch(entry.position);
     }
     const bool in_sync = partition->is_in_sync(entry.position.replica);
@@ -204,6 +215,24 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
   entry.stage = Stage::kUnchanged;
   take(entry, std::move(outcome));
   return std::nullopt;
+}
+
+// A damaged follower stops fetching, has itself recorded as offline, and then truncates. A fetch
+// that it sent before may still wait here or be on its way, and must not bring it back into the
+// ISR. The session's next request is sent after this response, so it is younger than the partition
+// epoch that is seen now. A later withdrawal raises that epoch, which fails the ISR expansion.
+// Followers that withdraw always use sessions.
+void FollowerSlice::count_progress(Entry& entry, Partition& partition) {
+  const base::BrokerId follower = entry.position.replica;
+  partition.log()->follower_fetches(follower, entry.position.fetch_offset);
+  const base::PartitionEpoch epoch = partition.replica()->partition_epoch();
+  const bool may_predate_epoch = std::exchange(entry.seen_epoch, epoch) != epoch;
+  if (may_predate_epoch && session_continues_ && !partition.is_in_sync(follower) &&
+      is_replica_offline(*replicas_->image(), entry.id, follower)) {
+    ended_ = true;
+    return;
+  }
+  partition.follower_fetched(entry.position, entry.log_start);
 }
 
 void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
