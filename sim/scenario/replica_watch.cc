@@ -43,6 +43,14 @@ bool is_ever_compacted(std::string_view topic) {
          topic.starts_with(kCompactedTopic);
 }
 
+// A withdrawn replica acts on its broker's metadata, while its core keeps the last partition epoch.
+bool has_left_isr_since(const metadata::Image& image, const broker::Partition& leader,
+                        base::BrokerId member) {
+  const metadata::Partition* now = image.partition(leader.id());
+  return now != nullptr && now->partition_epoch > leader.replica()->partition_epoch() &&
+         !now->isr.contains(member) && !now->eligible_leader_replicas.contains(member);
+}
+
 }  // namespace
 
 ReplicaWatch::ReplicaWatch(const Servers& servers, Problems& problems)
@@ -144,6 +152,10 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
     const auto copy = copies.find(server_of(member));
     if (copy == copies.end()) continue;
     if (copy->second->replica()->partition_epoch() != core.partition_epoch()) continue;
+    if (copy->second->withdrawn() &&
+        has_left_isr_since(*servers_->process(copy->first).broker().image(), leader, member)) {
+      continue;
+    }
     ledger(leader.id(), leader.topic().view())
         .in_sync(member, copy->second->log()->durable_end(), core.high_watermark());
   }
