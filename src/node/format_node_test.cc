@@ -165,6 +165,21 @@ TEST_F(FormatNode, AFirstStartAmongOtherNodesFoundsNothing) {
   }
 }
 
+// Regression: the node took itself for the whole cluster.
+TEST_F(FormatNode, NamesOfOtherNodesThatResolveToThisOneFoundNothing) {
+  auto member = config("/a");
+  member.network.controller_listeners.front().host = "n";
+  member.quorum.bootstrap_servers.clear();
+  for (const char* host : {"second", "third", "n"}) {
+    world_.misdirect(node_, host, &node_);
+    member.quorum.bootstrap_servers.push_back({.host = host, .port = 9093});
+  }
+  EXPECT_REFUSED(first_start(member), "--cluster-id");
+  EXPECT_FALSE(exists("/a"));
+  member.quorum.bootstrap_servers.resize(1);
+  EXPECT_TRUE(first_start(member).has_value()) << "a single name is an alias";
+}
+
 TEST_F(FormatNode, InitialControllersGiveTheDirectoryItsId) {
   const std::string own = "1@a:9093:AAAAAAAAAAEAAAAAAAAAAQ";
   const std::string other = "2@[::1]:9093:AAAAAAAAAAIAAAAAAAAAAg";

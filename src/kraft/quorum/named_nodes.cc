@@ -20,6 +20,27 @@ rt::Task<std::set<std::string>> spellings_of(rt::Loop* loop, std::string host) {
   co_return spellings;
 }
 
+bool depends_on_dns(const std::string& host) {
+  const bool numeric = host.contains(':') || host.find_first_not_of("0123456789.") == host.npos;
+  return !numeric && host != "localhost";
+}
+
+// Several names that all resolve to this machine are more likely stale DNS entries than aliases.
+// A node that believed them would found a second cluster, or refuse to start on an empty disk.
+std::vector<NamedNode> doubtful_aliases(const config::BrokerConfig& config,
+                                        std::vector<NamedNode> own) {
+  std::erase_if(own, [](const NamedNode& node) { return !depends_on_dns(node.address.host); });
+  if (own.size() < 2) return {};
+  for (const auto* listeners :
+       {&config.network.controller_listeners, &config.network.advertised_controller_listeners}) {
+    for (const config::Listener& listener : *listeners) {
+      if (listener.port == 0) return {};
+      std::erase_if(own, [&](const NamedNode& node) { return node.address.host == listener.host; });
+    }
+  }
+  return own;
+}
+
 }  // namespace
 
 std::string NamedNode::to_string() const {
@@ -55,6 +76,7 @@ rt::Task<bool> is_own_address(rt::Loop* loop, const config::BrokerConfig* config
 rt::Task<std::vector<NamedNode>> other_named_nodes(rt::Loop* loop,
                                                    const config::BrokerConfig* config) {
   std::vector<NamedNode> others;
+  std::vector<NamedNode> own;
   std::vector<rt::Endpoint> seen;
   for (const config::Voter& voter : config->quorum.voters) {
     seen.push_back({.host = voter.address.host, .port = voter.address.port});
@@ -64,9 +86,10 @@ rt::Task<std::vector<NamedNode>> other_named_nodes(rt::Loop* loop,
     const rt::Endpoint address{.host = server.host, .port = server.port};
     if (std::ranges::count(seen, address) != 0) continue;
     seen.push_back(address);
-    if (co_await is_own_address(loop, config, address)) continue;
-    others.push_back({.id = std::nullopt, .address = address});
+    const bool is_own = co_await is_own_address(loop, config, address);
+    (is_own ? own : others).push_back({.id = std::nullopt, .address = address});
   }
+  if (others.empty()) co_return doubtful_aliases(*config, std::move(own));
   co_return others;
 }
 
