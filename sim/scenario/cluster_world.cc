@@ -164,19 +164,17 @@ bool ClusterWorld::replace_disk(std::size_t server) {
   return true;
 }
 
-std::optional<ClusterWorld::Damaged> ClusterWorld::damage(std::size_t server,
-                                                          const std::string& directory,
-                                                          std::string_view suffix, bool last) {
+void ClusterWorld::damage(std::size_t server, const std::string& directory, std::string_view suffix,
+                          bool last) {
   Node& machine = servers().machine(server);
   std::vector<std::string> files = servers().files(server, directory);
   std::erase_if(files, [suffix](const std::string& path) { return !path.ends_with(suffix); });
-  if (files.empty()) return std::nullopt;
+  if (files.empty()) return;
   const std::string& path = last ? files.back() : files[rng_.below(files.size())];
   const auto at = machine.damage(path, rng_.chance(2, 3) ? Damage::kFlippedBit : Damage::kCut);
-  if (!at) return std::nullopt;
+  if (!at) return;
   trial_.mark("file damaged");
   note(path + " of " + machine.name() + " is damaged at byte " + std::to_string(*at));
-  return Damaged{.path = path, .position = *at};
 }
 
 void ClusterWorld::skip_time(base::Duration duration) {

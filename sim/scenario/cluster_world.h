@@ -66,13 +66,8 @@ class ClusterWorld {
   void crash(std::size_t server, CrashKind kind);
   // Of a server that has ended, while the others can keep a quorum.
   [[nodiscard]] bool replace_disk(std::size_t server);
-  struct Damaged {
-    std::string path;
-    std::uint64_t position = 0;
-  };
   // Of a server that has ended: the last or any of the files in `directory` with that suffix.
-  std::optional<Damaged> damage(std::size_t server, const std::string& directory,
-                                std::string_view suffix, bool last);
+  void damage(std::size_t server, const std::string& directory, std::string_view suffix, bool last);
   // So much time passes for the servers in one step. The clients only set their wall clocks, or
   // they would give up.
   void skip_time(base::Duration duration);

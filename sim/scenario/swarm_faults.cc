@@ -7,8 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "record/batch.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/plan.h"
 
 namespace moldau::sim {
@@ -182,22 +180,6 @@ FaultEnd empty_disks(ClusterWorld& world, std::size_t server) {
   return world.rng().chance(3, 4) ? slow_replication(world, server) : FaultEnd();
 }
 
-// No checksum covers a batch's leader epoch, and a node does not notice damage there
-// (docs/internals/simulation.md). The file is cut at such a bit, which the node does notice.
-void cut_at_damaged_epoch(Node& machine, const ClusterWorld::Damaged& damaged) {
-  constexpr std::uint64_t kEpochAt = 12;
-  FileContent& content = machine.file_system().find(damaged.path).value()->content;
-  std::array<std::byte, record::kBatchHeaderBytes> bytes{};
-  for (std::uint64_t at = 0; at + kEpochAt <= damaged.position;) {
-    if (content.read(at, bytes) < bytes.size()) return;
-    if (damaged.position < at + kEpochAt + sizeof(std::int32_t))
-      return content.cut(damaged.position);
-    const auto header = record::parse_header(bytes);
-    if (!header) return;
-    at += header->size();
-  }
-}
-
 // Only after a clean stop: after a crash, damage at the end of a log looks like a torn write.
 FaultEnd damage_segments(ClusterWorld& world, std::size_t server) {
   if (!world.servers().process(server).serving()) return {};
@@ -205,8 +187,7 @@ FaultEnd damage_segments(ClusterWorld& world, std::size_t server) {
   world.trial().watch().spare(server);
   for (std::uint64_t left = 1 + world.rng().below(6); left > 0; --left) {
     const bool last = world.rng().chance(1, 2);
-    const auto damaged = world.damage(server, world.any_partition().to_string(), ".log", last);
-    if (damaged) cut_at_damaged_epoch(world.servers().machine(server), *damaged);
+    world.damage(server, world.any_partition().to_string(), ".log", last);
   }
   start_if_down(world, server);
   return {};

@@ -266,9 +266,31 @@ rt::Task<> ReplicaFetcher::return_into_range(Ticket ticket) {
     co_await truncate(ticket, {.end = *start, .everything = true}, {});
   } else if (end && own_end > *end) {
     co_await truncate(ticket, {.end = *end}, {});
+  } else if (start && end) {
+    co_await check_last_epoch(ticket);
   } else {
     retry_later(*followed, "");
   }
+}
+
+// A leader also responds with OFFSET_OUT_OF_RANGE to a last fetched epoch above its own. The batch
+// may be committed, so the replica withdraws from the ISR before it truncates.
+rt::Task<> ReplicaFetcher::check_last_epoch(Ticket ticket) {
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  const Partition::Use use(*followed->partition);
+  storage::Log& log = *followed->partition->log();
+  const base::LeaderEpoch own = log.latest_epoch().value_or(base::kNoLeaderEpoch);
+  const base::LeaderEpoch current = followed->partition->replica()->leader_epoch();
+  if (own <= current) co_return retry_later(*followed, "");
+  const storage::Result<void> noted = co_await log.distrust_last_epoch();
+  followed = find(ticket);
+  if (followed == nullptr) co_return;
+  if (!noted) co_return retry_later(*followed, noted.error().message);
+  retry_later(*followed, "this replica ends with leader epoch " + std::to_string(own.value()) +
+                             ", and the leader is in epoch " + std::to_string(current.value()) +
+                             ". Compare the batches of both with kafka-dump-log.sh, and remove "
+                             "the damaged replica's directory while its broker is stopped");
 }
 
 rt::Task<> ReplicaFetcher::follow_log_start(Ticket ticket) {

@@ -261,6 +261,9 @@ class Log {
   [[nodiscard]] std::optional<base::Offset> lost_from() const;
   // No other replica has them: the log counts as it is.
   [[nodiscard]] rt::Task<Result<void>> settle_loss();
+  // The log's newest epoch cannot be true. If the last batch alone has it, and a start read that
+  // batch from the disk, the batch counts as lost (lost_from()). It stays readable.
+  [[nodiscard]] rt::Task<Result<void>> distrust_last_epoch();
 
   [[nodiscard]] LogDescription describe() const;
 

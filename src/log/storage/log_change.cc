@@ -52,6 +52,21 @@ rt::Task<Result<void>> Log::settle_loss() {
       co_await internal::forget_losses(state_.get(), base::Offset(0)));
 }
 
+rt::Task<Result<void>> Log::distrust_last_epoch() {
+  CO_TRY(co_await prepare());
+  internal::LogState& log = *state_;
+  const internal::UseOfLog use(log);
+  const base::Offset end = log.end;
+  // A batch that was fetched since would come back the same.
+  if (end == log.log_start || end > log.recovered_end || lost_from()) co_return Result<void>();
+  const auto last = CO_TRY(log.outage().checked(co_await internal::read_header(log, end - 1)));
+  const auto latest = log.epochs.latest();
+  if (!last || !latest || log.end != end || latest->start_offset != last->base_offset) {
+    co_return Result<void>();
+  }
+  co_return log.outage().checked(co_await internal::remember_loss(&log, last->base_offset));
+}
+
 rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
   CO_TRY(co_await prepare());
   for (;;) {

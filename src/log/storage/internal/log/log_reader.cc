@@ -10,6 +10,7 @@
 #include "record/placeholder.h"
 #include "rt/work.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/epoch_check.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -68,6 +69,7 @@ struct Slice {
   base::Offset passed{0};          // where the batch before that position ends
   std::size_t wanted = 0;          // size of the first batch, when it is not whole in what was read
   bool reached_end = false;        // every batch that was read lies before the wanted offset
+  bool after_gap = false;          // the first batch begins above the wanted offset
   std::vector<CheckedSpan> spans;  // of `batches`
 };
 
@@ -138,7 +140,10 @@ class SliceCut {
       return found_ ? std::string() : whole.error().message;
     }
     add_to_spans(header, at);
-    if (!found_) from_ = at;
+    if (!found_) {
+      from_ = at;
+      slice_.after_gap = header.base_offset > request_.from;
+    }
     found_ = true;
     upto_ = batches_.position();
     slice_.next_offset = header.next_offset();
@@ -213,6 +218,7 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   ReadStart start = CO_TRY(co_await find_start(log, segment, request.from));
   const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
   std::size_t wanted = std::min(request.bytes_max, kDiskReadBytesMax) + kIndexSlackBytes;
+  std::uint64_t indexed = start.from_index ? start.position : 0;
   for (;;) {
     if (start.position >= segment->written) {
       co_return Slice{
@@ -237,6 +243,15 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     if (truncations != log.truncations || segment->deleted) co_return Slice();
     if (!slice) {
       co_return note_damage(log, segment, slice.error().position, slice.error().text);
+    }
+    // If the index names the very offset that is missing, the batch there has a damaged base
+    // offset. Only its overlap with the batch before shows that.
+    if (slice->after_gap && indexed > 0) {
+      const std::uint64_t before = CO_TRY(co_await position_for(log, segment, request.from - 1));
+      if (before < std::exchange(indexed, 0)) {
+        start = {.position = before, .offset_min = segment->base_offset};
+        continue;
+      }
     }
     const bool again =
         slice->wanted > 0 || (slice->reached_end && slice->next_position < segment->written);
@@ -414,7 +429,13 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .segment_base = segment->base_offset,
                          .position = slice->next_position,
                          .passed = slice->passed});
-    co_return result_of(log, *segment, *slice, request);
+    std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, slice->batches);
+    if (doubted.empty()) co_return result_of(log, *segment, *slice, request);
+    // Never as a mapping or a checked span: those show the file as it is.
+    base::SharedBytes corrected = co_await correct_epochs(&log, slice->batches, std::move(doubted));
+    if (truncations != log.truncations || request.from < log.log_start) continue;
+    co_return ReadResult{.batches = base::ByteChain(std::move(corrected)),
+                         .next_offset = slice->next_offset};
   }
 }
 

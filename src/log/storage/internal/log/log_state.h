@@ -157,6 +157,7 @@ struct LogState : TailOwner {
 
   bool has_fork_note = false;  // see forked_log.h
   bool is_metadata = false;
+  bool logged_damaged_epoch = false;  // see epoch_check.h
   SpaceUse space_use = SpaceUse::kRecords;
   bool prepared = false;
   bool wanted = false;                  // somebody counts on its staying prepared

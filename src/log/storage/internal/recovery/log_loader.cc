@@ -44,7 +44,8 @@ LogLoader::LogLoader(LogState& log, const FoundPartition& found, bool clean, boo
       clean_(clean),
       all_durable_(clean || all_durable),
       dense_(!log.options->cleanup_compact && !found.cleaned_upto.has_value() &&
-             !log.committer->directory().left_by_others()) {}
+             !log.committer->directory().left_by_others()),
+      new_epochs_(log.epochs) {}
 
 rt::Task<Result<void>> LogLoader::load() {
   CO_TRY(co_await list_files());
@@ -62,11 +63,11 @@ rt::Task<Result<void>> LogLoader::load() {
     if (report_missing_segments()) CO_TRY(co_await remember_loss(&log, log.log_start));
     log.log_start = std::max(log.log_start, log.segments.front()->base_offset);
     next_offset_ = log.segments.front()->base_offset;
-    if (clean_) {
-      CO_TRY(co_await load_clean());
-    } else {
-      CO_TRY(co_await recover());
-    }
+    Result<void> walked = co_await (clean_ ? load_clean() : recover());
+    // Also after damage: its placeholders get their epochs from the cache.
+    new_epochs_.finish();
+    if (new_epochs_.changed_cache()) ++log.epochs_version;
+    CO_TRY(std::move(walked));
     CO_TRY(check_end());
     CO_TRY(co_await load_txn_indexes());
   }
@@ -198,6 +199,10 @@ rt::Task<Result<void>> LogLoader::load_epochs() {
   }
   for (const logstate::EpochEntry& entry : *entries) {
     log_->epochs.assign(entry.epoch, entry.start_offset);
+  }
+  // sync_log() saves the epochs before it moves the recovery point. Apache Kafka need not have.
+  if (!entries->empty() && !log_->committer->directory().left_by_others()) {
+    new_epochs_.set_saved_below(found_.recovery_point.value_or(base::Offset(0)));
   }
   if (const auto latest = log_->epochs.latest(); latest.has_value() && log_->is_metadata) {
     durable_below_ = std::max(durable_below_, latest->start_offset);
@@ -588,19 +593,7 @@ bool LogLoader::visit(const ScannedBatch& batch) {
                         static_cast<std::uint64_t>(log.options->index_interval_bytes));
     }
   }
-  // The file of epochs has no checksum. With a digit turned in it, the metadata log would look
-  // older than its snapshot and be dropped; all of it is walked, so its batches decide.
-  if (log.is_metadata && header.base_offset >= log.log_start &&
-      log.epochs.epoch_for_offset(header.base_offset) != header.partition_leader_epoch &&
-      log.epochs.truncate_from_end(header.base_offset)) {
-    ++log.epochs_version;
-  }
-  const auto latest = log.epochs.latest();
-  if (header.magic == record::kMagic2 && header.partition_leader_epoch >= base::LeaderEpoch(0) &&
-      (!latest.has_value() || header.partition_leader_epoch > latest->epoch)) {
-    log.epochs.assign(header.partition_leader_epoch, header.base_offset);
-    ++log.epochs_version;
-  }
+  take_epoch(header);
   if (batch.marker && !batch.marker->committed) newest_abort_ = header.base_offset;
   if (header.base_offset >= log.producers->end_offset()) {
     forget_inherited_producers(log, header);

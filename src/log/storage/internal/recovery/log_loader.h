@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "logstate/epoch_recovery.h"
 #include "storage/data_directory.h"
 #include "storage/error.h"
 #include "storage/internal/log/log_state.h"
@@ -99,6 +100,7 @@ class LogLoader final : private BatchVisitor {
   [[nodiscard]] rt::Task<Result<void>> make_durable();
   void note_interrupted_roll(std::size_t first_walked);
 
+  void take_epoch(const record::BatchHeader& header);
   bool visit(const ScannedBatch& batch) override;
 
   LogState* log_;
@@ -111,6 +113,7 @@ class LogLoader final : private BatchVisitor {
   base::Offset snapshot_end_{0};  // of the metadata log
   // No compaction has made gaps.
   bool dense_;
+  logstate::EpochRecovery new_epochs_;
   std::optional<SegmentBounds> damage_;
   bool has_epoch_file_ = false;
   bool epochs_lost_ = false;  // the file is damaged: the batches have them

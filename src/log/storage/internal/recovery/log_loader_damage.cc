@@ -59,6 +59,28 @@ std::string LogLoader::misfit(const record::BatchHeader& header) const {
   return {};
 }
 
+void LogLoader::take_epoch(const record::BatchHeader& header) {
+  LogState& log = *log_;
+  if (header.magic != record::kMagic2) return;
+  const base::LeaderEpoch epoch = header.partition_leader_epoch;
+  if (!log.is_metadata) {
+    // After a truncation only the producers are replayed, and the cache is complete.
+    if (walking_ != nullptr) new_epochs_.add({.epoch = epoch, .start_offset = header.base_offset});
+    return;
+  }
+  // The file of epochs has no checksum. With a digit turned in it, the metadata log would look
+  // older than its snapshot and be dropped; all of it is walked, so its batches decide.
+  if (header.base_offset >= log.log_start &&
+      log.epochs.epoch_for_offset(header.base_offset) != epoch &&
+      log.epochs.truncate_from_end(header.base_offset)) {
+    ++log.epochs_version;
+  }
+  if (epoch > log.epochs.latest().value_or(logstate::EpochEntry{}).epoch) {
+    log.epochs.assign(epoch, header.base_offset);
+    ++log.epochs_version;
+  }
+}
+
 std::unexpected<Error> LogLoader::damaged(std::size_t index, const ScanEnd& end) {
   LogState& log = *log_;
   log.store->loop->mark("damaged segment");
