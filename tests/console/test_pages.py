@@ -201,7 +201,7 @@ def walk_regions(tab, cluster, pictures):
 def walk_failure(tab, cluster, pictures):
     tab.open("/", "All 3 brokers are up")
     cluster[3].kill()
-    tab.shows("1 of 3 brokers is down, and", "lack replicas", "Fix:")
+    tab.shows("1 of 3 brokers is down, and", "under-replicated", "Fix:")
     tab.inspect("overview-down", pictures)
     tab.open("/topics/orders", "not in sync")
     tab.inspect("topic-down", pictures)

@@ -52,7 +52,7 @@ survey::Finding unreachable_finding(const AddressFacts& facts) {
           .what = "The advertised address cannot be reached from here: " + facts.failure,
           .why = "Clients use the bootstrap address once, and then only what brokers advertise.",
           .fix =
-              "if the broker runs, put an address that clients reach into "
+              "start the broker. If it runs, put an address that clients reach into "
               "advertised.listeners. Behind a load balancer, " +
               std::string(kOneAddressFix)};
 }

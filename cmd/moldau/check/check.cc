@@ -68,13 +68,13 @@ std::expected<survey::Findings, std::string> check_files(const std::vector<std::
     if (!properties) return std::unexpected(properties.error());
     const auto unresolved = config::resolve_references(*properties, process_sources());
     for (const config::Problem& problem : unresolved) {
-      findings.push_back(
-          {.gravity = survey::Gravity::kWarning,
-           .rule = "unresolved",
-           .where = path + ":" + std::to_string(problem.line),
-           .what = problem.message,
-           .why = "The node starts only if that resolves. The rest of the file is not checked.",
-           .fix = "check the file with the node's variables and files"});
+      findings.push_back({.gravity = survey::Gravity::kWarning,
+                          .rule = "unresolved",
+                          .where = path + ":" + std::to_string(problem.line),
+                          .what = problem.message,
+                          .why = "The node does not start unless the reference resolves. The rest "
+                                 "of the file is not checked.",
+                          .fix = "check the file with the node's variables and files"});
     }
     // The other rules would judge values that the node will not have.
     if (!unresolved.empty()) continue;
@@ -115,14 +115,16 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
 
 void add_check(CLI::App& app, Action& action) {
   auto options = std::make_shared<CheckOptions>();
-  CLI::App* command =
-      add_client_command(app, "check", "What is unsafe or odd in a cluster or a file, and the fix",
-                         options, &check, action);
+  CLI::App* command = add_client_command(
+      app, "check", "Find problems in a cluster or a server.properties, and show the fixes",
+      options, &check, action);
   options->client.add_watch_to(*command);
-  command->add_option("file", options->files, "A server.properties; without one the cluster")
+  command
+      ->add_option("file", options->files,
+                   "A server.properties to check (default: check the cluster)")
       ->type_name("FILE");
-  command->add_flag("--cluster", options->with_cluster, "The cluster too, when there is a file");
-  command->add_flag("--brief,-q", options->brief, "No notes");
+  command->add_flag("--cluster", options->with_cluster, "Check the cluster as well as the files");
+  command->add_flag("--brief,-q", options->brief, "Hide notes");
   command->footer(
       "Exit code 1 when something is worse than a note, or could not be checked.\n"
       "Examples:\n"

@@ -25,17 +25,18 @@ void brokers_away(const CheckFacts& facts, Findings& found) {
       found.push_back({.gravity = Gravity::kDanger,
                        .rule = "broker-away",
                        .where = "broker " + id_text(broker.id),
-                       .what = "it is registered and not there",
+                       .what = "broker " + id_text(broker.id) + " is down or fenced",
                        .why = "Its replicas fall behind, and one more failure may stop partitions.",
-                       .fix = "start it, or remove it for good: moldau cluster remove " +
+                       .fix = "start the broker, or remove it for good: moldau cluster remove " +
                               id_text(broker.id) + " --execute"});
     } else if (broker.unreachable()) {
-      found.push_back({.gravity = Gravity::kWarning,
-                       .rule = "broker-unreachable",
-                       .where = "broker " + id_text(broker.id),
-                       .what = "it does not answer here: " + broker.problem,
-                       .why = "Clients are told to connect to " + broker.address + ".",
-                       .fix = "make that address reachable, or correct advertised.listeners"});
+      found.push_back(
+          {.gravity = Gravity::kWarning,
+           .rule = "broker-unreachable",
+           .where = "broker " + id_text(broker.id),
+           .what = "broker " + id_text(broker.id) + " does not respond: " + broker.problem,
+           .why = "The broker advertises the address " + broker.address + ".",
+           .fix = "start the broker; if it runs, check firewalls and advertised.listeners"});
     }
   }
 }
@@ -48,9 +49,9 @@ void disks(const CheckFacts& facts, Findings& found) {
         found.push_back({.gravity = Gravity::kDanger,
                          .rule = "failed-directory",
                          .where = where,
-                         .what = "the data directory is out of service",
+                         .what = "the data directory is offline",
                          .why = "A read or write failed there; its partitions are not served.",
-                         .fix = "look into the broker's log and after the disk, then restart it"});
+                         .fix = "read the broker's log, repair the disk, then restart the broker"});
         continue;
       }
       if (dir.total_bytes <= 0) continue;
@@ -61,11 +62,11 @@ void disks(const CheckFacts& facts, Findings& found) {
           {.gravity = part < kDiskAlmostFull ? Gravity::kDanger : Gravity::kWarning,
            .rule = "disk-filling",
            .where = where,
-           .what = fmt::format("{} of the disk are free, {:.0f} %",
+           .what = fmt::format("the disk has only {} free ({:.0f} %)",
                                human_bytes(static_cast<double>(dir.free_bytes)), part * 100),
-           .why = "Writes are refused, or the node stops, when it is full.",
-           .fix = "shorten retention (`moldau config set topic NAME retention.ms=1d`), "
-                  "delete topics, or add room"});
+           .why = "When the disk is full, writes fail or the node stops.",
+           .fix = "shorten retention (`moldau config set topic NAME retention.ms=1d`), delete "
+                  "topics, or add disk space"});
     }
   }
 }
@@ -79,45 +80,71 @@ struct HealthRule {
 
 // The other kinds have rules of their own, which also work for Apache Kafka.
 constexpr HealthRule kHealthRules[] = {
-    {broker::HealthKind::kNoQuorumLeader, Gravity::kDanger,
-     "No leader of a partition can change, and no topic can be created.",
-     "start the controllers: more than half of them must run and reach each other"},
     {broker::HealthKind::kDiskStalled, Gravity::kDanger,
      "A small write waits for seconds. The broker is fenced if others can take over.",
      "check the disk (dmesg, iostat -x); the broker returns by itself when the disk responds"},
-    {broker::HealthKind::kDiskFull, Gravity::kDanger, "Records for its partitions are refused.",
-     "shorten retention, delete topics, or add room; the broker goes on by itself"},
+    {broker::HealthKind::kDiskFull, Gravity::kDanger,
+     "The broker rejects writes to the partitions in that directory.",
+     "shorten retention (`moldau config set topic NAME retention.ms=1d`), delete topics, or add "
+     "disk space; the broker resumes by itself"},
     {broker::HealthKind::kPartitionNotServed, Gravity::kDanger,
-     "This broker can neither read nor write them.",
+     "This broker can neither read nor write these partitions.",
      "remove the cause; restart the broker unless its log says that it tries again"},
     {broker::HealthKind::kPartitionReadOnly, Gravity::kDanger,
-     "A write has failed; what was acknowledged can still be read.",
+     "A write has failed; acknowledged records can still be read.",
      "remove the cause; restart the broker unless its log says that it tries again"},
     {broker::HealthKind::kUnreachable, Gravity::kDanger,
      "Followers cannot fetch from this broker, so it cannot lead.",
      "check its advertised inter-broker address and firewalls; the broker goes on by itself"},
     {broker::HealthKind::kCoordinatorFailed, Gravity::kDanger,
      "The groups of these partitions can neither join nor commit.",
-     "look at the partition with `moldau log check`, then restart the broker"},
+     "stop the broker, run `moldau log check DIRECTORY` on its data, then start it"},
     {broker::HealthKind::kGroupMisplaced, Gravity::kDanger,
-     "__consumer_offsets has got more partitions, so their consumers start over.",
-     "set their offsets with `moldau group reset`; `moldau log dump` shows the old ones"},
+     "Partitions were added to __consumer_offsets, so the consumers of these groups fall back to "
+     "auto.offset.reset.",
+     "find the old offsets with `moldau log dump DIRECTORY --records`, then run `moldau group "
+     "reset NAME --file FILE --execute`"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
-     "set that key again with `moldau config set`, or remove it with `moldau config unset`"},
+     "`moldau config set topic NAME KEY=VALUE`, or `moldau config unset topic NAME KEY`"},
     {broker::HealthKind::kSettingUnreadable, Gravity::kWarning,
-     "The broker goes on with the value of its file.",
-     "set it again with `moldau config set broker`, or remove it with `moldau config unset`"},
+     "The broker uses the value in its server.properties.",
+     "`moldau config set broker NAME KEY=VALUE`, or `moldau config unset broker NAME KEY`; NAME is "
+     "a broker id or all"},
     {broker::HealthKind::kCertificateExpired, Gravity::kDanger,
      "Clients and other nodes refuse new connections.",
-     "replace the store; the broker takes it without a restart"},
+     "replace the keystore or truststore; the broker reloads it without a restart"},
     {broker::HealthKind::kCertificateExpiring, Gravity::kWarning,
-     "From then on clients and other nodes refuse new connections.",
-     "replace the store; the broker takes it without a restart"},
+     "After the expiry, clients and other nodes refuse new connections.",
+     "replace the keystore or truststore; the broker reloads it without a restart"},
     {broker::HealthKind::kCertificateNotReloaded, Gravity::kWarning,
-     "The broker goes on with the old ones, and may not start again.",
-     "mend the store, or put the old one back"},
+     "The broker keeps using the old certificates, and may fail at its next start.",
+     "repair the keystore or truststore, or restore the old file"},
 };
+
+void missing_quorum_leader(const CheckFacts& facts, Findings& found) {
+  const bool lost = quorum_is_lost(facts);
+  for (const auto& [id, health] : facts.health) {
+    const broker::HealthFinding& reported = health.of(broker::HealthKind::kNoQuorumLeader);
+    if (reported.count == 0) continue;
+    const std::string name = "broker " + id_text(id);
+    Finding finding{.gravity = Gravity::kDanger, .rule = kNoQuorumRule, .where = name};
+    if (lost) {
+      finding.what = reported.cause.empty() ? "the metadata quorum has no leader" : reported.cause;
+      finding.why =
+          "No partition can get a new leader, and no topic can be created. The leaders and in-sync "
+          "replicas that brokers report may be out of date.";
+      finding.fix = "start the controllers: more than half of them must run and reach each other";
+    } else {
+      finding.what = name + " cannot reach the active controller";
+      if (!reported.cause.empty()) finding.what += ": " + reported.cause;
+      finding.why = "The broker gets no new metadata, and the controller fences it.";
+      finding.fix =
+          "check the network between the broker and the voters that `moldau quorum` lists";
+    }
+    found.push_back(std::move(finding));
+  }
+}
 
 void health_of_brokers(const CheckFacts& facts, Findings& found) {
   for (const auto& [id, health] : facts.health) {
@@ -182,20 +209,23 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
     if (values.size() < 2) continue;
     std::string text;
     for (const auto& [value, brokers] : values) {
-      text += (text.empty() ? "" : "; ") + (value.empty() ? "nothing" : value) + " on " +
-              some_of(brokers);
+      text += (text.empty() ? "" : "; ") + (value.empty() ? "empty" : value) +
+              (brokers.size() == 1 ? " on broker " : " on brokers ") + some_of(brokers);
     }
-    found.push_back({.gravity = Gravity::kWarning,
-                     .rule = "brokers-differ",
-                     .where = key,
-                     .what = "brokers do not agree: " + text,
-                     .why = "What holds for a partition changes when its leader does.",
-                     .fix = "set it for all: moldau config set broker all " + key +
-                            "=..., or in each server.properties"});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "brokers-differ",
+         .where = key,
+         .what = key + " differs between brokers: " + text,
+         .why = "The cluster behaves differently depending on which broker serves a request.",
+         .fix = broker_setting_fix(key + "=VALUE")});
   }
 }
 
 void settings_of_brokers(const CheckFacts& facts, Findings& found) {
+  const bool remote_brokers =
+      std::ranges::any_of(facts.cluster.brokers,
+                          [](const BrokerFacts& each) { return !is_loopback(each.endpoint.host); });
   const bool authorizer_works = std::ranges::none_of(
       facts.unused, [](const auto& unused) { return unused.first.key == "authorizer.class.name"; });
   for (const auto& [id, broker] : facts.brokers) {
@@ -203,7 +233,8 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
     for (Finding& finding : check_settings({.config = loaded.config,
                                             .nodes = facts.cluster.brokers.size(),
                                             .authorizer_works = authorizer_works,
-                                            .running = true})) {
+                                            .running = true,
+                                            .remote_brokers = remote_brokers})) {
       finding.where = "broker " + id_text(id);
       found.push_back(std::move(finding));
     }
@@ -212,35 +243,42 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
 
 void settings_without_effect(const CheckFacts& facts, Findings& found) {
   for (const auto& [setting, owners] : facts.unused) {
-    found.push_back({.gravity = Gravity::kNote,
-                     .rule = "no-effect",
-                     .where = some_of(owners),
-                     .what = setting.key + " is set and has no effect: " + setting.reason,
-                     .why = "The cluster keeps the setting and goes on as without it.",
-                     .fix = "`moldau config unset`, unless a later version is to act on it"});
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "no-effect",
+         .where = some_of(owners),
+         .what = setting.key + " is set and has no effect: " + setting.reason,
+         .why = "The cluster stores the setting and ignores it.",
+         .fix = "remove the setting: `moldau config unset KIND NAME " + setting.key + "`"});
   }
 }
 
 void quorum_health(const CheckFacts& facts, Findings& found) {
   if (facts.voters.size() == 1 && facts.cluster.brokers.size() > 2) {
-    found.push_back({.gravity = Gravity::kWarning,
-                     .rule = "one-voter",
-                     .what = "one node alone decides about the cluster's metadata",
-                     .why =
-                         "While it is away no leader changes and no topic is made; if its disk is "
-                         "lost, so is the cluster.",
-                     .fix = "have three controllers: moldau quorum add NODE"});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "one-voter",
+         .what = "the metadata quorum has only one controller",
+         .why = "While that controller is down, no partition can get a new leader and no topic can "
+                "be created. If its disk is lost, the cluster's metadata is lost.",
+         .fix = "start two more controllers, and add each: moldau quorum add NODE"});
   }
+  const auto current = std::ranges::count_if(facts.voters, &VoterFacts::keeps_up);
+  const auto majority = std::ssize(facts.voters) / 2 + 1;
   for (const VoterFacts& voter : facts.voters) {
     if (voter.keeps_up()) continue;
-    found.push_back({.gravity = Gravity::kWarning,
-                     .rule = "voter-behind",
-                     .where = "node " + id_text(voter.id),
-                     .what = voter.behind ? "this voter is " + human_duration(*voter.behind) +
-                                                " behind in the metadata"
-                                          : "this voter has never been heard of",
-                     .why = "It cannot take over, so that fewer failures are borne.",
-                     .fix = "see whether it runs: `moldau quorum`, its log"});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "voter-behind",
+         .where = "node " + id_text(voter.id),
+         .what = "controller " + id_text(voter.id) +
+                 (voter.behind ? " is " + human_duration(*voter.behind) + " behind the metadata log"
+                               : " has not caught up with the quorum's leader"),
+         .why = current > majority
+                    ? fmt::format("{} controllers are caught up, and the quorum needs {}.", current,
+                                  majority)
+                    : "If one more controller fails, the cluster may have no quorum.",
+         .fix = "start the controller, or read its log; `moldau quorum` shows its lag"});
   }
 }
 
@@ -248,13 +286,16 @@ void old_features(const CheckFacts& facts, Findings& found) {
   for (const client::FeatureLevel& feature : facts.cluster.features) {
     if (feature.name != "metadata.version" || feature.finalized >= feature.supported_max) continue;
     const std::string possible = level_text(feature.name, feature.supported_max);
-    found.push_back({.gravity = Gravity::kNote,
-                     .rule = "old-features",
-                     .what = "the cluster works at metadata.version " +
-                             level_text(feature.name, feature.finalized) + " of " + possible,
-                     .why = "Its nodes can do more; there is no way back from most levels.",
-                     .fix = "when all nodes are new: kafka-features.sh upgrade --release-version " +
-                            possible.substr(0, possible.find('-'))});
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "old-features",
+         .what = "the cluster uses metadata.version " +
+                 level_text(feature.name, feature.finalized) + ", and a broker supports " +
+                 possible,
+         .why = "Newer features stay off until the level is raised. Most upgrades cannot be rolled "
+                "back.",
+         .fix = "when all nodes are upgraded: moldau cluster features upgrade metadata.version=" +
+                possible});
   }
 }
 
@@ -280,31 +321,31 @@ void groups_left_behind(const CheckFacts& facts, Findings& found) {
   for (const GroupFacts& group : facts.groups) {
     const GroupLosses losses = losses_of(group);
     const std::string waiting =
-        human_count(static_cast<std::uint64_t>(losses.unread)) + " records wait";
+        human_count(static_cast<std::uint64_t>(losses.unread)) + " records are unread";
     if (losses.lost > 0) {
       found.push_back({.gravity = group.has_members ? Gravity::kDanger : Gravity::kWarning,
                        .rule = "group-lost-records",
                        .where = "group " + group.name,
                        .what = human_count(static_cast<std::uint64_t>(losses.lost)) +
-                               " records were deleted before it read them",
-                       .why = "It is further behind than its topics keep records.",
+                               " records were deleted before the group read them",
+                       .why = "The group's committed offsets are below the log start offsets.",
                        .fix = "add consumers or lengthen retention; `moldau group describe " +
-                              group.name + "` shows where"});
+                              group.name + "` shows the partitions"});
     } else if (losses.old && !group.has_members) {
       found.push_back({.gravity = Gravity::kWarning,
                        .rule = "group-abandoned",
                        .where = "group " + group.name,
-                       .what = "it has no members: " + waiting + ", some for over an hour",
-                       .why = "Its consumers are gone, or stand still and choose their partitions "
-                              "themselves; records go when their retention ends.",
-                       .fix = "start its consumers; `moldau group describe " + group.name +
-                              "` shows where they were"});
+                       .what = "the group has no members: " + waiting + ", some for over an hour",
+                       .why = "The consumers have stopped, or assign their own partitions and are "
+                              "behind. Retention also deletes unread records.",
+                       .fix = "start the consumers; `moldau group describe " + group.name +
+                              "` shows the committed offsets"});
     } else if (losses.old) {
       found.push_back({.gravity = Gravity::kWarning,
                        .rule = "group-behind",
                        .where = "group " + group.name,
-                       .what = "it is over an hour behind: " + waiting,
-                       .why = "It reads more slowly than others write, or stands still.",
+                       .what = "the group is over an hour behind: " + waiting,
+                       .why = "The consumers are slower than the producers, or are stuck.",
                        .fix = "`moldau group describe " + group.name + "` shows which partitions"});
     }
   }
@@ -345,19 +386,34 @@ void transactions_held(const CheckFacts& facts, Findings& found) {
                        .why = "Consumers with read_committed wait there until the transaction ends "
                               "or reaches its timeout of " +
                               human_duration(txn.timeout) + ".",
-                       .fix = "look at its producer; `moldau txn abort " + txn.owner->value() +
-                              "` ends it now"});
+                       .fix = "check the producer; `moldau txn abort " + txn.owner->value() +
+                              "` aborts the transaction now"});
     }
   }
 }
 
 using ClusterRule = void (*)(const CheckFacts&, Findings&);
 constexpr ClusterRule kClusterRules[] = {
-    brokers_away,        health_of_brokers,       disks,         brokers_that_differ,
-    settings_of_brokers, settings_without_effect, quorum_health, old_features,
-    groups_left_behind,  transactions_held};
+    missing_quorum_leader, brokers_away,        health_of_brokers,       disks,
+    brokers_that_differ,   settings_of_brokers, settings_without_effect, quorum_health,
+    old_features,          groups_left_behind,  transactions_held};
 
 }  // namespace
+
+bool quorum_is_lost(const CheckFacts& facts) {
+  if (!facts.voters.empty()) return false;  // Only a leader describes the quorum.
+  bool reported = false;
+  for (const BrokerFacts& member : facts.cluster.brokers) {
+    const auto health = facts.health.find(member.id);
+    if (health == facts.health.end()) continue;
+    if (health->second.of(broker::HealthKind::kNoQuorumLeader).count > 0) {
+      reported = true;
+    } else if (!member.fenced && health->second.of(broker::HealthKind::kDiskStalled).count == 0) {
+      return false;  // This broker reaches a leader.
+    }
+  }
+  return reported;
+}
 
 Findings check_cluster(const CheckFacts& facts) {
   Findings found = check_topics(facts);

@@ -11,4 +11,7 @@ namespace moldau::survey {
 // All of them, those about topics too.
 [[nodiscard]] Findings check_cluster(const CheckFacts& facts);
 
+// True when brokers report that the metadata quorum has no leader, and no broker reaches one.
+[[nodiscard]] bool quorum_is_lost(const CheckFacts& facts);
+
 }  // namespace moldau::survey

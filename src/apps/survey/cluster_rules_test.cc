@@ -127,7 +127,7 @@ TEST(ClusterRules, TwoCopiesNeedAThird) {
   const Findings findings = check_cluster(facts);
   ASSERT_EQ(findings.size(), 1u);
   EXPECT_EQ(findings[0].rule, "min-isr-is-all");
-  EXPECT_NE(findings[0].fix.find("a third copy"), std::string::npos);
+  EXPECT_NE(findings[0].fix.find("a third replica"), std::string::npos);
 }
 
 // Regression: what the cluster may not tell us was taken for its default.
@@ -192,7 +192,7 @@ TEST(ClusterRules, BrokersAgreeOnWhatIsNotTheirOwn) {
   const auto differ = std::ranges::find(findings, "brokers-differ", &Finding::rule);
   ASSERT_NE(differ, findings.end());
   EXPECT_EQ(differ->where, "num.partitions");
-  EXPECT_EQ(differ->what, "brokers do not agree: 1 on 1; 6 on 2");
+  EXPECT_EQ(differ->what, "num.partitions differs between brokers: 1 on broker 1; 6 on broker 2");
 }
 
 TEST(ClusterRules, SettingsOfARunningBrokerAreHeldAgainstTheRulesForFiles) {
@@ -212,12 +212,42 @@ TEST(ClusterRules, TheQuorum) {
   EXPECT_EQ(rules_of(facts), Rules{"one-voter"});
 }
 
+TEST(ClusterRules, ALostQuorumComesFirst) {
+  CheckFacts facts = sound_cluster();
+  facts.voters.clear();
+  EXPECT_FALSE(quorum_is_lost(facts));
+  facts.cluster.brokers[2].fenced = true;
+  facts.health[BrokerId(1)].add(broker::HealthKind::kNoQuorumLeader, {});
+  EXPECT_TRUE(quorum_is_lost(facts));
+  EXPECT_EQ(in_order(check_cluster(facts))[0].what, "the metadata quorum has no leader");
+}
+
+TEST(ClusterRules, OneIsolatedBrokerIsNoLostQuorum) {
+  CheckFacts facts = sound_cluster();
+  facts.health[BrokerId(1)].add(broker::HealthKind::kNoQuorumLeader, {});
+  EXPECT_EQ(check_cluster(facts).at(0).what, "broker 1 cannot reach the active controller");
+  facts.voters.clear();
+  facts.health[BrokerId(2)] = {};
+  EXPECT_FALSE(quorum_is_lost(facts));
+}
+
+TEST(ClusterRules, OneReplicaBelowMinIsrIsAWarningThatAddsReplicas) {
+  CheckFacts facts = sound_cluster();
+  for (auto& partition : facts.cluster.topics[0].partitions) {
+    partition.replicas = partition.isr = {partition.leader};
+  }
+  const Finding worst = in_order(check_cluster(facts)).at(0);
+  EXPECT_EQ(worst.gravity, Gravity::kWarning);
+  EXPECT_EQ(worst.fix, "moldau topic alter orders --replication-factor 3");
+}
+
 TEST(ClusterRules, AnOldFeatureLevel) {
   CheckFacts facts = sound_cluster();
   facts.cluster.features[0].finalized = 23;
   const Findings findings = check_cluster(facts);
   ASSERT_EQ(findings.size(), 1u);
-  EXPECT_EQ(findings[0].what, "the cluster works at metadata.version 4.0-IV1 of 4.3-IV0");
+  EXPECT_EQ(findings[0].what,
+            "the cluster uses metadata.version 4.0-IV1, and a broker supports 4.3-IV0");
 }
 
 TEST(ClusterRules, GroupsThatFallBehind) {
@@ -229,7 +259,7 @@ TEST(ClusterRules, GroupsThatFallBehind) {
   group.has_members = false;
   EXPECT_EQ(rules_of(facts), Rules{"group-abandoned"});
   group.positions[0].committed = Offset(3);
-  EXPECT_EQ(check_cluster(facts)[0].what, "7 records were deleted before it read them");
+  EXPECT_EQ(check_cluster(facts)[0].what, "7 records were deleted before the group read them");
   EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kWarning);
   group.has_members = true;
   EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kDanger);

@@ -22,7 +22,7 @@ Finding finding_of(const config::Problem& problem) {
               .what = problem.message,
               .why = problem.key.starts_with("zookeeper.")
                          ? "There is no ZooKeeper any more: the controllers keep the metadata."
-                         : "The line is passed over, and the default holds.",
+                         : "The node ignores the line.",
               .fix = "correct the name, or remove the line"};
     case config::Problem::Kind::kNoEffect:
       break;
@@ -30,7 +30,7 @@ Finding finding_of(const config::Problem& problem) {
   return {.gravity = Gravity::kNote,
           .rule = "no-effect",
           .what = problem.message,
-          .why = "Apache Kafka acts on it, Moldau does not.",
+          .why = "Apache Kafka uses this setting. Moldau ignores it.",
           .fix = "remove the line if only Moldau reads this file"};
 }
 
@@ -46,7 +46,7 @@ void overruled_lines(const config::Properties& file, const std::string& name, Fi
              .rule = "overruled",
              .where = name + ":" + std::to_string(file.entries().find(weaker)->second.line),
              .what = weaker + " has no effect: " + key + " is set too",
-             .why = "Both set the same thing, and the latter wins.",
+             .why = "Both keys set the same value, and the second one named here takes precedence.",
              .fix = "remove one of the lines"});
       }
       seen = seen || weaker == key;

@@ -22,10 +22,13 @@ std::string_view to_string(Gravity gravity) {
   return "";
 }
 
+bool more_urgent(const Finding& a, const Finding& b) {
+  if ((a.rule == kNoQuorumRule) != (b.rule == kNoQuorumRule)) return a.rule == kNoQuorumRule;
+  return std::tie(a.gravity, a.rule, a.where) < std::tie(b.gravity, b.rule, b.where);
+}
+
 Findings in_order(Findings findings) {
-  std::ranges::sort(findings, [](const Finding& a, const Finding& b) {
-    return std::tie(a.gravity, a.rule, a.where) < std::tie(b.gravity, b.rule, b.where);
-  });
+  std::ranges::sort(findings, more_urgent);
   Findings ordered;
   for (Finding& finding : findings) {
     const auto same = std::ranges::find_if(ordered, [&](const Finding& other) {

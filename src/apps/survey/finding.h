@@ -28,7 +28,11 @@ using Findings = std::vector<Finding>;
 
 inline constexpr const char* kReplicateCommand = "moldau cluster replicate --execute";
 
-// The worst first; findings that differ only in where they are become one.
+inline constexpr const char* kNoQuorumRule = "no-quorum-leader";
+
+// A lost quorum comes first, because no other remedy works without one. Gravity comes next.
+[[nodiscard]] bool more_urgent(const Finding& a, const Finding& b);
+// The most urgent first; findings that differ only in where they are become one.
 [[nodiscard]] Findings in_order(Findings findings);
 
 // "1 topic", "2 topics".

@@ -81,7 +81,7 @@ void judge_voters(const ClusterFacts& cluster, const std::vector<VoterFacts>& vo
   } else {
     loss.risks.push_back({.what = fmt::format("{} of {} voters keep up, and the quorum needs {}",
                                               current, voters.size(), majority),
-                          .fix = "start the other voters; moldau quorum lists them"});
+                          .fix = "start the other voters; `moldau quorum` lists them"});
   }
 }
 

@@ -34,17 +34,36 @@ const config::Listener* listener_named(const std::vector<config::Listener>& list
   return found == listeners.end() ? nullptr : &*found;
 }
 
+std::string setting_fix(const NodeSettings& node, const std::string& setting) {
+  return node.running ? broker_setting_fix(setting) : setting;
+}
+
+// Several nodes that neither listen to nor dial another machine, as `start --cluster` makes them.
+// A production node with a loopback listener by mistake still has its controllers elsewhere.
+bool is_local_cluster(const NodeSettings& node) {
+  const auto local = [](const auto& addresses) {
+    return std::ranges::all_of(addresses, [](const auto& each) { return is_loopback(each.host); });
+  };
+  const BrokerConfig& own = node.config;
+  return node.nodes > 1 && !node.remote_brokers && local(own.network.broker_listeners) &&
+         local(own.network.controller_listeners) &&
+         std::ranges::all_of(
+             own.quorum.voters,
+             [](const config::Voter& voter) { return is_loopback(voter.address.host); }) &&
+         local(own.quorum.bootstrap_servers);
+}
+
 void data_in_a_fleeting_folder(const NodeSettings& node, Findings& found) {
   for (const std::string& dir : node.config.log.dirs) {
     const std::string path = dir + "/";
     const bool fleeting = std::ranges::any_of(
         kFleetingFolders, [&](std::string_view folder) { return path.starts_with(folder); });
     if (!fleeting) continue;
-    found.push_back({.gravity = Gravity::kDanger,
+    found.push_back({.gravity = is_local_cluster(node) ? Gravity::kWarning : Gravity::kDanger,
                      .rule = "data-in-tmp",
                      .what = "the data is in " + dir,
-                     .why = "Many systems empty that folder at a restart or after some days, and "
-                            "with it go all records and what the cluster knows of itself.",
+                     .why = "Many systems empty that folder at a reboot or after some days. That "
+                            "deletes the node's records and metadata.",
                      .fix = "stop the node, move the folder, and set log.dirs=/var/lib/kafka"});
   }
 }
@@ -82,12 +101,20 @@ void advertised_to_itself(const NodeSettings& node, Findings& found) {
         listener_named(node.config.network.broker_listeners, listener.name);
     const bool bound_outside = bound == nullptr || !is_loopback(bound->host);
     if (!is_loopback(listener.host) || (!bound_outside && node.nodes == 1)) continue;
+    if (is_local_cluster(node)) {
+      found.push_back({.gravity = Gravity::kNote,
+                       .rule = "advertised-loopback",
+                       .what = "only clients on this machine can connect",
+                       .why = "All listeners and controllers have loopback addresses.",
+                       .fix = "to serve other machines, set listeners and advertised.listeners"});
+      return;
+    }
     found.push_back(
         {.gravity = node.nodes > 1 ? Gravity::kDanger : Gravity::kWarning,
          .rule = "advertised-loopback",
          .what = "listener " + listener.name + " tells clients to connect to " + listener.host,
-         .why = "A client on another machine connects once, is told this address, and then talks "
-                "to itself. So do the other brokers.",
+         .why = "Clients and brokers on other machines get this address in the metadata, and then "
+                "connect to their own machine.",
          .fix = "advertised.listeners=" + listener.name +
                 "://<a name that clients can resolve>:" + std::to_string(listener.port)});
   }
@@ -109,22 +136,23 @@ void open_to_everybody(const NodeSettings& node, Findings& found) {
     }
     found.push_back({.gravity = has_authorizer ? Gravity::kDanger : Gravity::kWarning,
                      .rule = "open-listener",
-                     .what = "whoever reaches port " + std::to_string(listener.port) +
+                     .what = "anyone who reaches port " + std::to_string(listener.port) +
                              " may read, write and delete everything",
                      .why = "Listener " + listener.name + " is PLAINTEXT, and " + cause,
-                     .fix = "let only trusted networks reach the port, or bind it to 127.0.0.1"});
+                     .fix = "let only trusted networks reach the port, or set up TLS, logins and "
+                            "ACLs with `moldau security init FOLDER`"});
   }
 }
 
 void unclean_elections(const NodeSettings& node, Findings& found) {
   if (!node.config.log.topic_defaults.unclean_leader_election) return;
-  found.push_back({.gravity = Gravity::kDanger,
-                   .rule = "unclean-election",
-                   .what = "a replica that lacks records may become leader",
-                   .why =
-                       "unclean.leader.election.enable=true: acknowledged records are lost then, "
-                       "without a word to anybody.",
-                   .fix = "unclean.leader.election.enable=false"});
+  found.push_back(
+      {.gravity = Gravity::kDanger,
+       .rule = "unclean-election",
+       .what = "unclean leader election is enabled",
+       .why =
+           "An out-of-sync replica may become leader, which silently loses acknowledged records.",
+       .fix = setting_fix(node, "unclean.leader.election.enable=false")});
 }
 
 std::int64_t copies_with_floor(const NodeSettings& node, std::int64_t copies) {
@@ -134,8 +162,8 @@ std::int64_t copies_with_floor(const NodeSettings& node, std::int64_t copies) {
 
 // The command needs no restart. Apache Kafka still needs the line.
 std::string replicate_or(const NodeSettings& node, const std::string& file_line) {
-  if (!node.running || node.nodes < config::kSafeReplicas) return file_line;
-  return std::string(kReplicateCommand) + ", or in the files " + file_line;
+  if (!node.running || node.nodes < config::kSafeReplicas) return setting_fix(node, file_line);
+  return std::string(kReplicateCommand) + ", or in each server.properties " + file_line;
 }
 
 void copies_of_new_topics(const NodeSettings& node, Findings& found) {
@@ -147,34 +175,37 @@ void copies_of_new_topics(const NodeSettings& node, Findings& found) {
   if (copies == 1 && node.nodes > 1) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "one-copy",
-                     .what = "new topics have one copy in a cluster of " +
+                     .what = "new topics have one replica in a cluster of " +
                              std::to_string(node.nodes) + " nodes",
-                     .why = "While its broker is away a partition can be neither read nor written; "
-                            "if its disk is lost, so are the records.",
+                     .why = "A partition is offline while its broker is down. If that broker's "
+                            "disk is lost, the records are lost.",
                      .fix = replicate_or(node, line("default.replication.factor",
                                                     static_cast<std::int64_t>(
                                                         std::min<std::size_t>(node.nodes, 3))))});
   }
   if (in_sync > copies) {
-    found.push_back({.gravity = Gravity::kDanger,
-                     .rule = "min-isr-too-high",
-                     .what = "new topics refuse records sent with acks=all",
-                     .why = key + "=" + std::to_string(in_sync) + ", but they have " +
-                            std::to_string(copies) + (copies == 1 ? " copy." : " copies."),
-                     .fix = set + line(key, sound_min_isr(copies))});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "min-isr-too-high",
+         .what = "new topics have fewer replicas than min.insync.replicas",
+         .why = line(key, in_sync) + ", but the replication factor is " + std::to_string(copies) +
+                ". Writes with acks=all need every replica, and get no more copies than that.",
+         .fix = copies < config::kSafeReplicas && node.nodes >= config::kSafeReplicas
+                    ? replicate_or(node, line("default.replication.factor", 3))
+                    : set + line(key, sound_min_isr(copies))});
   } else if (in_sync == copies && copies > 1) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "min-isr-is-all",
-                     .what = "one broker that restarts stops all writes with acks=all",
+                     .what = "new topics reject writes with acks=all while one replica is down",
                      .why = key + " is as high as default.replication.factor.",
                      .fix = copies == 2 ? replicate_or(node, line("default.replication.factor", 3))
                                         : set + line(key, sound_min_isr(copies))});
   } else if (in_sync == 1 && copies > 2) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "min-isr-is-one",
-                     .what = "acks=all may mean one copy",
-                     .why = "When the other replicas are behind, a record is acknowledged with the "
-                            "leader's copy alone, and lost with its disk.",
+                     .what = "min.insync.replicas is 1",
+                     .why = "When the followers fall behind, acks=all acknowledges records that "
+                            "only the leader has.",
                      .fix = node.running ? kReplicateCommand : line(key, 2)});
   }
 }
@@ -185,8 +216,9 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
     std::string_view without;
   };
   constexpr std::array<Internal, 2> kInternal{
-      {{.key = "offsets.topic.replication.factor", .without = "consumer groups stand still"},
-       {.key = "transaction.state.log.replication.factor", .without = "transactions stand still"}}};
+      {{.key = "offsets.topic.replication.factor", .without = "consumer groups may be unavailable"},
+       {.key = "transaction.state.log.replication.factor",
+        .without = "transactions may be unavailable"}}};
   for (const Internal& internal : kInternal) {
     // Unless it is set, the factor of transactions follows that of offsets: one fix mends both.
     if (&internal != kInternal.data() && !node.config.layers.file.contains(internal.key)) continue;
@@ -198,9 +230,9 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
       found.push_back(
           {.gravity = Gravity::kWarning,
            .rule = "one-copy-internal",
-           .what = std::string(internal.without) + " when one broker is away",
+           .what = std::string(internal.without) + " while one broker is down",
            .why = std::string(internal.key) + "=1 in a cluster of " + std::to_string(nodes) +
-                  " nodes. It counts when the topic is made.",
+                  " nodes. The setting applies when the internal topic is created.",
            .fix = replicate_or(node, line(internal.key, std::min<std::int64_t>(nodes, 3)))});
     } else if (copies > nodes && !node.maybe_more) {
       found.push_back({.gravity = Gravity::kWarning,
@@ -209,7 +241,7 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
                                std::to_string(copies) + " brokers",
                        .why = std::string(internal.key) + "=" + std::to_string(copies) +
                               ", and the cluster has " + std::to_string(nodes) + ".",
-                       .fix = line(internal.key, nodes)});
+                       .fix = setting_fix(node, line(internal.key, nodes))});
     }
   }
 }
@@ -218,39 +250,38 @@ void odd_retention(const NodeSettings& node, Findings& found) {
   const config::TopicConfig& topic = node.config.log.topic_defaults;
   const std::int64_t time = topic.retention_time.count();
   const auto note = [&](Gravity gravity, const char* rule, std::string what, std::string why,
-                        std::string fix) {
+                        const std::string& setting) {
     found.push_back({.gravity = gravity,
                      .rule = rule,
                      .what = std::move(what),
                      .why = std::move(why),
-                     .fix = std::move(fix)});
+                     .fix = setting_fix(node, setting)});
   };
   if (!topic.cleanup_delete) return;
   if (time < 0 && topic.retention_bytes < 0) {
-    note(
-        Gravity::kWarning, "endless-retention", "records are kept for ever",
-        "Neither a time nor a size limits a topic: the disk fills up, and then writes are refused.",
-        "log.retention.ms=604800000 (7d), and -1 only for topics that need it");
+    note(Gravity::kWarning, "endless-retention", "records are kept for ever",
+         "Topics have no retention limit by default, so the disk fills and writes then fail.",
+         "log.retention.ms=604800000");
   } else if (time >= 0 && time < kHourMs) {
     note(Gravity::kWarning, "short-retention", "records are deleted after " + milliseconds(time),
-         "A consumer that stands still for longer misses them.", "log.retention.ms=604800000 (7d)");
+         "A consumer that is down for longer misses records.", "log.retention.ms=604800000");
   } else if (time >= 0 && time < topic.segment_time.count()) {
     note(Gravity::kNote, "late-retention",
-         "records may stay for longer than the " + milliseconds(time) + " that are set",
-         "Only whole segments are deleted, and one may take records for " +
+         "records may outlive the retention of " + milliseconds(time),
+         "Only whole segments are deleted, and a segment stays active for up to " +
              milliseconds(topic.segment_time.count()) + ".",
          line("log.roll.ms", std::max(kHourMs, time / 4)));
   }
   if (topic.retention_bytes >= 0 && topic.retention_bytes < topic.segment_bytes) {
     note(Gravity::kNote, "retention-below-segment",
-         "a partition takes more than log.retention.bytes",
+         "a partition can grow beyond log.retention.bytes",
          "Only whole segments are deleted, and log.segment.bytes is larger.",
          line("log.segment.bytes", std::max<std::int64_t>(1 << 20, topic.retention_bytes / 4)));
   }
   const std::int64_t offsets = node.config.offsets.retention.count();
   if (offsets < time || (time < 0 && offsets < 24 * kHourMs)) {
     note(Gravity::kNote, "offsets-before-records",
-         "a group that stands still for " + milliseconds(offsets) + " forgets where it was",
+         "a group that is empty for " + milliseconds(offsets) + " loses its committed offsets",
          "offsets.retention.minutes is shorter than the retention of records.",
          line("offsets.retention.minutes", std::max(time, 7 * 24 * kHourMs) / 60'000));
   }
@@ -259,18 +290,21 @@ void odd_retention(const NodeSettings& node, Findings& found) {
 void large_messages(const NodeSettings& node, Findings& found) {
   const std::int32_t most = node.config.log.topic_defaults.message_bytes_max;
   if (most > node.config.network.request_bytes_max) {
-    found.push_back({.gravity = Gravity::kDanger,
-                     .rule = "message-above-request",
-                     .what = "messages as large as message.max.bytes allows never arrive",
-                     .why = "The connection is closed at socket.request.max.bytes, which is less.",
-                     .fix = line("socket.request.max.bytes", std::int64_t{most} + (1 << 20))});
+    found.push_back(
+        {.gravity = Gravity::kDanger,
+         .rule = "message-above-request",
+         .what = "message.max.bytes is larger than socket.request.max.bytes",
+         .why = "The broker closes the connection of a producer that sends a batch of that size.",
+         .fix =
+             setting_fix(node, line("socket.request.max.bytes", std::int64_t{most} + (1 << 20)))});
   } else if (most > kLargeMessage) {
-    found.push_back({.gravity = Gravity::kNote,
-                     .rule = "large-messages",
-                     .what = "batches may have " + std::to_string(most >> 20) + " MiB",
-                     .why = "Brokers, followers and consumers hold a batch in memory as a whole, "
-                            "and a fetch returns at least one, whatever its limits.",
-                     .fix = "keep large things elsewhere and send where they are"});
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "large-messages",
+         .what = "message.max.bytes allows batches of " + std::to_string(most >> 20) + " MiB",
+         .why = "Brokers, followers and consumers hold a batch in memory as a whole, "
+                "and a fetch returns at least one, whatever its limits.",
+         .fix = "store large payloads elsewhere, and send references to them"});
   }
 }
 
@@ -280,9 +314,9 @@ void quorum_of_an_even_number(const NodeSettings& node, Findings& found) {
   found.push_back(
       {.gravity = voters == 2 ? Gravity::kWarning : Gravity::kNote,
        .rule = "even-quorum",
-       .what = std::to_string(voters) + " voters bear no more failures than " +
+       .what = std::to_string(voters) + " voters tolerate no more failures than " +
                std::to_string(voters - 1),
-       .why = "More than half must be there to decide anything.",
+       .why = "The quorum needs more than half of its voters.",
        .fix = "have " + std::to_string(voters + 1) + " voters, or " + std::to_string(voters - 1)});
 }
 
@@ -293,7 +327,7 @@ void disabled_cleaner(const NodeSettings& node, Findings& found) {
                    .what = "compacted topics grow for ever",
                    .why = "log.cleaner.enable=false: __consumer_offsets is one of them, and a node "
                           "that starts reads all of it.",
-                   .fix = "log.cleaner.enable=true"});
+                   .fix = setting_fix(node, "log.cleaner.enable=true")});
 }
 
 void hasty_sessions(const NodeSettings& node, Findings& found) {
@@ -305,10 +339,11 @@ void hasty_sessions(const NodeSettings& node, Findings& found) {
   found.push_back(
       {.gravity = Gravity::kWarning,
        .rule = "hasty-sessions",
-       .what = "a broker counts as gone after a heartbeat or two too late",
+       .what = "a broker is fenced after one or two late heartbeats",
        .why = "broker.session.timeout.ms is less than three times "
               "broker.heartbeat.interval.ms.",
-       .fix = line("broker.session.timeout.ms", controller.broker_heartbeat_interval.count() * 4)});
+       .fix = setting_fix(node, line("broker.session.timeout.ms",
+                                     controller.broker_heartbeat_interval.count() * 4))});
 }
 
 void unsynced_single_copy(const NodeSettings& node, Findings& found) {
@@ -318,11 +353,10 @@ void unsynced_single_copy(const NodeSettings& node, Findings& found) {
   }
   found.push_back({.gravity = Gravity::kWarning,
                    .rule = "no-sync",
-                   .what = "a power failure loses records that were acknowledged",
-                   .why =
-                       "moldau.log.sync=os answers before the disk has them, and new topics have "
-                       "no other copy.",
-                   .fix = "moldau.log.sync=ack"});
+                   .what = "a power failure can lose acknowledged records",
+                   .why = "moldau.log.sync=os acknowledges records before fsync, and new topics "
+                          "have only one replica.",
+                   .fix = setting_fix(node, "moldau.log.sync=ack")});
 }
 
 void odd_habits(const NodeSettings& node, Findings& found) {
@@ -330,24 +364,25 @@ void odd_habits(const NodeSettings& node, Findings& found) {
   if (node.config.topics.auto_create) {
     found.push_back({.gravity = Gravity::kNote,
                      .rule = "auto-create",
-                     .what = "a misspelt name makes a new topic",
-                     .why = "auto.create.topics.enable is true, as it is unless set.",
-                     .fix = "auto.create.topics.enable=false, and `moldau topic create`"});
+                     .what = "a misspelt topic name creates a new topic",
+                     .why = "auto.create.topics.enable is true, which is the default.",
+                     .fix = setting_fix(node, "auto.create.topics.enable=false")});
   }
   if (topic.compression_type != config::CompressionType::kProducer) {
-    found.push_back({.gravity = Gravity::kNote,
-                     .rule = "recompression",
-                     .what = "brokers compress what producers send anew",
-                     .why = "compression.type is not producer: that costs the brokers much time.",
-                     .fix = "compression.type=producer, and compression in the producers"});
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "recompression",
+         .what = "brokers recompress batches that arrive with another codec",
+         .why = "compression.type is not producer. Recompression costs CPU on the brokers.",
+         .fix = setting_fix(node, "compression.type=producer")});
   }
   if (topic.segment_bytes < kSmallSegment) {
     found.push_back({.gravity = Gravity::kNote,
                      .rule = "small-segments",
-                     .what = "logs are cut into small files",
+                     .what = "log segments are small",
                      .why = "log.segment.bytes=" + std::to_string(topic.segment_bytes) +
-                            ": each has two index files, and a start looks at all of them.",
-                     .fix = "log.segment.bytes=1073741824"});
+                            ": each segment adds three files, and many files slow the start.",
+                     .fix = setting_fix(node, "log.segment.bytes=1073741824")});
   }
 }
 
@@ -371,6 +406,15 @@ constexpr SettingsRule kSettingsRules[] = {data_in_a_fleeting_folder,
 
 bool is_loopback(const std::string& host) {
   return host == "localhost" || host.starts_with("127.") || host == "::1";
+}
+
+std::string broker_setting_fix(const std::string& setting) {
+  const std::string name = setting.substr(0, setting.find('='));
+  const config::Key* key = config::find_broker_key(name);
+  const bool dynamic = key != nullptr && !config::no_dynamic_effect(*key) &&
+                       config::update_of(name) == config::Update::kClusterWide;
+  if (dynamic) return "moldau config set broker all " + setting;
+  return "set " + setting + " in server.properties, and restart the nodes one at a time";
 }
 
 Findings check_settings(const NodeSettings& node) {

@@ -17,6 +17,7 @@ struct NodeSettings {
   bool maybe_more = false;       // `nodes` are those that a file tells of
   bool authorizer_works = true;  // not in releases of Moldau without ACLs
   bool running = false;          // the settings come from a broker, and not from a file
+  bool remote_brokers = false;   // some broker advertises an address that is not loopback
 };
 
 // The min.insync.replicas with which a failure loses no acknowledged record and, from three copies
@@ -26,6 +27,9 @@ struct NodeSettings {
 }
 
 [[nodiscard]] bool is_loopback(const std::string& host);
+
+// How to apply "key=value" to running brokers: a command, or a restart if the key needs one.
+[[nodiscard]] std::string broker_setting_fix(const std::string& setting);
 
 // What is unsafe or odd in values that a node would start with.
 [[nodiscard]] Findings check_settings(const NodeSettings& node);

@@ -61,7 +61,7 @@ constexpr Case kCases[] = {
     {"listeners=PLAINTEXT://:9092,CONTROLLER://:9093", "open-listener", Gravity::kWarning},
     {"unclean.leader.election.enable=true", "unclean-election", Gravity::kDanger},
     {"default.replication.factor=1\nmin.insync.replicas=1", "one-copy", Gravity::kWarning},
-    {"min.insync.replicas=4", "min-isr-too-high", Gravity::kDanger},
+    {"min.insync.replicas=4", "min-isr-too-high", Gravity::kWarning},
     {"min.insync.replicas=3", "min-isr-is-all", Gravity::kWarning},
     {"min.insync.replicas=1", "min-isr-is-one", Gravity::kWarning},
     {"offsets.topic.replication.factor=1", "one-copy-internal", Gravity::kWarning},
@@ -88,7 +88,7 @@ TEST(SettingsRules, AnEvenQuorumBearsNoMoreThanTheOddOneBelow) {
   const auto findings = check_text(
       "controller.quorum.voters=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093,4@kafka4:9093\n");
   ASSERT_EQ(rules_of(findings), std::vector<std::string>{"even-quorum"});
-  EXPECT_EQ(findings[0].what, "4 voters bear no more failures than 3");
+  EXPECT_EQ(findings[0].what, "4 voters tolerate no more failures than 3");
 }
 
 // Regression: three controllers were taken for the whole cluster, and one address of many for a
@@ -134,6 +134,22 @@ TEST(SettingsRules, OneNodeForOneMachineMayAdvertiseItself) {
       "offsets.topic.replication.factor=1\n"
       "auto.create.topics.enable=false\n");
   EXPECT_EQ(rules_of(check_file(*file, "f")), std::vector<std::string>());
+}
+
+TEST(SettingsRules, LoopbackIsADangerUnlessTheWholeClusterIsOnOneMachine) {
+  const std::string loopback =
+      "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n"
+      "advertised.listeners=PLAINTEXT://127.0.0.1:9092\n";
+  EXPECT_EQ(check_text(loopback).at(0).gravity, Gravity::kDanger);
+  const Findings local = check_text(
+      loopback + "controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9094,3@127.0.0.1:9095\n");
+  ASSERT_EQ(rules_of(local), std::vector<std::string>{"advertised-loopback"});
+  EXPECT_EQ(local[0].gravity, Gravity::kNote);
+}
+
+TEST(SettingsRules, OnlyADynamicSettingIsFixedByACommand) {
+  EXPECT_EQ(broker_setting_fix("log.roll.ms=1"), "moldau config set broker all log.roll.ms=1");
+  EXPECT_TRUE(broker_setting_fix("num.partitions=3").contains("restart"));
 }
 
 TEST(SettingsRules, AListenersOwnKeyOverrulesNothing) {

@@ -52,7 +52,7 @@ void partitions_without_leader(const CheckFacts& facts, Findings& found) {
                    .rule = "no-leader",
                    .where = some_of(names),
                    .what = counted(names.size(), "partition has", "partitions have") + " no leader",
-                   .why = "They can be neither read nor written.",
+                   .why = "Clients can neither read nor write a partition without a leader.",
                    .fix = "start broker " + broker_names(holders) + ", which has the records"});
 }
 
@@ -73,8 +73,9 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
       }
     }
   }
-  const std::string fix = "see why broker " + broker_names(missing) +
-                          " is away or behind: `moldau cluster`, its log, its disk";
+  const std::string fix =
+      "see why broker " + broker_names(missing) +
+      " is down or behind: check `moldau cluster`, the broker's log and its disk";
   if (!refusing.empty()) {
     found.push_back({.gravity = Gravity::kDanger,
                      .rule = "below-min-isr",
@@ -89,17 +90,28 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
         {.gravity = Gravity::kWarning,
          .rule = "under-replicated",
          .where = some_of(lacking),
-         .what = counted(lacking.size(), "partition lacks", "partitions lack") + " replicas",
-         .why = "There are fewer copies of their records than were asked for.",
+         .what = counted(lacking.size(), "partition is", "partitions are") + " under-replicated",
+         .why = "Replicas have left the ISR, so new records have fewer copies.",
          .fix = fix});
   }
+}
+
+// Where three replicas are enough, adding replicas keeps the guarantee that the topic asks for.
+std::string min_isr_fix(const CheckFacts& facts, const std::string& topic, std::int64_t replicas,
+                        std::int64_t min_isr) {
+  if (min_isr == 2 && facts.cluster.brokers.size() > 2) {
+    return "moldau topic alter " + topic + " --replication-factor 3";
+  }
+  return "moldau config set topic " + topic +
+         " min.insync.replicas=" + std::to_string(sound_min_isr(replicas));
 }
 
 // What the number of a topic's copies means together with its min.insync.replicas.
 void copies_of_topics(const CheckFacts& facts, Findings& found) {
   std::vector<std::string> single;
-  std::vector<std::string> refusing;
-  std::int64_t refusing_copies = 0;  // of the first of them
+  std::vector<std::string> capped;
+  std::string capped_fix;  // for the first of them
+  std::string strict_fix;
   std::vector<std::string> strict;
   std::vector<std::string> strict_pairs;
   std::vector<std::string> loose;
@@ -110,44 +122,45 @@ void copies_of_topics(const CheckFacts& facts, Findings& found) {
     if (copies == 1 && facts.cluster.brokers.size() > 1) single.push_back(name);
     const auto least = number_of_topic(facts, name, "min.insync.replicas");
     if (!least) continue;  // It was not told.
-    if (*least > copies && refusing.empty()) refusing_copies = copies;
-    if (*least > copies) refusing.push_back(name);
+    if (*least > copies && capped.empty()) capped_fix = min_isr_fix(facts, name, copies, *least);
+    if (*least > copies) capped.push_back(name);
+    if (*least == copies && strict.empty()) strict_fix = min_isr_fix(facts, name, copies, *least);
     if (*least == copies && copies > 1) (copies == 2 ? strict_pairs : strict).push_back(name);
     if (*least == 1 && copies > 2) loose.push_back(name);
   }
   const std::string replicate =
       std::string(facts.cluster.brokers.size() > 2 ? "" : "run three brokers, then ") +
       kReplicateCommand;
-  const auto set_least = [](const std::string& topic, std::int64_t value) {
-    return "moldau config set topic " + topic + " min.insync.replicas=" + std::to_string(value);
-  };
   const auto add = [&](Gravity gravity, const char* rule, const std::vector<std::string>& names,
                        const std::string& what, const std::string& why, const std::string& fix) {
     if (names.empty()) return;
     found.push_back({.gravity = gravity,
                      .rule = rule,
                      .where = some_of(names),
-                     .what = counted(names.size(), "topic ", "topics ") + what,
+                     .what = counted(names.size(), "topic has ", "topics have ") + what,
                      .why = why,
                      .fix = fix});
   };
-  add(Gravity::kWarning, "one-copy", single, "with one copy in a cluster of several brokers",
-      "While its broker is away a partition can be neither read nor written; if its disk is lost, "
-      "so are the records.",
+  add(Gravity::kWarning, "one-copy", single, "only one replica",
+      "A partition is offline while its broker is down. If that broker's disk is lost, the records "
+      "are lost.",
       replicate);
-  add(Gravity::kDanger, "min-isr-too-high", refusing, "that can take no records with acks=all",
-      "min.insync.replicas is more than the number of copies.",
-      refusing.empty() ? "" : set_least(refusing[0], sound_min_isr(refusing_copies)));
-  add(Gravity::kWarning, "min-isr-is-all", strict,
-      "where one broker that restarts stops all writes",
-      "min.insync.replicas is the number of copies.",
-      "moldau config set topic NAME min.insync.replicas=(one less than its copies)");
+  // Brokers cap min.insync.replicas at the replication factor, so such a topic accepts writes.
+  add(Gravity::kWarning, "min-isr-too-high", capped, "fewer replicas than min.insync.replicas",
+      "Writes with acks=all need every replica, and still get fewer copies than "
+      "min.insync.replicas asks for.",
+      capped_fix);
+  add(Gravity::kWarning, "min-isr-is-all", strict, "no replica to spare",
+      "min.insync.replicas equals the replication factor, so writes with acks=all fail while one "
+      "replica is down.",
+      strict_fix);
   // One copy in sync would not be enough: the next failure could take acknowledged records.
-  add(Gravity::kWarning, "min-isr-is-all", strict_pairs,
-      "where one broker that restarts stops all writes",
-      "min.insync.replicas is 2, the number of copies.", "give them a third copy: " + replicate);
-  add(Gravity::kWarning, "min-isr-is-one", loose, "where acks=all may mean one copy",
-      "When the other replicas are behind, a record is acknowledged with the leader's copy alone.",
+  add(Gravity::kWarning, "min-isr-is-all", strict_pairs, "no replica to spare",
+      "min.insync.replicas and the replication factor are both 2, so writes with acks=all fail "
+      "while one replica is down.",
+      "add a third replica: " + replicate);
+  add(Gravity::kWarning, "min-isr-is-one", loose, "min.insync.replicas=1",
+      "When the followers fall behind, acks=all acknowledges records that only the leader has.",
       replicate);
 }
 
@@ -171,9 +184,10 @@ void odd_topics(const CheckFacts& facts, Findings& found) {
         {.gravity = Gravity::kDanger,
          .rule = "unclean-election",
          .where = some_of(unclean),
-         .what = counted(unclean.size(), "topic", "topics") +
-                 " where a replica that lacks records may become leader",
-         .why = "Acknowledged records are lost then, without a word to anybody.",
+         .what =
+             counted(unclean.size(), "topic allows", "topics allow") + " unclean leader election",
+         .why =
+             "An out-of-sync replica may become leader, which silently loses acknowledged records.",
          .fix = "moldau config set topic " + unclean[0] + " unclean.leader.election.enable=false"});
   }
   if (!endless.empty()) {
@@ -182,7 +196,7 @@ void odd_topics(const CheckFacts& facts, Findings& found) {
          .rule = "endless-retention",
          .where = some_of(endless),
          .what = counted(endless.size(), "topic keeps", "topics keep") + " records for ever",
-         .why = "Neither a time nor a size limits them: some day the disk is full.",
+         .why = "retention.ms and retention.bytes are both -1, so the disk fills over time.",
          .fix = "moldau config set topic " + endless[0] + " retention.ms=30d"});
   }
 }
@@ -203,11 +217,11 @@ void leaders_astray(const CheckFacts& facts, Findings& found) {
   found.push_back({.gravity = Gravity::kNote,
                    .rule = "stray-leaders",
                    .what = std::to_string(astray) + " of " + std::to_string(led) +
-                           " partitions are not led by their first replica",
-                   .why = "Some brokers do more of the work than others; it is usual for some "
+                           " partitions are not led by their preferred replica",
+                   .why = "Some brokers may carry more load than others. This is normal for a few "
                           "minutes after a restart.",
-                   .fix = "kafka-leader-election.sh --election-type preferred "
-                          "--all-topic-partitions"});
+                   .fix = "`moldau cluster rebalance` shows a plan, which may also move replicas; "
+                          "add --execute to run it"});
 }
 
 void links_in_trouble(const CheckFacts& facts, Findings& found) {
@@ -221,7 +235,7 @@ void links_in_trouble(const CheckFacts& facts, Findings& found) {
          .rule = "link-not-copying",
          .where = "link " + link.name,
          .what = paused ? "the link is paused" : link.problem,
-         .why = "What it does not copy is lost here when its source is.",
+         .why = "If the source cluster is lost, the records that the link has not copied are lost.",
          .fix = (paused ? "moldau link resume " : "moldau link describe ") + link.name});
   }
 }
@@ -237,7 +251,7 @@ void residency_in_doubt(const CheckFacts& facts, Findings& found) {
            .rule = "copy-outside-regions",
            .where = "topic " + topic.name.value(),
            .what = copy.place + " has a copy outside of moldau.residency=" + topic.regions,
-           .why = "The topic's bytes lie where its rule does not allow them.",
+           .why = "The topic's data is stored in a region that its residency rule forbids.",
            .fix = "moldau residency report"});
     }
   }

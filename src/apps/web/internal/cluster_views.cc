@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <deque>
 #include <set>
-#include <tuple>
 
 #include <fmt/core.h>
 
@@ -10,7 +9,6 @@
 #include "client/reassignment_admin.h"
 #include "rt/work.h"
 #include "survey/cluster_rules.h"
-#include "survey/settings_rules.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
 #include "wire/describe_configs_request.h"
@@ -198,7 +196,8 @@ json::array brokers_document(const survey::ClusterFacts& cluster) {
   return brokers;
 }
 
-std::string health_sentence(const survey::ClusterFacts& cluster, std::size_t to_mend) {
+std::string health_sentence(const survey::CheckFacts& facts, std::size_t to_mend) {
+  const survey::ClusterFacts& cluster = facts.cluster;
   const survey::PartitionCounts counts = cluster.partitions();
   const auto down = std::ranges::count_if(cluster.brokers, [](const survey::BrokerFacts& broker) {
     return broker.fenced || broker.unreachable();
@@ -208,45 +207,29 @@ std::string health_sentence(const survey::ClusterFacts& cluster, std::size_t to_
       down > 0   ? fmt::format("{} of {} brokers {} down", down, all, down == 1 ? "is" : "are")
       : all == 1 ? "The broker is up"
                  : fmt::format("All {} brokers are up", all);
+  // Without a quorum, the metadata still names dead brokers as leaders.
+  if (survey::quorum_is_lost(facts)) return "The metadata quorum has no leader. " + text + ".";
   const std::string joint = down > 0 ? ", and " : ", but ";
   if (counts.leaderless > 0) {
     text += joint + survey::counted(counts.leaderless, "partition has", "partitions have") +
             " no leader";
   } else if (counts.short_of_replicas > 0) {
-    text += joint +
-            survey::counted(counts.short_of_replicas, "partition lacks", "partitions lack") +
-            " replicas";
+    text += joint + survey::counted(counts.short_of_replicas, "partition is", "partitions are") +
+            " under-replicated";
   } else if (down == 0 && to_mend > 0) {
-    text += joint + survey::counted(to_mend, "thing needs", "things need") + " attention";
+    text += joint + survey::counted(to_mend, "finding needs", "findings need") + " attention";
   } else if (down == 0 && counts.partitions > 0) {
     text += ", and every partition is in sync";
   }
   return text + ".";
 }
 
-// Brokers that listen on nothing but loopback addresses, as `moldau start --cluster` makes them,
-// are meant for this machine. Red for good would hide what does go wrong with them.
-void excuse_one_machine(const survey::CheckFacts& facts, survey::Findings& found) {
-  for (const auto& [id, settings] : facts.brokers) {
-    const config::LoadedConfig loaded = config::load(settings.chosen);
-    for (const config::Listener& listener : loaded.config.network.broker_listeners) {
-      if (!survey::is_loopback(listener.host)) return;
-    }
-  }
-  for (survey::Finding& finding : found) {
-    if (finding.rule == "advertised-loopback") finding.gravity = survey::Gravity::kNote;
-  }
-}
-
 json::object cluster_document(const survey::CheckFacts& facts) {
   survey::Findings found = survey::check_cluster(facts);
-  excuse_one_machine(facts, found);
   const auto to_mend = static_cast<std::size_t>(std::ranges::count_if(
       found, [](const survey::Finding& one) { return one.gravity != survey::Gravity::kNote; }));
   // in_order() compares each with each, so it gets only those that are shown.
-  std::ranges::sort(found, {}, [](const survey::Finding& one) {
-    return std::tie(one.gravity, one.rule, one.where);
-  });
+  std::ranges::sort(found, survey::more_urgent);
   const std::size_t left_out = found.size() - std::min(found.size(), kFindingsShownMax);
   found.resize(found.size() - left_out);
   found = survey::in_order(std::move(found));
@@ -265,7 +248,7 @@ json::object cluster_document(const survey::CheckFacts& facts) {
   const auto topics = std::ranges::count(facts.cluster.topics, false, &client::TopicInfo::internal);
   return {{"id", facts.cluster.id},
           {"health", to_mend == 0 ? "good" : to_string(found.front().gravity)},
-          {"summary", health_sentence(facts.cluster, joined)},
+          {"summary", health_sentence(facts, joined)},
           {"findings", std::move(findings)},
           {"findings_left_out", left_out},
           {"topics", topics},
