@@ -32,6 +32,11 @@ def test_failures_show_and_leave_the_status_alone(folder):
         expect({"no-leader", "below-min-isr", "broker-away"} <= rules, f"check finds {rules}")
         controller.kill()
         wait_for_text(cluster, [first], "/readyz", "the metadata quorum has no leader")
+        options = ("--timeout", "2")
+        findings = json.loads(cluster.run("check", "--json", *options, status=1).stdout)
+        expect(findings[0]["rule"] == "no-quorum-leader", f"check finds {findings}")
+        shown = cluster.run("cluster", *options).stdout
+        expect(shown.startswith("The metadata quorum has no leader."), shown)
 
 
 def test_the_lag_of_a_group_covers_partitions_on_other_brokers(folder):

@@ -9,7 +9,7 @@
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_run.h"
-#include "survey/cluster_facts.h"
+#include "survey/cluster_rules.h"
 
 namespace moldau::cmd {
 namespace {
@@ -70,13 +70,14 @@ void print_health(const survey::ClusterFacts& facts) {
     text += (text.empty() ? "" : ", ") + std::to_string(count) + (count == 1 ? one : many);
   };
   tell(counts.leaderless, " partition has no leader", " partitions have no leader");
-  tell(counts.short_of_replicas, " partition lacks replicas", " partitions lack replicas");
+  tell(counts.short_of_replicas, " partition is under-replicated",
+       " partitions are under-replicated");
   std::size_t away = 0;
   for (const survey::BrokerFacts& broker : facts.brokers)
     away += state_text(broker) == "up" ? 0 : 1;
-  tell(away, " broker does not answer", " brokers do not answer");
+  tell(away, " broker does not respond", " brokers do not respond");
   if (text.empty()) {
-    std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` looks closer\n";
+    std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` runs more checks\n";
   } else {
     std::cout << coloured(text, Colour::kRed) << "; `moldau check` says which, and what to do\n";
   }
@@ -98,7 +99,6 @@ void print_overview(const survey::ClusterFacts& facts) {
                human_bytes(static_cast<double>(data_bytes(broker))), free_text(broker)});
   }
   table.print();
-  print_health(facts);
 }
 
 json::array dirs_document(const survey::BrokerFacts& broker) {
@@ -134,16 +134,34 @@ json::object overview_document(const survey::ClusterFacts& facts) {
           {"brokers", std::move(brokers)}};
 }
 
+rt::Task<bool> brokers_report_lost_quorum(client::Cluster* cluster,
+                                          std::vector<survey::BrokerFacts> brokers) {
+  survey::CheckFacts facts;
+  facts.cluster.brokers = std::move(brokers);
+  const auto asked = co_await survey::add_health(*cluster, facts);
+  co_return asked.has_value() && survey::quorum_is_lost(facts);
+}
+
 rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& options) {
   const auto facts = co_await survey::cluster_facts(cluster);
   if (!facts) co_return failed(facts.error());
   const survey::NodeLoss loss = co_await survey::read_node_loss(&cluster, &*facts);
+  bool quorum_lost = false;
+  if (!loss.not_seen.empty())
+    quorum_lost = co_await brokers_report_lost_quorum(&cluster, facts->brokers);
   if (options.client.json) {
     json::object document = overview_document(*facts);
     add_node_loss(loss, document);
+    document["quorum_lost"] = quorum_lost;
     print_json(document);
+  } else if (quorum_lost) {
+    std::cout << coloured("The metadata quorum has no leader.", Colour::kRed)
+              << " Start the controllers; `moldau check` has the details.\nThe leaders below may "
+                 "be out of date.\n";
+    print_overview(*facts);
   } else {
     print_overview(*facts);
+    print_health(*facts);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
   }
@@ -207,15 +225,15 @@ void add_cluster(CLI::App& app, Action& action) {
       "  moldau cluster features --json");
 
   CLI::App* features =
-      add_client_command(*cluster, "features", "Feature levels: in force, and possible", overview,
-                         &show_features, action);
+      add_client_command(*cluster, "features", "Show finalized and supported feature levels",
+                         overview, &show_features, action);
   overview->client.add_watch_to(*features);
   features->footer("Example:\n  moldau cluster features");
   features->require_subcommand(0, 1);
   add_feature_upgrade(*features, action);
 
   CLI::App* disks =
-      add_client_command(*cluster, "disks", "Data directories, what they hold and what is free",
+      add_client_command(*cluster, "disks", "Show data directories with their used and free space",
                          overview, &show_disks, action);
   overview->client.add_watch_to(*disks);
   disks->footer("Example:\n  moldau cluster disks --watch");

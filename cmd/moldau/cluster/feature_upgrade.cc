@@ -111,7 +111,7 @@ void add_level_options(CLI::App& command, FeatureUpgradeOptions& options) {
   command.add_option("levels", options.levels, "Features and their new levels")
       ->required()
       ->type_name("NAME=LEVEL");
-  command.add_flag("--dry-run", options.dry_run, "Let the cluster judge it, and change nothing");
+  command.add_flag("--dry-run", options.dry_run, "Validate the change without making it");
 }
 
 }  // namespace

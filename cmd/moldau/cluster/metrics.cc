@@ -160,7 +160,7 @@ class MetricsRun : public ClientRun {
 
 void add_metrics(CLI::App& app, Action& action) {
   auto options = std::make_shared<MetricsOptions>();
-  CLI::App* command = app.add_subcommand("metrics", "What a node counts and measures");
+  CLI::App* command = app.add_subcommand("metrics", "Show the metrics of a node");
   options->client.add_to(*command);
   options->client.add_watch_to(*command);
   command->add_option("word", options->words, "Only metrics that have all these words");
@@ -169,7 +169,7 @@ void add_metrics(CLI::App& app, Action& action) {
                    "The node's moldau.http.listener, after https:// if it has TLS (default: port "
                    "9644 of the first broker)")
       ->type_name("HOST:PORT");
-  command->add_flag("--all,-a", options->everything, "Those that are 0 too");
+  command->add_flag("--all,-a", options->everything, "Include metrics whose value is 0");
   command->callback([options, &action] {
     action = [options] {
       MetricsRun run(*options);

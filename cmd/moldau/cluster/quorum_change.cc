@@ -137,8 +137,8 @@ template <rt::Task<int> (*kTask)(client::Cluster*, const VoterOptions*)>
 
 void add_quorum_changes(CLI::App& quorum, Action& action) {
   const auto options = std::make_shared<VoterOptions>();
-  CLI::App* add = add_client_command(quorum, "add", "Make a controller that runs a voter", options,
-                                     &voter_task<&add_voter>, action);
+  CLI::App* add = add_client_command(quorum, "add", "Add a running controller to the voters",
+                                     options, &voter_task<&add_voter>, action);
   add->add_option("node", options->node, "Its node id")->required();
   add->add_option("--address", options->address,
                   "host:port of its controller listener (default: what it has registered)");

@@ -175,8 +175,9 @@ void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action)
   add_execute_options(*command, *options);
   command->footer("Example:\n  moldau cluster drain 3 --execute --throttle 50MB");
 
-  command = add("remove", "Drain a node, take its vote away and unregister it", &remove_named_node);
-  command->add_option("node", options->node, "Its id; it may run or be down")
+  command = add("remove", "Drain a node, remove it from the quorum and unregister it",
+                &remove_named_node);
+  command->add_option("node", options->node, "Id of the node, which may be running or down")
       ->required()
       ->check(zero_or_more());
   add_execute_options(*command, *options);

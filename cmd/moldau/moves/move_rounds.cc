@@ -26,7 +26,7 @@ rt::Task<client::ClientResult<PlannedMoves>> plan_at_rest(client::Cluster* clust
     if (!request->execute) {
       co_return client::fail(
           wire::ErrorCode::kReassignmentInProgress,
-          "partitions are moving already, and a plan needs them at rest; --execute waits for them");
+          "partitions are moving already, so no new plan can be made; --execute waits for them");
     }
     print_error(
         "waiting for the moves that are under way; `moldau cluster moves` shows or cancels them");

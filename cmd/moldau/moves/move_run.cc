@@ -107,7 +107,7 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
   const auto ongoing = co_await read_ongoing_moves(cluster);
   if (!ongoing) co_return failed(ongoing.error());
   if (!ongoing->empty()) {
-    print_error("partitions are moving already, and a plan needs them at rest");
+    print_error("partitions are moving already, so no new plan can be made");
     print_moves_go_on();
     co_return kExitFailed;
   }

@@ -100,7 +100,7 @@ void print_first_steps(const std::vector<SecuredNode>& nodes, const SecurityFold
   }
   std::cout << "\n\nThen, as admin:\n\n  "
             << shell_command({"cluster", "--profile", folder.admin_settings()})
-            << "\n\nWho has ca-key.pem can join the cluster: keep it off the nodes.\n";
+            << "\n\nAnyone who has ca-key.pem can join the cluster: keep it off the nodes.\n";
 }
 
 std::expected<void, std::string> init_security(const SecurityInitOptions& options) {
@@ -160,7 +160,7 @@ void add_security(CLI::App& app, Action& action) {
       ->expected(1, static_cast<int>(kSecuredNodesMax))
       ->allow_extra_args(false)
       ->take_all();
-  command->add_option("--port", options->port, "For clients; nodes use the two that follow")
+  command->add_option("--port", options->port, "Port for clients; the nodes use the next two ports")
       ->check(CLI::Range(1, 65533))
       ->capture_default_str();
   command->add_option("--days", options->days, "How long the nodes' certificates are valid")

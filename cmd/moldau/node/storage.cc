@@ -203,8 +203,8 @@ void add_storage(CLI::App& app, Action& action) {
   add_format(app, action);
 
   auto options = std::make_shared<InfoOptions>();
-  CLI::App* info_command =
-      storage->add_subcommand("info", "Show whose the directories are (meta.properties)");
+  CLI::App* info_command = storage->add_subcommand(
+      "info", "Show the cluster and node ids of data directories (meta.properties)");
   options->node.add_to(*info_command);
   info_command->add_flag("--json", options->json, "One JSON document");
   info_command->footer(
