@@ -10,6 +10,9 @@
 
 namespace {
 
+// Hidden: parses the words that follow and runs nothing, to test the commands that messages name.
+constexpr std::string_view kParseCommand = "__parse";
+
 // Spellings from other tools. `moldau --config FILE` (or -c) is `moldau start --config FILE`, for
 // harnesses that start Kafka that way.
 std::vector<const char*> usual_spelling(int argc, char** argv) {
@@ -72,7 +75,9 @@ int main(int argc, char** argv) {
     return print_candidates(app, {argv + 2, argv + argc});
   }
   if (argc > 1 && argv[1] == kTreeCommand) return print_command_tree(app);
-  const std::vector<const char*> arguments = usual_spelling(argc, argv);
+  const bool only_parse = argc > 1 && argv[1] == kParseCommand;
+  const std::vector<const char*> arguments =
+      only_parse ? usual_spelling(argc - 1, argv + 1) : usual_spelling(argc, argv);
   try {
     app.parse(static_cast<int>(arguments.size()), arguments.data());
   } catch (const CLI::Success& help) {
@@ -81,5 +86,6 @@ int main(int argc, char** argv) {
     print_error(usage_text(app, {arguments.begin() + 1, arguments.end()}, error));
     return kExitUsage;
   }
+  if (only_parse) return kExitDone;
   return action ? action() : kExitUsage;
 }

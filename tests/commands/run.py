@@ -27,6 +27,7 @@ import metrics
 import nodes
 import ports
 import settings
+import spellings
 from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
 from node import MOLDAU, Node
 
@@ -231,17 +232,17 @@ def usage(commands):
 def mistakes(commands):
     """Each is told with what may have been meant, or what is possible, and with where help is."""
     for line, told, command in (
-            ("", "`moldau` is followed by start, edge, storage, ", ""),
+            ("", "`moldau` needs a subcommand: start, edge, storage, ", ""),
             ("consum orders", "there is no `moldau consum`; did you mean `moldau consume`?", ""),
-            ("topic", "`moldau topic` is followed by create, list, describe, alter, trim, fork or ",
+            ("topic", "`moldau topic` needs a subcommand: create, list, describe, alter, trim, ",
              " topic"),
-            ("topic rename a b", "there is no `moldau topic rename`; it can be create, ", " topic"),
+            ("topic rename a b", "there is no `moldau topic rename`; choose create, ", " topic"),
             ("cluster disk", "did you mean `moldau cluster disks`?", " cluster"),
             ("topic create a --partition=3",
              "moldau topic create has no option --partition; did you mean --partitions?",
              " topic create"),
             ("topic list -q", "moldau topic list has no option -q", " topic list"),
-            ("group watch a b c", "b c is more than `moldau group watch` takes", " group watch"),
+            ("group watch a b c", "watch` got too many arguments: b c", " group watch"),
             ("topic alter a -p 0", "--partitions: 0 is not a number above 0", " topic alter"),
             ("topic alter a -p 2.5", "--partitions = 2.5 is not a number, ", " topic alter"),
             ("produce a -z gzp", "--codec: gzp is none of gzip, lz4, none, ", " produce"),
@@ -250,7 +251,7 @@ def mistakes(commands):
         done = commands.run(*line.split(), status=2)
         said = done.stderr.decode()
         expect(told in said and said.startswith("moldau: ") and not done.stdout, f"{line}: {said}")
-        expect(said.endswith(f"\n`moldau{command} --help` tells more\n"), f"{line}: {said}")
+        expect(said.endswith(f"\n`moldau{command} --help` shows the usage\n"), f"{line}: {said}")
         expect(len(said) < 400, f"{line}: {said}")
 
 
@@ -485,7 +486,7 @@ def dump(commands):
 CHECKS = (first_steps, topics, keys_headers_partitions, where_to_begin, groups, codecs, acks,
           names_behind_options, usage,
           mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS, *habits.CHECKS,
-          *settings.CHECKS, *acls.CHECKS, benchmark, storage, raw_frames,
+          *settings.CHECKS, *acls.CHECKS, *spellings.CHECKS, benchmark, storage, raw_frames,
           killed_before_a_commit, killed_while_a_group_is_watched, killed_while_producing,
           killed_with_disk_workers_on_three_loops, listeners, dump)
 

@@ -225,7 +225,7 @@ rt::Task<int> remove_acls(client::Cluster* cluster, const AclOptions* options) {
   report_acls(gone, *options, options->dry_run ? "would remove" : "removed");
   if (!gone.empty() || status != kExitDone) co_return status;
   // Who takes a right away must not believe that it is gone.
-  print_error("no ACL is written like that; `moldau acl list --principal NAME` shows what applies");
+  print_error("no ACL matches exactly; `moldau acl list --principal NAME` shows what applies");
   co_return kExitFailed;
 }
 
@@ -277,7 +277,7 @@ std::expected<AclAsked, std::string> acl_asked_by(const AclOptions& options) {
   asked.target = TRY(acl_target_of(options.resource, true));
   TRY(check_acl_pair(asked.operation, asked.target.type));
   if (asked.operation == metadata::AclOperation::kAll) {
-    return std::unexpected("no request asks for all: name one operation, such as read");
+    return std::unexpected("\"all\" cannot be explained: name one operation, such as read");
   }
   const std::string& address = options.address;
   if (!address.empty() &&
@@ -354,7 +354,7 @@ void add_acl_words(CLI::App& command, AclOptions& options, const std::string& an
   command.add_option("--host", words.hosts, "Only for clients at this address; may be repeated")
       ->allow_extra_args(false);
   command.add_flag("--literal", words.literal, "A star in a name is part of the name");
-  command.add_flag("--dry-run", options.dry_run, "Only say what would change");
+  command.add_flag("--dry-run", options.dry_run, "Show the changes without making them");
 }
 
 void add_acl_changes(CLI::App& acl, Action& action) {
@@ -376,7 +376,7 @@ void add_acl_changes(CLI::App& acl, Action& action) {
   command->footer("Example:\n  moldau acl deny '*' all topic:orders-eu --host 10.0.0.7");
 
   auto gone = std::make_shared<AclOptions>();
-  command = add_client_command(acl, "remove", "Remove the ACLs that are written like this", gone,
+  command = add_client_command(acl, "remove", "Remove the ACLs that match exactly", gone,
                                &acl_task<remove_acls>, action);
   add_acl_words(*command, *gone, "; or any");
   AclOptions* options = gone.get();
@@ -397,7 +397,7 @@ void add_acl_changes(CLI::App& acl, Action& action) {
 }  // namespace
 
 void add_acl(CLI::App& app, Action& action) {
-  CLI::App* acl = app.add_subcommand("acl", "Who may do what");
+  CLI::App* acl = app.add_subcommand("acl", "List, add, remove and explain ACLs");
   acl->require_subcommand(1);
   acl->footer(
       "Examples:\n"
@@ -408,17 +408,19 @@ void add_acl(CLI::App& app, Action& action) {
   auto listed = std::make_shared<AclOptions>();
   CLI::App* command =
       add_client_command(*acl, "list", "Show ACLs", listed, &acl_task<list_acls>, action);
-  command->add_option("resource", listed->resource, "Only those that apply to it: topic:orders");
-  command->add_option("--principal", listed->words.principal, "Only those that apply to this one");
+  command->add_option("resource", listed->resource,
+                      "Only ACLs that apply to this resource: topic:orders");
+  command->add_option("--principal", listed->words.principal,
+                      "Only ACLs that apply to this principal");
   command->add_flag("--literal", listed->words.literal, "A star in a name is part of the name");
   command->footer("Examples:\n  moldau acl list topic:orders\n  moldau acl list --principal alice");
 
   add_acl_changes(*acl, action);
 
   auto asked = std::make_shared<AclOptions>();
-  command = add_client_command(*acl, "explain",
-                               "Name the rule that allows or denies something; 1 when it is denied",
-                               asked, &acl_task<explain_acl>, action);
+  command = add_client_command(
+      *acl, "explain", "Show the ACL that allows or denies an operation; exit code 1 if denied",
+      asked, &acl_task<explain_acl>, action);
   command->add_option("principal", asked->words.principal, "alice or User:alice")->required();
   command->add_option("operation", asked->words.operations, "read, write, describe, ...")
       ->required();

@@ -55,7 +55,7 @@ std::expected<std::string, std::string> acl_principal_of(std::string_view word) 
   const std::size_t colon = word.find(':');
   if (word.empty() || colon == 0 || colon == word.size() - 1) {
     return std::unexpected("\"" + std::string(word) +
-                           "\" is no principal: write alice or User:alice");
+                           "\" is not a principal: write alice or User:alice");
   }
   if (colon == std::string_view::npos) return "User:" + std::string(word);
   const std::string_view type = word.substr(0, colon);
@@ -76,7 +76,7 @@ std::expected<AclOperation, std::string> acl_operation_of(std::string_view word)
     if (name.empty()) break;
     names += (names.empty() ? "" : ", ") + std::string(name);
   }
-  return std::unexpected("\"" + std::string(word) + "\" is no operation; they are " + names);
+  return std::unexpected("\"" + std::string(word) + "\" is not an operation; choose from " + names);
 }
 
 std::expected<metadata::AclTarget, std::string> acl_target_of(std::string_view word, bool literal) {
@@ -87,7 +87,7 @@ std::expected<metadata::AclTarget, std::string> acl_target_of(std::string_view w
   if (!type || *type == AclResource::kAny || name.empty() ||
       (*type == AclResource::kCluster && name != metadata::kAclCluster)) {
     return std::unexpected("\"" + std::string(word) +
-                           "\" is no resource: write topic:NAME, group:NAME, cluster, "
+                           "\" is not a resource: write topic:NAME, group:NAME, cluster, "
                            "transactional-id:NAME, delegation-token:ID or user:PRINCIPAL");
   }
   const bool prefixed = !literal && name.size() > 1 && name.ends_with('*');

@@ -35,12 +35,12 @@ TEST(AclWords, AStarAtTheEndMakesAPrefixUnlessItIsLiteral) {
 TEST(AclWords, WhatCouldNeverMatchIsRefused) {
   const std::pair<AclWords, std::string_view> cases[] = {
       {{"user:alice", "read", {"topic:a"}, {}, false}, "write User:alice"},
-      {{"User:", "read", {"topic:a"}, {}, false}, "is no principal"},
+      {{"User:", "read", {"topic:a"}, {}, false}, "is not a principal"},
       {{"any", "read", {"topic:a"}, {}, false}, "everybody is '*'"},
       {{"alice", "reed", {"topic:a"}, {}, false}, "they are all, read, write"},
-      {{"alice", "read,", {"topic:a"}, {}, false}, "is no operation"},
+      {{"alice", "read,", {"topic:a"}, {}, false}, "is not an operation"},
       {{"alice", "read", {"orders"}, {}, false}, "write topic:NAME"},
-      {{"alice", "alter", {"cluster:ours"}, {}, false}, "is no resource"},
+      {{"alice", "alter", {"cluster:ours"}, {}, false}, "is not a resource"},
       {{"alice", "read", {"topic:*-eu"}, {}, false}, "a star may only end a name"},
       {{"alice", "read", {"topic:**"}, {}, false}, "a star may only end a name"},
       {{"alice", "write", {"topic:a", "group:b"}, {}, false}, "write means nothing for a group"},

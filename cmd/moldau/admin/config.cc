@@ -122,7 +122,7 @@ CLI::App* add_named(CLI::App& config, const char* name, const char* help,
                     Action& action) {
   CLI::App* command = add_client_command(config, name, help, options, task, action);
   add_kind(*command, *options)->required();
-  command->add_option("name", options->name, "Its name; a broker's id, or all for all brokers")
+  command->add_option("name", options->name, "Name of the resource; for brokers an id, or all")
       ->required();
   return command;
 }
@@ -141,8 +141,8 @@ void add_config(CLI::App& app, Action& action) {
       "  moldau config unset broker all log.cleaner.threads");
 
   auto listed = std::make_shared<ConfigOptions>();
-  CLI::App* command = add_client_command(*config, "list", "Show everything that somebody has set",
-                                         listed, &list_settings, action);
+  CLI::App* command = add_client_command(*config, "list", "List all dynamic settings", listed,
+                                         &list_settings, action);
   add_kind(*command, *listed);
   command->footer("Examples:\n  moldau config list\n  moldau config list topic");
 
@@ -150,7 +150,7 @@ void add_config(CLI::App& app, Action& action) {
   command = add_named(*config, "describe", "Show settings, where they come from, what they mean",
                       told, &describe_settings, action);
   command->add_option("key", told->items, "Only these keys, in full");
-  command->add_flag("--all,-a", told->everything, "Those with their default too");
+  command->add_flag("--all,-a", told->everything, "Include settings that have their default value");
   command->footer(
       "Examples:\n"
       "  moldau config describe topic orders\n"
@@ -161,14 +161,14 @@ void add_config(CLI::App& app, Action& action) {
   command->add_option("setting", set->items, "Times may be 7d, 12h, 30m; sizes 1GiB, 10MB")
       ->type_name("KEY=VALUE")
       ->required();
-  command->add_flag("--dry-run", set->dry_run, "Only say whether it would work");
+  command->add_flag("--dry-run", set->dry_run, "Validate the change without making it");
   command->footer("Example:\n  moldau config set topic orders retention.ms=7d");
 
   auto unset = std::make_shared<ConfigOptions>();
-  command = add_named(*config, "unset", "Go back to what holds without a setting", unset,
-                      &unset_settings, action);
+  command = add_named(*config, "unset", "Remove settings, so that the inherited values apply",
+                      unset, &unset_settings, action);
   command->add_option("key", unset->items, "Keys")->required();
-  command->add_flag("--dry-run", unset->dry_run, "Only say whether it would work");
+  command->add_flag("--dry-run", unset->dry_run, "Validate the change without making it");
   command->footer("Example:\n  moldau config unset topic orders retention.ms");
 }
 

@@ -228,7 +228,8 @@ void add_entity(CLI::App& command, QuotaOptions& options) {
 }  // namespace
 
 void add_quota(CLI::App& app, Action& action) {
-  CLI::App* quota = app.add_subcommand("quota", "What users and clients may take of each broker");
+  CLI::App* quota =
+      app.add_subcommand("quota", "Manage the per-broker quotas of users and clients");
   quota->require_subcommand(1);
   quota->footer(
       "Examples:\n"
@@ -246,7 +247,7 @@ void add_quota(CLI::App& app, Action& action) {
   auto set = std::make_shared<QuotaOptions>();
   command = add_client_command(*quota, "set", "Set quotas", set, &set_quotas, action);
   add_entity(*command, *set);
-  command->add_option("quota", set->items, quota_keys_text() + "; their beginning is enough")
+  command->add_option("quota", set->items, quota_keys_text() + "; a prefix of the name is enough")
       ->type_name("QUOTA=VALUE")
       ->required();
   command->footer(

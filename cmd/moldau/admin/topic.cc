@@ -285,9 +285,8 @@ void add_topic_alter(CLI::App& topic, Action& action) {
       ->required();
   CLI::Option* partitions =
       command
-          ->add_option(
-              "--partitions,-p", options->partitions,
-              "Partitions in all, more than now; records with a key go to others from then on")
+          ->add_option("--partitions,-p", options->partitions,
+                       "New total of partitions; keys then map to different partitions")
           ->check(above_zero());
   CLI::Option* factor = command
                             ->add_option("--replication-factor,-r", options->replication_factor,
@@ -342,7 +341,7 @@ void add_topic(CLI::App& app, Action& action) {
                    "Settings of the topics; times may be 7d, 12h, 30m; sizes 1GiB, 10MB")
       ->allow_extra_args(false)
       ->type_name("KEY=VALUE");
-  command->add_flag("--if-not-exists", made->unless_there, "A topic that is there is no error");
+  command->add_flag("--if-not-exists", made->unless_there, "Succeed if the topic exists already");
   command->add_flag("--dry-run,--validate-only", made->only_check,
                     "Only say whether it would work");
   command->footer(
@@ -372,7 +371,7 @@ void add_topic(CLI::App& app, Action& action) {
                                action);
   command->add_option("name,--topic", gone->names, "Names of the topics; also as --topic")
       ->required();
-  command->add_flag("--if-exists", gone->unless_there, "A topic that is not there is no error");
+  command->add_flag("--if-exists", gone->unless_there, "Succeed if the topic does not exist");
   command->footer("Example:\n  moldau topic delete orders --if-exists");
 }
 

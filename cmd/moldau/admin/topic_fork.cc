@@ -159,20 +159,21 @@ rt::Task<int> run_fork(client::Cluster* cluster, const ForkCommand* command,
 
 void add_topic_fork(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ForkCommand>();
-  CLI::App* command =
-      topic.add_subcommand("fork", "Make a new topic with what a topic had at some time");
+  CLI::App* command = topic.add_subcommand(
+      "fork", "Create a topic from the records that another topic had at a given time");
   options->client.add_to(*command);
   command->add_option("source", options->source, "The topic to fork")->required();
   command->add_option("new", options->name, "Name of the new topic")->required();
-  command->add_option("--at", options->at,
-                      "Leave out what came later: an ISO time, one like -1h, or @MILLISECONDS "
-                      "(default: now)");
+  command->add_option(
+      "--at", options->at,
+      "Omit records after this time: an ISO time, one like -1h, or @MILLISECONDS (default: now)");
   command->add_flag("--groups", options->groups,
                     "Give stopped consumer groups their offsets of the source in the new topic");
-  command->add_option("--config,-c", options->configs, "Settings in place of the source's")
+  command->add_option("--config,-c", options->configs, "Settings that override those of the source")
       ->allow_extra_args(false)
       ->type_name("KEY=VALUE");
-  command->add_flag("--force", options->force, "Also when compaction has passed that time");
+  command->add_flag("--force", options->force,
+                    "Fork even if compaction has removed values of that time");
   command->add_flag("--dry-run", options->dry_run, "Only show where each partition would end");
   command->footer(
       "Examples:\n"

@@ -153,13 +153,13 @@ void add_topic_trim(CLI::App& topic, Action& action) {
       ->check(zero_or_more());
   command
       ->add_option("--before", options->before,
-                   "Delete what lies before this: an offset, end, -N (keep the last N of each "
-                   "partition), @MILLISECONDS, an ISO time or one like -7d")
+                   "Delete records before this position: an offset, end, -N (keep the last N of "
+                   "each partition), @MILLISECONDS, an ISO time or one like -7d")
       ->required();
-  CLI::Option* execute =
-      command->add_flag("--execute", options->execute, "Do it; without this it is only shown");
+  CLI::Option* execute = command->add_flag("--execute", options->execute,
+                                           "Delete the records (default: only show the plan)");
   command->add_flag("--dry-run")
-      ->description("Only show it, as without --execute")
+      ->description("Only show the plan, as without --execute")
       ->excludes(execute);
   command->footer(
       "Examples:\n"

@@ -242,9 +242,10 @@ void add_produce_options(CLI::App& command, BenchOptions& options) {
       ->capture_default_str();
   command.add_option("--batch-bytes", options.batch_bytes, "Bytes of a batch")
       ->capture_default_str();
-  command.add_option("--buffer-bytes", options.buffer_bytes, "Bytes that may wait in a client")
+  command
+      .add_option("--buffer-bytes", options.buffer_bytes, "Buffer size of each producer, in bytes")
       ->capture_default_str();
-  command.add_option("--in-flight", options.in_flight, "Requests on their way to a broker")
+  command.add_option("--in-flight", options.in_flight, "In-flight requests per broker")
       ->capture_default_str();
   command.add_option("--warmup", options.warmup, "Seconds at the start that do not count");
   command.add_flag("--no-idempotence", options.plain, "Produce without producer id");
@@ -294,7 +295,8 @@ void add_bench(CLI::App& app, Action& action) {
   timed->seconds = 10;
   timed->rate = 1000;
   timed->linger_ms = 0;
-  add_produce_options(*add(*bench_app, "latency", "Produce and read; latency from due to read",
+  add_produce_options(*add(*bench_app, "latency",
+                           "Produce and read; end-to-end latency from the scheduled send time",
                            &end_to_end_load, action, timed),
                       *timed);
   add_bench_txn(*bench_app, action);

@@ -123,7 +123,8 @@ void add_bench_txn(CLI::App& bench, Action& action) {
       bench, "txn", "Commit transactions; latency from the first record to the commit", options,
       &bench_txns_task, action);
   command
-      ->add_option("--topic,-t", options->topic, "Topic; its partitions take turns, and it stays")
+      ->add_option("--topic,-t", options->topic,
+                   "Topic to write to, round-robin; it is not deleted afterwards")
       ->capture_default_str();
   command
       ->add_option("--clients,--producers", options->producers,

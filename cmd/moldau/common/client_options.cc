@@ -72,7 +72,7 @@ void ClientOptions::add_to(CLI::App& command, bool with_json) {
                       "Brokers to ask first, host:port with commas between (or MOLDAU_BOOTSTRAP)")
           ->capture_default_str();
   const CLI::Option* timeout =
-      command.add_option("--timeout", timeout_seconds, "Seconds until a request is given up")
+      command.add_option("--timeout", timeout_seconds, "Request timeout in seconds")
           ->capture_default_str()
           ->check(above_zero());
   add_profile_to(command, where, timeout);

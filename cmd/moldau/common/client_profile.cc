@@ -55,7 +55,8 @@ void ClientOptions::add_security_to(CLI::App& command) {
   add("--tls-ca", flags.authority, "FILE", "Use TLS, and trust these certificates");
   CLI::Option* certificate = add("--tls-cert", flags.certificate, "FILE",
                                  "Use TLS, and show this certificate (MOLDAU_STORE_PASSWORD)");
-  add("--tls-key", flags.key, "FILE", "Its key, if that is in another file")->needs(certificate);
+  add("--tls-key", flags.key, "FILE", "The certificate's private key, if it is in another file")
+      ->needs(certificate);
   CLI::Option* user = add("--sasl-user", flags.user, "NAME", "Log in as this user");
   add("--sasl-password-file", flags.password_file, "FILE", "Its password (or MOLDAU_PASSWORD)")
       ->needs(user);
@@ -83,7 +84,7 @@ void ClientOptions::use_settings(const std::string& source, const config::Proper
   const auto milliseconds = value_of("request.timeout.ms");
   if (!with_timeout || !milliseconds) return;
   if (!CLI::detail::lexical_cast(*milliseconds, timeout_seconds) || timeout_seconds <= 0) {
-    refuse("request.timeout.ms=" + *milliseconds + " is no number above 0");
+    refuse("request.timeout.ms=" + *milliseconds + " is not a number above 0");
   }
   timeout_seconds /= kMillisecondsASecond;
 }

@@ -93,7 +93,7 @@ class Watched : public ClientRun {
 
 void ClientOptions::add_watch_to(CLI::App& command) {
   command
-      .add_option("--watch,-w", watch_seconds, "Answer anew every so many seconds, until Ctrl-C")
+      .add_option("--watch,-w", watch_seconds, "Refresh at this interval in seconds, until Ctrl-C")
       ->type_name("[SECONDS]")
       ->expected(0, 1)
       ->default_str(kSecondsDefault)

@@ -165,7 +165,7 @@ rt::Task<int> describe_groups(client::Cluster& cluster, const GroupOptions& opti
 void add_reset(CLI::App& group, Action& action) {
   auto options = std::make_shared<GroupOptions>();
   CLI::App* command =
-      add_client_command(group, "reset", "Let a stopped group go on from somewhere else", options,
+      add_client_command(group, "reset", "Reset the committed offsets of a stopped group", options,
                          reset_group, action);
   command->add_option("name,--group", options->names, "Name of the group; also as --group")
       ->required()
@@ -179,10 +179,9 @@ void add_reset(CLI::App& group, Action& action) {
   where->add_option("--to", options->to,
                     "beginning, end, committed, an offset, -N (the last N), @MILLISECONDS, an ISO "
                     "time or one like -1h");
-  where->add_option("--shift", options->shift, "So many records on, or back when negative");
-  where
-      ->add_option("--ago", options->ago_seconds,
-                   "To what was written since, like 90s, 15m, 2h, 1d")
+  where->add_option("--shift", options->shift,
+                    "Shift the offsets by this many records; negative moves back");
+  where->add_option("--ago", options->ago_seconds, "Reset to this long ago, like 90s, 15m, 2h, 1d")
       ->transform(CLI::AsNumberWithUnit(kSecondsByUnit, CLI::AsNumberWithUnit::UNIT_REQUIRED)
                       .description(""))
       ->type_name("TIME");
@@ -204,13 +203,13 @@ void add_reset(CLI::App& group, Action& action) {
 
 void add_watch(CLI::App& group, Action& action) {
   auto options = std::make_shared<GroupOptions>();
-  CLI::App* command = group.add_subcommand(
-      "watch", "Tell what happens in a group: who comes and goes, who gets what, how it keeps up");
+  CLI::App* command =
+      group.add_subcommand("watch", "Follow a group's members, assignments and lag");
   options->client.add_to(*command);
   command->add_option("name,--group", options->names, "Name of the group; also as --group")
       ->required()
       ->expected(1);
-  command->add_option("--interval", options->interval_seconds, "Seconds from one look to the next")
+  command->add_option("--interval", options->interval_seconds, "Seconds between polls")
       ->capture_default_str()
       ->check(above_zero());
   command->footer("Example:\n  moldau group watch billing");
@@ -238,9 +237,8 @@ void add_group(CLI::App& app, Action& action) {
   command->footer("Example:\n  moldau group list --state empty");
 
   auto told = std::make_shared<GroupOptions>();
-  command =
-      add_client_command(*group, "describe", "Show how far a group is behind, and who reads what",
-                         told, describe_groups, action);
+  command = add_client_command(*group, "describe", "Show a group's lag, members and assignments",
+                               told, describe_groups, action);
   told->client.add_watch_to(*command);
   command->add_option("name,--group", told->names, "Names of the groups; also as --group")
       ->required();
@@ -267,8 +265,7 @@ void add_group(CLI::App& app, Action& action) {
   command
       ->add_option(
           "--topic,-t", gone->topics,
-          "Only their offsets of these, TOPIC or TOPIC:0,2; members that read other topics "
-          "may stay")
+          "Delete only the offsets of TOPIC or TOPIC:0,2; members that read other topics may stay")
       ->allow_extra_args(false)
       ->type_name("TOPIC[:PARTITIONS]");
   command->footer(

@@ -139,11 +139,11 @@ rt::Task<int> resume_link(client::Cluster* cluster, const LinkOptions* options) 
 }
 
 rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) {
-  co_return co_await change_link(
-      cluster, options, options->request(wire::LinkCommand::kDelete), "deleted link",
-      "keep their records, and a new link takes them up where they are. Mirrors stay read-only "
-      "until: moldau link failover " +
-          escaped(options->name));
+  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kDelete),
+                                 "deleted link",
+                                 "keep their records, and a new link resumes at their end offsets. "
+                                 "Mirrors stay read-only until: moldau link failover " +
+                                     escaped(options->name));
 }
 
 rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
@@ -245,9 +245,9 @@ void add_link_promotions(CLI::App& link, Action& action) {
   switchover.options->client.add_to(*switchover.command);
   switchover.takes_name();
   switchover.takes_topics();
-  switchover.takes_wait("Seconds after which it is cancelled");
+  switchover.takes_wait("Seconds after which the switchover is cancelled");
   switchover.command->add_flag("--cancel", switchover.options->flag,
-                               "Cancel one that is under way, and let the source write again");
+                               "Cancel a running switchover, and let the source write again");
   switchover.command->footer(
       "Moldau as a source is fenced. Stop the producers of Apache Kafka first.\n\n"
       "Example:\n  moldau link switchover from-kafka --topic orders");
@@ -258,11 +258,12 @@ void add_link_promotions(CLI::App& link, Action& action) {
   });
 
   const LinkSubcommand failover = add_link_command<&fail_over>(
-      link, action, "failover", "Make mirrors writable without their source, and tell what is lost",
+      link, action, "failover",
+      "Make mirrors writable without their source, and report the lost records",
       "Example:\n  moldau link failover from-eu");
   failover.takes_name();
   failover.takes_topics();
-  failover.takes_wait("Seconds to wait for it");
+  failover.takes_wait("Seconds to wait for the failover");
 }
 
 }  // namespace
@@ -299,8 +300,9 @@ void add_link(CLI::App& app, Action& action) {
   const LinkSubcommand resume = add_link_command<&resume_link>(
       link, action, "resume", "Go on copying", "Example:\n  moldau link resume from-kafka");
   resume.takes_name();
-  resume.command->add_flag("--skip-lost", resume.options->flag,
-                           "Pass over what the source has deleted, until a resume without this");
+  resume.command->add_flag(
+      "--skip-lost", resume.options->flag,
+      "Skip records that the source has deleted, until a resume without this option");
   add_link_promotions(link, action);
   add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",
                                  "Example:\n  moldau link delete from-kafka")
@@ -310,7 +312,8 @@ void add_link(CLI::App& app, Action& action) {
       "Topics stop keeping tombstones for that cluster, and its fences are lifted.\n\n"
       "Example:\n  moldau link forget q1Sh-9_ISia_zwGINzRvyQ --topic orders");
   forget.command
-      ->add_option("cluster", forget.options->name, "Its id, from: moldau residency report --all")
+      ->add_option("cluster", forget.options->name,
+                   "The other cluster's id, from: moldau residency report --all")
       ->required();
   forget.takes_topics();
 }

@@ -96,7 +96,8 @@ void print_link_topics(const DescribedLink& link) {
     std::cout << coloured("It tries again.", Colour::kYellow) << " " << printable(link.problem)
               << "\n";
   } else if (link.topics.empty() && link.state == wire::link_word::kRunning) {
-    std::cout << "No topic of the source matches yet; those that come are taken up.\n";
+    std::cout << "No topic of the source matches yet; the link copies matching topics when they "
+                 "appear.\n";
   }
   if (link.topics.empty()) return;
   Table table({"TOPIC", "STATE", ">PARTITIONS", ">LAG", ">BEHIND"});

@@ -86,7 +86,8 @@ rt::Task<int> report_residency(client::Cluster* cluster, const ResidencyOptions*
 }  // namespace
 
 void add_residency(CLI::App& app, Action& action) {
-  CLI::App* residency = app.add_subcommand("residency", "Where the bytes of topics are");
+  CLI::App* residency =
+      app.add_subcommand("residency", "Show the regions in which topics are stored");
   residency->require_subcommand(1);
   residency->footer(
       "Examples:\n"

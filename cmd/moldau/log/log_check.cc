@@ -197,8 +197,7 @@ CLI::App* add_one(CLI::App& log, const std::string& name, const std::string& hel
 
 void add_log_check(CLI::App& log, Action& action) {
   auto check = std::make_shared<LogCheckOptions>();
-  add_one(log, "check", "Read every batch of logs that no node uses, and tell what is damaged",
-          action, check)
+  add_one(log, "check", "Check every batch in the logs of a stopped node for damage", action, check)
       ->footer(
           "Examples:\n"
           "  moldau log check data\n"
@@ -207,16 +206,13 @@ void add_log_check(CLI::App& log, Action& action) {
 
   auto repair = std::make_shared<LogCheckOptions>();
   repair->repair = true;
-  CLI::App* command =
-      add_one(log, "repair", "Take damaged batches out of logs, and keep them beside these", action,
-              repair);
+  CLI::App* command = add_one(log, "repair", "Move damaged batches out of logs into .damaged files",
+                              action, repair);
   command->add_flag("--dry-run", repair->dry_run, "Only say what would be done");
   command->footer(
-      "A node does the same by itself when it meets the damage.\n\n"
-      "Examples:\n"
-      "  moldau log repair data --dry-run\n"
-      "  moldau log repair data/hello-0\n"
-      "Exit code 1 says that something is left to you.");
+      "A node does the same by itself when it meets the damage.\n\nExamples:\n  moldau log repair "
+      "data --dry-run\n  moldau log repair data/hello-0\nExit code 1 means that some damage was "
+      "not repaired.");
 }
 
 }  // namespace moldau::cmd

@@ -312,7 +312,7 @@ void add_log(CLI::App& app, Action& action) {
   command->add_flag("--records,-r", options->dump.records,
                     "Print the records of data segments too, not only the batches");
   command->add_flag("--metadata", options->as_metadata,
-                    "Take segments for the metadata log, wherever they lie");
+                    "Decode segments as the metadata log, whatever their directory");
   command->add_flag("--json", options->dump.json, "A line of JSON for each batch, record or entry");
   command->footer(
       "Examples:\n"

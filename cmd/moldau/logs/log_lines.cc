@@ -34,7 +34,7 @@ std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(const s
   options.set_case_sensitive(!ignore_case);
   auto compiled = std::make_shared<const re2::RE2>(pattern, options);
   if (compiled->ok()) return compiled;
-  return std::unexpected("--grep is no regular expression of RE2: " + compiled->error());
+  return std::unexpected("--grep is not a valid RE2 regular expression: " + compiled->error());
 }
 
 bool LogMatcher::passes(const logformat::LogEntry& entry) const {

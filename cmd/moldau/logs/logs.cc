@@ -98,16 +98,15 @@ void add_logs(CLI::App& app, Action& action) {
   command->add_option("--grep,-g", options->grep, "Only lines whose message has a match of this")
       ->type_name("REGEX");
   command->add_flag("--ignore-case,-i", options->ignore_case, "For --grep");
-  command->add_option(
-      "--severity,-s", options->severity,
-      "Only this severity and graver ones: " + std::string(logformat::kSeverityNames));
+  command->add_option("--severity,-s", options->severity,
+                      "Only this severity and higher: " + std::string(logformat::kSeverityNames));
   command->add_option("--host", options->hosts, "Only these hosts; * stands for anything")
       ->allow_extra_args(false)
       ->type_name("PATTERN");
   command->add_option("--app", options->apps, "Only these programs")
       ->allow_extra_args(false)
       ->type_name("PATTERN");
-  command->add_flag("--follow,-f", options->follow, "Go on with new lines until Ctrl-C")
+  command->add_flag("--follow,-f", options->follow, "Follow new lines until Ctrl-C")
       ->excludes(until);
   command->add_flag("--quiet,-q", options->quiet, "No progress");
   command->footer(

@@ -100,8 +100,8 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
           ->check(zero_or_more());
   command
       .add_option("--group,-g", options.group,
-                  "Read as a member of this group: on from what it committed, --from where there "
-                  "is nothing; commits what is written")
+                  "Consume in this group, from its committed offsets or else --from; commits the "
+                  "records that were printed")
       ->excludes(partitions);
   CLI::Option* from =
       command
@@ -115,9 +115,9 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
           "--from-beginning", [&options] { options.from = "beginning"; },
           "The same as --from beginning")
       ->excludes(from);
-  CLI::Option* until = command.add_option(
-      "--until,-u", options.until,
-      "Stop before this, written as for --from; end is the one that the topic has at the start");
+  CLI::Option* until = command.add_option("--until,-u", options.until,
+                                          "Stop before this position, written as for --from; end "
+                                          "is the end offset when the command starts");
   command.add_flag("--exit,-e", options.exit, "The same as --until end")->excludes(until);
   command
       .add_option("--isolation,--isolation-level", options.isolation,
@@ -143,7 +143,8 @@ void add_output(CLI::App& command, ConsumeOptions& options) {
                      "Text of a record: %t topic, %p partition, %o offset, %T timestamp, %k key, "
                      "%s value, %K and %S their sizes, %R the value's in four bytes, %h headers");
   command.add_flag("--keys", options.print_keys, "Print the key, a tab and the value");
-  command.add_flag("--headers", options.print_headers, "Print the headers before that");
+  command.add_flag("--headers", options.print_headers,
+                   "Print the headers before the key and value");
   CLI::Option* escape = command.add_flag(
       "--escape", options.escape, "Write control characters, line ends too, as \\n, \\t, \\xHH");
   command

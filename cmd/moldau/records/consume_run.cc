@@ -164,7 +164,8 @@ rt::Task<ClientResult<void>> ConsumeRun::commit_last(client::GroupMember& member
     Result done = co_await commit(member);
     const bool again = !done && client::Cluster::worth_retrying(done.error());
     if (again && co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) continue;
-    if (!done) done.error().message += "; what was read since the last commit will come again";
+    if (!done)
+      done.error().message += "; records read since the last commit will be delivered again";
     co_return done;
   }
 }

@@ -86,7 +86,8 @@ std::string why_no_value(const client::KeyQuery& query, const client::KeyAnswer&
     return "has no value" + then + ": it was deleted at " + iso_time(newest->timestamp);
   }
   if (!answer.past_removed) return "is not in topic " + query.topic.value() + then;
-  return "has no known value" + then + ": compaction or retention has removed that past";
+  return "has no known value" + then +
+         ": compaction or retention has removed the records of that time";
 }
 
 rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {

@@ -169,7 +169,7 @@ void add_record_options(CLI::App& command, ProduceOptions& options) {
   CLI::Option* json = command.get_option("--json-lines");
   command
       .add_option("--key-separator,-K", plan.key_separator,
-                  "What is before it in a line is the key; may be \\t, \\0 or \\xHH")
+                  "Separator between the key and the value in a line; may be \\t, \\0 or \\xHH")
       ->excludes(json);
   command.add_option("--key,-k", plan.key, "The key of every record")->excludes(json);
   command.add_option("--header,-H", options.headers, "A header of every record")

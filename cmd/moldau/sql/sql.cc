@@ -117,7 +117,7 @@ void add_continuous_options(CLI::App& command, SqlOptions& options) {
       ->needs(into);
   command
       .add_option("--session-ms", options.session_ms,
-                  "Milliseconds of silence until the group gives a process's partitions to others")
+                  "Session timeout of the group, in milliseconds")
       ->capture_default_str()
       ->check(CLI::Range(1000, 300'000))
       ->needs(into);

@@ -229,7 +229,8 @@ rt::Task<int> abort_at_offset(client::Cluster* cluster, const TxnOptions* option
   }
   if (const auto& owner = txn->owner) {
     print_error("the transaction " + where + " does not hang, and to abort it on one partition " +
-                "would tear it; `moldau txn abort " + owner->value() + "` aborts all of it");
+                "would break atomicity; `moldau txn abort " + owner->value() +
+                "` aborts all of it");
     co_return kExitFailed;
   }
   const auto aborted = co_await admin.abort_hanging(*txn);
@@ -263,8 +264,8 @@ template <rt::Task<int> (*kTask)(client::Cluster*, const TxnOptions*)>
 void add_txn_abort(CLI::App& txn, Action& action) {
   const auto options = std::make_shared<TxnOptions>();
   CLI::App* command =
-      add_client_command(txn, "abort", "Abort a transaction, so that readers can go on", options,
-                         &txn_task<&abort_txn>, action);
+      add_client_command(txn, "abort", "Abort a transaction, to unblock read_committed consumers",
+                         options, &txn_task<&abort_txn>, action);
   CLI::Option* id =
       command->add_option("id", options->ids, "Transactional id; its producer is fenced")
           ->expected(1);
@@ -288,7 +289,7 @@ void add_txn_abort(CLI::App& txn, Action& action) {
 }  // namespace
 
 void add_txn(CLI::App& app, Action& action) {
-  CLI::App* txn = app.add_subcommand("txn", "Transactions: which are open, who holds readers back");
+  CLI::App* txn = app.add_subcommand("txn", "List, describe and abort transactions");
   txn->require_subcommand(1);
   txn->footer(
       "Examples:\n"

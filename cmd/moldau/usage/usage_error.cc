@@ -4,6 +4,7 @@
 
 #include "base/nearest_word.h"
 #include "cmd/moldau/usage/command_words.h"
+#include "cmd/moldau/usage/rpk_spellings.h"
 
 namespace moldau::cmd {
 namespace {
@@ -45,7 +46,7 @@ std::string unknown_command(const Place& place) {
   const std::string path = path_of(*place.command);
   return "there is no `" + path + " " + place.stranger + "`; " +
          (meant ? "did you mean `" + path + " " + std::string(*meant) + "`?"
-                : "it can be " + either_of(commands));
+                : "choose " + either_of(commands));
 }
 
 // So many arguments the command takes.
@@ -61,9 +62,9 @@ std::size_t taken_by(const CLI::App& command) {
 std::string too_many(const Place& place) {
   std::string rest;
   for (std::size_t i = taken_by(*place.command); i < place.arguments.size(); ++i) {
-    rest += place.arguments[i] + " ";
+    rest += " " + place.arguments[i];
   }
-  return rest + "is more than `" + path_of(*place.command) + "` takes";
+  return "`" + path_of(*place.command) + "` got too many arguments:" + rest;
 }
 
 std::string mistake(const Place& place, const CLI::ParseError& error) {
@@ -80,13 +81,13 @@ std::string mistake(const Place& place, const CLI::ParseError& error) {
     return place.stranger.starts_with('-') ? unknown_option(place) : unknown_command(place);
   }
   if (no_command) {
-    return "`" + path_of(*place.command) + "` is followed by " +
-           either_of(commands_of(*place.command));
+    return "`" + path_of(*place.command) +
+           "` needs a subcommand: " + either_of(commands_of(*place.command));
   }
   if (too_much) return too_many(place);
   const std::string text = error.what();
   if (!text.starts_with(kNotConverted)) return text;
-  return text.substr(kNotConverted.size()) + " is not a number, or not one that is possible here";
+  return text.substr(kNotConverted.size()) + " is not a number, or is out of range";
 }
 
 }  // namespace
@@ -94,7 +95,8 @@ std::string mistake(const Place& place, const CLI::ParseError& error) {
 std::string usage_text(const CLI::App& app, const std::vector<std::string>& words,
                        const CLI::ParseError& error) {
   const Place place = find_place(app, words);
-  return mistake(place, error) + "\n`" + path_of(*place.command) + " --help` tells more";
+  return rpk_hint(words, place).value_or(mistake(place, error)) + "\n`" + path_of(*place.command) +
+         " --help` shows the usage";
 }
 
 }  // namespace moldau::cmd

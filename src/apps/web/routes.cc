@@ -161,7 +161,7 @@ rt::Task<Refusable<json::object>> read_change(Exchange* exchange) {
   json::error_code error;
   json::value body = json::parse(text, error);
   if (error) co_return refusal(400, "The body is not JSON: " + error.message() + ".");
-  if (!body.is_object()) co_return refusal(400, "The body is a JSON object.");
+  if (!body.is_object()) co_return refusal(400, "The body must be a JSON object.");
   co_return std::move(body.get_object());
 }
 
@@ -178,7 +178,9 @@ rt::Task<Outcome> serve_call(Web* web, const ApiRow* row, Exchange* exchange) {
   const broker::Principal principal = CO_TRY(co_await web->door.admit(exchange));
   const bool changes = row->method != "GET";
   if (changes && !web->options.write) {
-    co_return refusal(403, "The console only reads, until the node has moldau.console.write=true.");
+    co_return refusal(
+        403,
+        "The console is read-only. To allow changes, set moldau.console.write=true on the node.");
   }
   Call call = call_of(*web, *exchange, *row, exchange->request().target).value_or(Call());
   if (changes) call.body = CO_TRY(co_await read_change(exchange));
@@ -260,7 +262,8 @@ Refusable<Followed> followed_views(Web& web, Exchange& exchange) {
       if (call) views.emplace_back(&row, std::move(*call));
     }
     if (views.size() == before) {
-      return refusal(400, "Each view is a route of /v1/openapi.json, and no route comes twice.");
+      return refusal(400,
+                     "Each view must be a route of /v1/openapi.json, and may be named only once.");
     }
   }
   if (views.empty()) return refusal(400, "Name what to follow, as in ?view=/v1/cluster.");

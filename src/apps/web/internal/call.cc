@@ -20,10 +20,11 @@ std::string listed_words(const std::vector<std::string_view>& words) {
 std::unexpected<console::Response> not_in_range(std::string_view key, std::int64_t least,
                                                 std::int64_t most) {
   if (most == kLargestNumber) {
-    return refusal(400, least < -1 ? fmt::format("{} is a whole number.", key)
-                                   : fmt::format("{} is a whole number, {} or more.", key, least));
+    return refusal(400, least < -1
+                            ? fmt::format("{} must be a whole number.", key)
+                            : fmt::format("{} must be a whole number, {} or more.", key, least));
   }
-  return refusal(400, fmt::format("{} is a whole number from {} to {}.", key, least, most));
+  return refusal(400, fmt::format("{} must be a whole number from {} to {}.", key, least, most));
 }
 
 const json::value* member_of(const json::object& body, std::string_view key) {
@@ -81,7 +82,7 @@ Refusable<std::string> Call::choice(std::string_view key,
                                     const std::vector<std::string_view>& words) const {
   std::string word = text(key).value_or(std::string(words.front()));
   if (std::ranges::find(words, word) != words.end()) return word;
-  return refusal(400, fmt::format("{} is one of: {}.", key, listed_words(words)));
+  return refusal(400, fmt::format("{} must be one of: {}.", key, listed_words(words)));
 }
 
 Refusable<bool> Call::flag(std::string_view key) const {
@@ -132,7 +133,7 @@ Refusable<std::optional<std::int64_t>> Call::member_number(std::string_view key,
 Refusable<bool> Call::member_flag(std::string_view key) const {
   const json::value* member = member_of(body, key);
   if (member == nullptr) return false;
-  if (!member->is_bool()) return refusal(400, fmt::format("{} is true or false.", key));
+  if (!member->is_bool()) return refusal(400, fmt::format("{} must be true or false.", key));
   return member->get_bool();
 }
 
@@ -141,7 +142,7 @@ Refusable<Call::Pairs> Call::member_pairs(std::string_view key) const {
   const json::value* member = member_of(body, key);
   if (member == nullptr) return pairs;
   const auto wrong = [key] {
-    return refusal(400, fmt::format("{} is an object whose values are strings.", key));
+    return refusal(400, fmt::format("{} must be an object whose values are strings.", key));
   };
   if (!member->is_object()) return wrong();
   for (const auto& pair : member->get_object()) {
@@ -156,7 +157,8 @@ Refusable<Call::Pairs> Call::member_pairs(std::string_view key) const {
 Refusable<void> Call::confirmed(std::string_view consequence) const {
   const auto in_body = TRY(member_text("confirm"));
   if (in_body == name || text("confirm") == name) return {};
-  return refusal(428, fmt::format("{} To go on, give its name as confirm.", consequence));
+  return refusal(
+      428, fmt::format("{} To proceed, pass its name in the parameter confirm.", consequence));
 }
 
 std::unexpected<console::Response> refusal(const client::ClientError& error) {

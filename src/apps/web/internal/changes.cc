@@ -17,7 +17,8 @@ constexpr std::int64_t kLargestInt32 = std::numeric_limits<std::int32_t>::max();
 
 Refusable<void> sole_outcome(client::ClientResult<std::vector<client::TopicOutcome>> outcomes) {
   if (!outcomes) return refusal(outcomes.error());
-  if (outcomes->empty()) return refusal(503, "The controller has not said what it did.");
+  if (outcomes->empty())
+    return refusal(503, "The controller's response has no result. The change may have been made.");
   if (!outcomes->front().result) return refusal(outcomes->front().result.error());
   return {};
 }
@@ -50,7 +51,8 @@ Refusable<ResetWish> reset_wish(const Call& call) {
       TRY(call.member_number("value", wish.to == "shift" ? -kLargestNumber : 0, kLargestNumber));
   if (wish.to == "beginning" || wish.to == "end") return wish;
   if (wish.to != "time" && wish.to != "offset" && wish.to != "shift") {
-    return refusal(400, "to is one of: beginning, end, time, offset, shift.");
+    return refusal(400,
+                   "The parameter \"to\" must be one of: beginning, end, time, offset, shift.");
   }
   if (!value) return refusal(400, "A reset by " + wish.to + " needs a value.");
   wish.value = *value;
@@ -139,7 +141,8 @@ rt::Task<Reply> change_topic_settings(Call* call) {
     changes.push_back({.name = key, .value = std::nullopt});
     if (value) changes.back().value = survey::plain_value(key, *value);
   }
-  if (changes.empty()) co_return refusal(400, "settings names nothing to change.");
+  if (changes.empty())
+    co_return refusal(400, "The member \"settings\" must name at least one setting.");
   CO_TRY(refusable(co_await client::SettingsAdmin(*call->cluster)
                        .change(client::ConfigResource::kTopic, call->name, std::move(changes))));
   co_return json::object{{"name", call->name}};

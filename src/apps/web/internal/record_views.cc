@@ -56,7 +56,9 @@ Refusable<RecordsWish> records_wish(const Call& call) {
   wish.scan.bytes_max = static_cast<std::size_t>(bytes);
   if (const auto cursor = call.text("cursor")) {
     wish.cursor = parse_cursor(*cursor);
-    if (!wish.cursor) return refusal(400, "cursor is what the last page gave as next.");
+    if (!wish.cursor)
+      return refusal(400,
+                     "The parameter cursor must be the value of \"next\" from the previous page.");
   }
   if (wish.offset && wish.time) return refusal(400, "Give offset or time, not both.");
   if (wish.follow && (!wish.scan.backward || wish.offset || wish.time || wish.cursor)) {
@@ -187,7 +189,8 @@ std::vector<std::size_t> take_round(RecordScan& scan, const TopicMetadata& topic
       }
       moved = true;
       if (fetched == nullptr) {
-        scan.fail(ask.lane, response ? "its leader has left it out" : response.error().message);
+        scan.fail(ask.lane, response ? "the leader's response omits the partition"
+                                     : response.error().message);
       } else if (fetched->error_code == wire::ErrorCode::kOffsetOutOfRange) {
         out_of_range.push_back(ask.lane);
       } else {
@@ -227,7 +230,7 @@ rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* top
     for (const std::size_t lane : gone) {
       const auto index = static_cast<std::size_t>(topic->partitions[lane].partition_index.value());
       if (scan->begins_at(lane, starts[index].value_or(base::kNoOffset))) continue;
-      scan->fail(lane, "its log has been cut");
+      scan->fail(lane, "the log was truncated");
     }
   }
   co_return records;

@@ -153,7 +153,7 @@ function Console({ user }) {
     <${Side} user=${user} url=${url} />
     <main id="content" tabindex="-1">
       ${lost && html`<${Notice} tone="danger">Node ${user.node} has not responded since ${format.clock(lost)}, so this page stands still.
-        ${" "}It goes on when the node is back; any other broker shows the same console.<//>`}
+        ${" "}The page resumes when the node is back; any other broker shows the same console.<//>`}
       <${Page} key=${place} url=${url} />
       <${Toast} />
     </main>`;

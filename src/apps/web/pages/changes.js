@@ -111,7 +111,7 @@ export function ChangeSetting({ topic, setting }) {
         <p>${setting.meaning}</p>
         <label><span>Value ${/(\.ms|bytes)$/.test(setting.name) && html`<span class="muted">may have a unit, as in ${setting.name.endsWith("ms") ? "7d" : "1GiB"}</span>`}</span>
           <input autocomplete="off" spellcheck=${false} disabled=${values.unset} ...${bind("value")} /></label>
-        ${setting.source === "topic" && html`<label class="toggle"><input ...${check("unset")} />Take the topic's own value back</label>`}
+        ${setting.source === "topic" && html`<label class="toggle"><input ...${check("unset")} />Remove the topic's override</label>`}
         ${risky && html`<${Notice}>This setting decides which records are kept. Records that it removes are gone.<//>`}`}
       plan=${({ value = "", unset }) => ({
         confirm: risky ? topic : null,
@@ -212,7 +212,7 @@ export function ResetGroup({ group }) {
   return html`
     <${Change} label="Reset offsets" verb="Reset" initial=${{ to: "beginning" }}
       fields=${(values, bind) => html`
-        ${group.member_count > 0 && html`<${Notice}>The group has members, which would go on from where they are. Stop them first.<//>`}
+        ${group.member_count > 0 && html`<${Notice}>The group has active members, so its offsets cannot be reset. Stop them first.<//>`}
         <div class="row">
           <label>Topic<select ...${bind("topic")}><option value="">All topics</option>${topics.map((topic) => html`<option>${topic}</option>`)}</select></label>
           <label>To<select ...${bind("to")}>

@@ -52,7 +52,7 @@ export function Moves() {
     <${Card}>
       <${List} of=${view} label="Moves" columns=${columns} empty=${html`
         <${Empty} icon="moves" title="No partition is moving">
-          <p>This plans how to spread replicas evenly over the brokers:</p><${Command} text=${format.command("cluster rebalance")} /><//>`} />
+          <p>This command plans how to spread replicas evenly over the brokers:</p><${Command} text=${format.command("cluster rebalance")} /><//>`} />
     <//>`;
 }
 
@@ -63,7 +63,7 @@ const Link = ({ link }) => html`
   <${Card} title=${html`<${Name} text=${link.name} /> <${LinkState} of=${link} />`}
     aside=${html`${link.mode} of <code><${Name} text=${link.pattern} /></code> from <${Name} text=${link.source} />`}>
     ${link.problem && html`<${Notice} tone="danger"><${Prose} text=${link.problem} /><//>`}
-    ${link.topics.length === 0 ? html`<p class="padded muted">It copies no topic yet.</p>` : html`
+    ${link.topics.length === 0 ? html`<p class="padded muted">The link copies no topic yet.</p>` : html`
       <${Table} label=${`Topics of ${format.name(link.name)}`} rows=${link.topics} keyOf=${(topic) => topic.name} columns=${[
         { head: "Topic", kind: "wide", cell: (topic) => html`
           <${TopicLink} name=${topic.name} />${topic.problem && html`<p class="muted"><${Prose} text=${topic.problem} /></p>`}` },
@@ -123,7 +123,7 @@ export function Users() {
       <div class="tools"><${Search} label="Search users" /></div>
       <${List} of=${view} label="Users" columns=${columns} keyOf=${(user) => user.name} empty=${html`
         <${Empty} icon="users" title="No SCRAM users">
-          <p>Those who log in with a token, a certificate or a listener's own password are not listed.</p>
+          <p>Users who log in with a token, a certificate or a listener's own password are not listed.</p>
           <${Command} text=${format.command("user set", ["alice"])} /><//>`} />
     <//>`;
 }
@@ -141,7 +141,7 @@ export function Acls() {
   const empty = view.data?.enforced ? html`
     <${Empty} icon="acls" title="No ACLs"><${Command} text=${format.command("acl allow", ["alice", "read", "topic:orders"])} /><//>` : html`
     <${Empty} icon="acls" title="ACLs are off">
-      <p>Every client may do everything. This makes the certificates and settings of a secured cluster:</p><${Command} text="moldau security init" /><//>`;
+      <p>Every client may do everything. This command creates the certificates and settings of a secured cluster:</p><${Command} text="moldau security init" /><//>`;
   return html`
     <${Heading} title="ACLs" badges=${total(view)} />
     <${Card}>
@@ -154,4 +154,4 @@ export const Audit = () => html`
   <${Heading} title="Audit trail" />
   <${Records} topic="__moldau_audit" style="audit" missing=${html`
     <${Empty} icon="audit" title="There is no audit trail">
-      <p>A secured cluster writes logins, denials and changes down. On an open one, set <code>moldau.audit.enable=true</code>.</p><//>`} />`;
+      <p>A secured cluster records logins, denials and changes. On an open one, set <code>moldau.audit.enable=true</code>.</p><//>`} />`;

@@ -37,7 +37,7 @@ function Health({ cluster }) {
 export const FirstRecord = () => html`
   <div class="first">
     <p class="strong">Send the first record</p>
-    <p>There is no topic yet. Run this in a terminal, or point any Kafka client at the cluster. This page follows by itself.</p>
+    <p>There is no topic yet. Run this in a terminal, or point any Kafka client at the cluster. This page updates automatically.</p>
     <${Command} text=${format.command("topic create", ["hello"], ["--partitions", 3])} />
     <${Command} text=${`echo world | ${format.command("produce", ["hello"])}`} />
   </div>`;
@@ -91,10 +91,10 @@ function Load({ load }) {
   return html`
     <div class="pair">
       <${Card}><${Chart} ...${chart} title="Throughput" text=${format.byteRate} least=${1000}
-        waiting="The line begins within 10 seconds."
+        waiting="The chart starts within 10 seconds."
         series=${[{ key: "bytes_in", label: "In", tone: 1 }, { key: "bytes_out", label: "Out", tone: 2 }]} /><//>
       <${Card}><${Chart} ...${chart} title="Produce latency" text=${format.micros} least=${1000}
-        waiting="The line begins when clients produce."
+        waiting="The chart starts when clients produce."
         series=${[{ key: "produce_p50_us", label: "Median", tone: 1 }, { key: "produce_p99_us", label: "p99", tone: 3 }]} /><//>
     </div>`;
 }
@@ -113,7 +113,7 @@ export function Overview() {
       ${cluster.topics === 0 && html`<${Card}><${FirstRecord} /><//>`}
       <${Stats} items=${[
         ["Topics", html`<a href="/topics">${format.count(cluster.topics)}</a>`],
-        [html`<span title="With those of internal topics">Partitions</span>`, format.count(cluster.partitions)],
+        [html`<span title="Including internal topics">Partitions</span>`, format.count(cluster.partitions)],
         ["Records in", format.recordRate(now.records_in)],
         ["Bytes in", format.byteRate(now.bytes_in)],
         ["Bytes out", format.byteRate(now.bytes_out)],
