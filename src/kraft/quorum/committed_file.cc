@@ -1,10 +1,10 @@
 #include "quorum/committed_file.h"
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
@@ -22,17 +22,39 @@ constexpr std::size_t kNoteOffset = 8;
 constexpr std::size_t kNoteEpoch = 16;
 constexpr std::size_t kNoteFounded = 20;
 constexpr std::size_t kNoteBytes = 28;
+// The history follows with a checksum of its own. Its bytes change only when the log is trimmed.
+constexpr std::size_t kNoteSpanCount = 32;
+constexpr std::size_t kNoteSpans = 36;
+static_assert(kNoteSpans + (raft::kEpochSpansMax * raft::kEpochSpanBytes) <= rt::kDirectBlockBytes);
 constexpr std::uint32_t kCommittedFileVersion = 1;
 
-std::array<std::byte, kNoteBytes> encode_committed(const raft::Committed& committed) {
-  std::array<std::byte, kNoteBytes> bytes{};
+std::vector<std::byte> encode_committed(const raft::Committed& committed) {
+  std::vector<std::byte> bytes(kNoteBytes);
   base::store_be(bytes.data() + kNoteVersion, kCommittedFileVersion);
   base::store_be(bytes.data() + kNoteOffset, committed.end.offset.value());
   base::store_be(bytes.data() + kNoteEpoch, committed.end.epoch.value());
   base::store_be(bytes.data() + kNoteFounded,
                  committed.founded.value_or(base::Timestamp(-1)).value());
   base::store_be(bytes.data(), base::crc32c(base::Bytes(bytes).subspan(kNoteVersion)));
+  if (committed.trimmed.empty()) return bytes;
+  bytes.resize(kNoteSpans);
+  base::store_be(bytes.data() + kNoteSpanCount,
+                 static_cast<std::uint32_t>(committed.trimmed.size()));
+  raft::append_history(bytes, committed.trimmed);
+  base::store_be(bytes.data() + kNoteBytes,
+                 base::crc32c(base::Bytes(bytes).subspan(kNoteSpanCount)));
   return bytes;
+}
+
+raft::EpochHistory decode_trimmed(base::Bytes bytes) {
+  if (bytes.size() < kNoteSpans) return {};
+  const std::size_t count = base::load_be<std::uint32_t>(bytes.data() + kNoteSpanCount);
+  const std::size_t size = kNoteSpans + (count * raft::kEpochSpanBytes);
+  if (bytes.size() < size || base::load_be<std::uint32_t>(bytes.data() + kNoteBytes) !=
+                                 base::crc32c(bytes.first(size).subspan(kNoteSpanCount))) {
+    return {};
+  }
+  return raft::decode_history(bytes.first(size).subspan(kNoteSpans));
 }
 
 std::optional<raft::Committed> decode_committed(base::Bytes bytes) {
@@ -49,6 +71,7 @@ std::optional<raft::Committed> decode_committed(base::Bytes bytes) {
   if (const auto founded = base::load_be<std::int64_t>(in + kNoteFounded); founded >= 0) {
     committed.founded = base::Timestamp(founded);
   }
+  committed.trimmed = decode_trimmed(bytes);
   return committed;
 }
 

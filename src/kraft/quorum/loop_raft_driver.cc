@@ -171,11 +171,13 @@ void LoopRaftDriver::take(raft::Output out) {
 void LoopRaftDriver::note_committed() {
   const raft::Committed committed = core_.durably_committed();
   CommittedFile& file = log_->committed_file();
-  // A sole voter follows nobody. It only keeps the founding time, for when it has grown into a
-  // cluster, once a snapshot may take the place of its first batch.
+  // A sole voter follows nobody. It only keeps what other nodes compare their logs with,
+  // once a snapshot may take the place of its first batches.
   if (core_.voters().is_only_voter(options_.raft.self)) {
     const auto snapshot = core_.log().latest_snapshot().value_or(raft::kBootstrapSnapshotId);
-    if (snapshot == raft::kBootstrapSnapshotId || committed.founded == file.noted().founded) return;
+    if (snapshot == raft::kBootstrapSnapshotId) return;
+    if (committed.founded == file.noted().founded && committed.trimmed == file.noted().trimmed)
+      return;
   }
   file.note(committed);
 }

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/endian.h"
+#include "wire/tag_content.h"
 
 namespace moldau::raft {
 namespace {
@@ -35,6 +36,12 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
   base::store_be(out + kLineageBegan, mark.began.value());
   wire::UnknownTags tags;
   tags.push_back({.tag = kLineageTag, .bytes = base::SharedBytes::copy_of(bytes)});
+  if (!lineage->history.empty()) {
+    std::vector<std::byte> spans;
+    append_history(spans, lineage->history);
+    tags.push_back(
+        {.tag = kEpochHistoryTag, .bytes = base::SharedBytes::copy_of(base::Bytes(spans))});
+  }
   return tags;
 }
 
@@ -57,6 +64,8 @@ std::optional<Lineage> lineage_in(const wire::UnknownTags& tags) {
     lineage.mark = {.epoch = base::LeaderEpoch(base::load_be<std::int32_t>(in + kLineageEpoch)),
                     .began = base::Timestamp(began)};
   }
+  const base::SharedBytes spans = wire::tag_content(tags, kEpochHistoryTag);
+  lineage.history = decode_history(spans.span());
   return lineage;
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/time.h"
+#include "raft/epoch_history.h"
 #include "raft/offset_and_epoch.h"
 #include "raft/voter_set.h"
 #include "wire/unknown_tag.h"
@@ -28,6 +29,7 @@ struct Lineage {
   // Where the sender's log has the voters, if the sender is one of them.
   std::optional<base::Offset> voters_offset;
   std::optional<EpochMark> mark;
+  EpochHistory history;  // only in a fetch response that names a snapshot
   friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 
@@ -37,11 +39,13 @@ struct Committed {
   // The timestamp of the batch at offset 0. A replica that starts from a snapshot takes it from its
   // leader. It stays unknown if every replica deleted that batch without noting it.
   std::optional<base::Timestamp> founded;
+  EpochHistory trimmed;  // of the offsets below the start of the log
   friend bool operator==(const Committed&, const Committed&) = default;
 };
 
 // Frozen, as is the content; fields may be appended. See docs/formats.md.
 inline constexpr std::uint32_t kLineageTag = 19'800;
+inline constexpr std::uint32_t kEpochHistoryTag = 19'834;
 
 [[nodiscard]] wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage);
 [[nodiscard]] std::optional<Lineage> lineage_in(const wire::UnknownTags& tags);

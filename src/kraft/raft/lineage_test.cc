@@ -72,6 +72,10 @@ TEST(Lineage, SurvivesItsTag) {
   lineage.founded = base::Timestamp(3);
   lineage.voters_offset = base::Offset(0);
   lineage.mark = {.epoch = base::LeaderEpoch(5), .began = base::Timestamp(6)};
+  lineage.history = {{.epoch = base::LeaderEpoch(2),
+                      .start = base::Offset(3),
+                      .end = base::Offset(9),
+                      .began = base::Timestamp(4)}};
   auto tags = lineage_tags(lineage);
   EXPECT_EQ(lineage_in(tags), lineage);
   tags.front().bytes = tags.front().bytes.slice(1);
@@ -141,8 +145,8 @@ TEST(Lineage, ReplicasEndWhenAnEmptiedMajorityHasBegunAgain) {
 }
 
 // `epoch_again`: the restored voters number an epoch as one that they have forgotten.
-void restore_a_majority(std::uint64_t seed, bool epoch_again) {
-  DiskSwap quorum(seed, kKRaftVersion1, epoch_again);
+void restore_a_majority(std::uint64_t seed, bool epoch_again, bool trims = false) {
+  DiskSwap quorum(seed, kKRaftVersion1, epoch_again || trims);
   std::map<int, testing::TestDisk> backup;
   for (const int id : {1, 2}) {
     const testing::TestDisk& disk = quorum.at(id).disk;
@@ -163,11 +167,37 @@ void restore_a_majority(std::uint64_t seed, bool epoch_again) {
     quorum.start(id);
   }
   for (int i = 0; i < 3; ++i) quorum.commits("foreign", {1, 2});
+  for (int round = 0; trims && round < 2; ++round) {
+    for (const int id : {1, 2}) {
+      quorum.snapshot(id);
+      quorum.run_for(1s);
+      ASSERT_GT(quorum.at(id).disk.start, quorum.at(3).disk.end());
+    }
+    quorum.crash_all();
+    for (const int id : {1, 2}) quorum.start(id);
+    quorum.commits("foreign", {1, 2});
+  }
   for (const int id : {3, 4}) quorum.expect_to_end_unchanged(id);
 }
 
 TEST(Lineage, ARestartedReplicaTruncatesNothingForALeaderThatSendsNone) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, false);
+}
+
+TEST(Lineage, ASnapshotOfARestoredQuorumReplacesNoNewerMetadata) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, seed > 2, true);
+}
+
+TEST(Lineage, AReplicaTakesTheHistoryWithTheSnapshot) {
+  DiskSwap quorum(1);
+  quorum.crash_all();
+  for (const int id : {1, 2, 3}) quorum.start(id);
+  ASSERT_TRUE(quorum.commits("missed", {1, 2, 3}));
+  for (const int id : {1, 2, 3}) quorum.snapshot(id);
+  quorum.start(4);
+  ASSERT_TRUE(quorum.commits("later", {1, 2, 3, 4})) << quorum.describe();
+  EXPECT_GE(quorum.at(4).disk.committed.trimmed.size(), 2U);
+  EXPECT_EQ(quorum.at(4).disk.committed.trimmed, quorum.at(1).disk.committed.trimmed);
 }
 
 TEST(Lineage, AnEpochThatWasLedTwiceIsNoticed) {

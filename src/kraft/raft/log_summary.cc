@@ -91,8 +91,12 @@ base::Offset LogSummary::truncation_offset(const OffsetAndEpoch& leader_end) con
 
 std::optional<EpochMark> LogSummary::mark_of(base::LeaderEpoch epoch) const {
   const auto at = std::ranges::lower_bound(epochs_, epoch, std::ranges::less{}, &EpochStart::epoch);
-  if (at == epochs_.end() || at->epoch != epoch) return std::nullopt;
-  return at->began.transform(
+  auto time = at != epochs_.end() && at->epoch == epoch ? at->began : std::nullopt;
+  if (!time) {
+    const auto span = std::ranges::find(committed_.trimmed, epoch, &EpochSpan::epoch);
+    if (span != committed_.trimmed.end()) time = span->began;
+  }
+  return time.transform(
       [epoch](base::Timestamp began) { return EpochMark{.epoch = epoch, .began = began}; });
 }
 
@@ -114,6 +118,25 @@ void LogSummary::restore(const Committed& noted) {
   const OffsetAndEpoch ours = end_of_epoch(noted.end.epoch);
   if (ours.epoch == noted.end.epoch) commit_to(std::min(ours.offset, noted.end.offset));
   learn_founded(noted.founded);
+  learn_history(noted.trimmed);
+}
+
+EpochHistory LogSummary::history() const {
+  EpochHistory spans = committed_.trimmed;
+  for (auto at = epochs_.begin(); at != epochs_.end(); ++at) {
+    const base::Offset end = std::next(at) == epochs_.end() ? end_ : std::next(at)->start_offset;
+    add_span(spans, {.epoch = at->epoch, .start = at->start_offset, .end = end, .began = at->began},
+             committed_.end.offset);
+  }
+  for (const auto& [id, info] : snapshots_) {
+    add_span(spans, {.epoch = id.epoch, .start = id.offset - 1, .end = id.offset},
+             committed_.end.offset);
+  }
+  return spans;
+}
+
+void LogSummary::learn_history(const EpochHistory& history) {
+  for (const EpochSpan& span : history) add_span(committed_.trimmed, span, start_);
 }
 
 void LogSummary::learn_founded(std::optional<base::Timestamp> founded) {
@@ -160,6 +183,7 @@ void LogSummary::load_control(SnapshotId id, const SnapshotControl& control) {
 std::vector<SnapshotId> LogSummary::truncate_fully(SnapshotId id) {
   ASSERT(snapshots_.contains(id));
   ASSERT(id.offset >= committed_.end.offset);
+  committed_.trimmed = history();
   committed_.end = id;
   start_ = id.offset;
   end_ = id.offset;
@@ -174,6 +198,7 @@ std::vector<SnapshotId> LogSummary::start_at(SnapshotId id) {
   ASSERT(id.offset > start_);
   ASSERT(id.offset <= end_);
   start_ = id.offset;
+  learn_history(history());
   // The epoch that holds the new start goes on from there.
   const auto after =
       std::ranges::upper_bound(epochs_, start_, std::ranges::less{}, &EpochStart::start_offset);

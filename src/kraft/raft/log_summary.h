@@ -116,6 +116,10 @@ class LogSummary {
   void commit_to(base::Offset end);
   // Takes what an earlier run noted, as far as the log still has it.
   void restore(const Committed& noted);
+  // Of the committed offsets, also those below the start of the log.
+  [[nodiscard]] EpochHistory history() const;
+  // Keeps the part that lies below the start of the log.
+  void learn_history(const EpochHistory& history);
   // No effect when the time is known, or when the log's first batch will tell it.
   void learn_founded(std::optional<base::Timestamp> founded);
 

@@ -150,6 +150,7 @@ void Raft::handle(input::SnapshotFetched input) {
   if (!keeps_committed(input.id.offset)) return;
   current_fetch_.reset();
   auto gone = log_.truncate_fully(input.id);
+  log_.learn_history(std::exchange(snapshot_history_, {}));
   log_.load_control(input.id, input.control);
   log_operation(log_op::TruncateFully{input.id});
   if (!gone.empty()) log_operation(log_op::RemoveSnapshots{std::move(gone)});

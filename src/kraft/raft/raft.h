@@ -391,6 +391,7 @@ class Raft {
   HostPort silent_;
   base::Instant silent_until_{};
   std::set<ReplicaKey> misplaced_;  // voters of which note_other_directory() has told
+  EpochHistory snapshot_history_;   // of the leader that last named a snapshot
   bool abstains_ = false;
   bool met_leader_ = false;
   std::optional<base::LeaderEpoch> doubted_epoch_;

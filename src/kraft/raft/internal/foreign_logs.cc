@@ -62,7 +62,12 @@ Lineage Raft::lineage(base::LeaderEpoch marked) const {
 void Raft::sign_output() {
   const Lineage own = lineage(log_.last_epoch());
   for (Send& send : out_.send) sign(send.request, own);
-  for (Answer& answer : out_.answer) sign(answer.response, own);
+  for (Answer& answer : out_.answer) {
+    sign(answer.response, own);
+    auto* fetch = std::get_if<FetchResponse>(&answer.response);
+    if (fetch != nullptr && fetch->snapshot && fetch->sender)
+      fetch->sender->history = log_.history();
+  }
 }
 
 std::optional<std::string> Raft::why_foreign(const Lineage& peer) const {
