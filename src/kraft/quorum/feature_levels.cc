@@ -17,9 +17,9 @@ void FeatureLevels::replay(std::span<const base::SharedBytes> records) {
   }
 }
 
-std::optional<std::string> FeatureLevels::problem() const {
+std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels) {
   std::string unserved;
-  for (const auto& [name, level] : levels_) {
+  for (const auto& [name, level] : levels) {
     const metadata::FeatureRange served = metadata::supported_range(name);
     if (served.contains(level)) continue;
     unserved += (unserved.empty() ? "" : ", ") + name + "=" + std::to_string(level) +

@@ -14,14 +14,20 @@
 
 namespace moldau::broker {
 
+using LevelsByFeature = std::map<std::string, std::int16_t, std::less<>>;  // those above 0
+
+// Names every level that this version does not serve, and the remedy.
+[[nodiscard]] std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels);
+
 class FeatureLevels final : public RaftListener {
  public:
   void replay(std::span<const base::SharedBytes> records);
   [[nodiscard]] bool is_finalized(std::string_view feature) const {
     return levels_.contains(feature);
   }
-  // Names every level that this version does not serve, and the remedy.
-  [[nodiscard]] std::optional<std::string> problem() const;
+  [[nodiscard]] std::optional<std::string> problem() const {
+    return unserved_levels_problem(levels_);
+  }
 
   void handle_commit(const raft::CommittedBatch& batch) override { replay(batch.records); }
   void begin_snapshot(raft::SnapshotId /*id*/, base::Timestamp /*last_time*/) override {
@@ -34,7 +40,7 @@ class FeatureLevels final : public RaftListener {
   void handle_leader_change(const raft::LeaderAndEpoch& /*leader*/) override {}
 
  private:
-  std::map<std::string, std::int16_t, std::less<>> levels_;  // those above 0
+  LevelsByFeature levels_;
 };
 
 }  // namespace moldau::broker

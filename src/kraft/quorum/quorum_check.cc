@@ -107,6 +107,11 @@ rt::Task<> QuorumCheck::ask(PeerReport* report, rt::StopToken token) {
   } else {
     report->cluster_id = cluster->cluster_id;
     report->knows_leader = cluster->controller_id != base::kNoBroker;
+    const wire::ApiVersionsResponse& versions = (*channel)->api_versions();
+    report->levels_offset = base::Offset(versions.finalized_features_epoch);
+    for (const auto& feature : versions.finalized_features) {
+      if (feature.max_version_level > 0) report->levels[feature.name] = feature.max_version_level;
+    }
     for (const auto& node : cluster->brokers) {
       if (node.broker_id != config_->node_id) continue;
       report->own_id_listed = {.host = node.host, .port = static_cast<std::uint16_t>(node.port)};

@@ -75,6 +75,18 @@ std::optional<std::string> added_voters_problem(const QuorumStanding& own) {
          "of the key, start this node, " + std::string(kHowToGrow);
 }
 
+// An empty voter has no log to read the levels from, and may be asked for its vote before it has.
+std::optional<std::string> peer_levels_problem(const QuorumStanding& own,
+                                               std::span<const PeerReport> peers) {
+  if (own.has_records || !own.voters.is_voter(own.self)) return std::nullopt;
+  const PeerReport* newest = nullptr;
+  for (const PeerReport& peer : peers) {
+    if (differs(own, peer) || peer.levels_offset < base::Offset(0)) continue;
+    if (newest == nullptr || peer.levels_offset > newest->levels_offset) newest = &peer;
+  }
+  return newest == nullptr ? std::nullopt : unserved_levels_problem(newest->levels);
+}
+
 }  // namespace
 
 std::optional<std::string> own_quorum_problem(const QuorumStanding& own) {
@@ -102,6 +114,7 @@ std::optional<std::string> own_quorum_problem(const QuorumStanding& own) {
 
 std::optional<std::string> peers_problem(const QuorumStanding& own,
                                          std::span<const PeerReport> peers) {
+  if (auto problem = peer_levels_problem(own, peers)) return problem;
   const PeerReport* stranger = nullptr;
   const PeerReport* led_friend = nullptr;
   std::size_t strangers = 0;

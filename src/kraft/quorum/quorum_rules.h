@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 
+#include "quorum/feature_levels.h"
 #include "quorum/named_nodes.h"
 #include "raft/voter_set.h"
 
@@ -37,13 +38,15 @@ struct PeerReport {
   bool knows_leader = false;
   std::optional<NodeIds> configured;          // its controller.quorum.voters, if it was asked
   std::optional<rt::Endpoint> own_id_listed;  // where it has a controller with our id
+  LevelsByFeature levels;                     // finalized, as of the next field
+  base::Offset levels_offset = base::kNoOffset;
 };
 
 // Each yields a sentence with cause and remedy, or nothing.
 [[nodiscard]] std::optional<std::string> own_quorum_problem(const QuorumStanding& own);
 // One peer with wrong settings does not keep the others from starting: a node gives up when too
 // few agree with it to form a majority, or when it is empty and only those that differ have a
-// leader.
+// leader. An empty voter also gives up when the others have levels that it does not serve.
 [[nodiscard]] std::optional<std::string> peers_problem(const QuorumStanding& own,
                                                        std::span<const PeerReport> peers);
 
