@@ -105,6 +105,7 @@ ControllerDriver::Appended ControllerDriver::append_batch(
     return std::unexpected(wire::ErrorCode::kNotController);
   }
   replayed_to_ = appended->last_offset;
+  receipts_.replay(records, replayed_to_);
   return appended->last_offset;
 }
 
@@ -127,6 +128,7 @@ void ControllerDriver::handle_commit(const raft::CommittedBatch& batch) {
                   std::to_string(batch.base_offset.value()) + ": " + replayed.error().message);
     }
     replayed_to_ = batch.last_offset;
+    receipts_.replay(records, replayed_to_);
   }
   core_.committed(batch.last_offset + 1);
   // Not while it reads of brokers of the past.
@@ -156,12 +158,14 @@ void ControllerDriver::end_snapshot() {
   const auto loaded = core_.load(image, last);
   if (!loaded) return fail("the snapshot does not load: " + loaded.error().message);
   replayed_to_ = last;
+  receipts_.skip_to(last);
 }
 
 void ControllerDriver::handle_leader_change(const raft::LeaderAndEpoch& leader) {
   if (core_.active()) {
     core_.deactivate();
     replayed_to_ = core_.last_offset();  // What was not committed is undone.
+    receipts_.roll_back_to(replayed_to_);
   }
   epoch_ = leader.epoch;
   if (failed_ || leader.leader != node_id_) return;

@@ -16,6 +16,7 @@
 #include "controller_server/admin_changes.h"
 #include "controller_server/broker_watch.h"
 #include "controller_server/controller_answers.h"
+#include "controller_server/receipts.h"
 #include "controller_server/request_deadline.h"
 #include "metadata/delta.h"
 #include "metadata/record.h"
@@ -25,6 +26,13 @@
 #include "rt/timed_event.h"
 
 namespace moldau::broker {
+
+// How a request has reached the controller.
+struct RequestRoute {
+  bool forwarded = false;
+  std::optional<wire::ForwardId> attempt;
+  std::int16_t api_version = 0;
+};
 
 class ControllerDriver final : public RaftListener {
  public:
@@ -57,7 +65,7 @@ class ControllerDriver final : public RaftListener {
   // The quota, if any, outlives the call, and so does `changes`, which gets what was committed.
   template <class Request, class Response = ResponseOf<Request>>
   rt::Task<Response> serve(Request request, security::MutationQuota* quota = nullptr,
-                           AdminChanges* changes = nullptr, bool forwarded = false);
+                           AdminChanges* changes = nullptr, RequestRoute route = {});
 
   // RaftListener
   void handle_commit(const raft::CommittedBatch& batch) override;
@@ -68,6 +76,9 @@ class ControllerDriver final : public RaftListener {
 
  private:
   [[nodiscard]] controller::Context context(security::MutationQuota* quota = nullptr) const;
+  template <class Response, class Request>
+  controller::Decision<Response> decide_once(const controller::Context& asked,
+                                             const Request& request, const RequestRoute& route);
   // Appends and replays at once: the last offset, or why the append was refused.
   using Appended = std::expected<base::Offset, wire::ErrorCode>;
   Appended append(std::span<const metadata::Record> records);
@@ -95,6 +106,7 @@ class ControllerDriver final : public RaftListener {
   base::Duration session_timeout_;
   BrokerWatch watch_;
   controller::Controller core_;
+  Receipts receipts_;
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
   std::optional<std::string> failed_;
@@ -105,9 +117,30 @@ class ControllerDriver final : public RaftListener {
   rt::Scope scope_;  // last: its frames use the members above
 };
 
+template <class Response, class Request>
+controller::Decision<Response> ControllerDriver::decide_once(const controller::Context& asked,
+                                                             const Request& request,
+                                                             const RequestRoute& route) {
+  if (!route.attempt) return core_.decide(asked, request);
+  const wire::ForwardId attempt = *route.attempt;
+  if (auto stored = receipts_.response<Response>(attempt.id, route.api_version)) {
+    return {.response = std::move(*stored)};
+  }
+  auto decision = core_.decide(asked, request);
+  if (decision.records.empty()) {
+    // After this response, a delayed attempt must not change anything either.
+    receipts_.add(attempt.id, replayed_to_);
+  } else if (receipts_.may_be_decided(attempt)) {
+    return {.response = refuse_all(request, wire::ErrorCode::kRequestTimedOut)};
+  } else {
+    decision.records.push_back(Receipts::record(attempt.id, decision.response, route.api_version));
+  }
+  return decision;
+}
+
 template <class Request, class Response>
 rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQuota* quota,
-                                           AdminChanges* changes, bool forwarded) {
+                                           AdminChanges* changes, RequestRoute route) {
   if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
     if (auto response = keep_session(request)) co_return std::move(*response);
   }
@@ -117,8 +150,8 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
   if (!room_left || !core_.active()) co_return refuse_all(request, wire::ErrorCode::kNotController);
   const base::LeaderEpoch epoch = epoch_;
   controller::Context asked = context(quota);
-  asked.forwarded = forwarded;
-  auto decision = core_.decide(asked, request);
+  asked.forwarded = route.forwarded;
+  auto decision = decide_once<Response>(asked, request, route);
   // What the answer relies on may not be committed either: it is not to tell of a change that a
   // lost lead undoes.
   Appended last = replayed_to_;
