@@ -10,10 +10,12 @@
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
 #include "wire/default_principal_data.h"
+#include "wire/delete_topics_request.h"
 #include "wire/describe_cluster_request.h"
 #include "wire/describe_cluster_response.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
+#include "wire/forward_id.h"
 #include "wire/frame.h"
 
 namespace moldau::broker {
@@ -191,6 +193,27 @@ TEST_F(ControllerListener, OpensAnEnvelope) {
   auto cut = envelope(create("cut"));
   cut.request_data = cut.request_data.slice(0, 3);
   EXPECT_EQ(call<wire::EnvelopeResponse>(cut).error_code, ErrorCode::kInvalidRequest);
+}
+
+TEST_F(ControllerListener, ARepeatedDeletionSparesATopicThatWasCreatedSince) {
+  const auto create_orders = [this] {
+    return call<wire::CreateTopicsResponse>(create("orders")).topics.at(0).error_code;
+  };
+  wire::DeleteTopicsRequest request;
+  request.topics.emplace_back().name = base::TopicName("orders");
+  request.timeout_ms = base::Milliseconds32(30'000);
+  // The first deletion finds no topic, and the second finds one.
+  for (const std::uint64_t id : {1U, 2U}) {
+    auto deletion = envelope(request);
+    deletion.unknown_tags.push_back(wire::forward_id_tag({.id = {.msb = id, .lsb = id}}));
+    const auto first =
+        call<wire::EnvelopeResponse>(deletion).response_data.value_or(base::SharedBytes());
+    ASSERT_EQ(create_orders(), ErrorCode::kNone);
+    const auto again =
+        call<wire::EnvelopeResponse>(deletion).response_data.value_or(base::SharedBytes());
+    EXPECT_EQ(create_orders(), ErrorCode::kTopicAlreadyExists);
+    EXPECT_EQ(again.text() == first.text(), id == 2);
+  }
 }
 
 // Whoever forwards says for whom; a node that does not is at fault itself.

@@ -55,7 +55,13 @@ bool ask_again(const BrokerServices& broker, const Enveloped& answer, base::Inst
 rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeRequest request,
                                        base::Instant deadline) {
   deadline = std::min(deadline, broker.loop0().now() + broker.config().network.request_timeout);
+  wire::ForwardId attempt;
+  broker.loop0().fill_random(std::as_writable_bytes(std::span(&attempt.id, 1)));
+  const base::Offset known = broker.image_offset();
   for (;;) {
+    request.unknown_tags.clear();
+    request.unknown_tags.push_back(wire::forward_id_tag(attempt));
+    attempt.repeats_after = known;
     auto answer = co_await broker.controller_channel().call<wire::EnvelopeResponse>(request);
     if (ask_again(broker, answer, deadline)) {
       co_await broker.controller_channel().pause(kRetryPause);

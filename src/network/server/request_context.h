@@ -14,6 +14,7 @@
 #include "rt/net.h"
 #include "rt/stop.h"
 #include "wire/api_key.h"
+#include "wire/forward_id.h"
 
 namespace moldau::tunnel {
 struct Opening;
@@ -59,6 +60,7 @@ struct RequestContext {
   std::int16_t api_version = 0;
   base::CorrelationId correlation_id;
   bool forwarded = false;  // it came in an Envelope
+  std::optional<wire::ForwardId> forward_id;
   // Stops when the client has closed its side: nobody waits for a long poll any more. Only on the
   // loop of the connection; empty for requests that came another way.
   rt::StopToken peer_gone;

@@ -63,16 +63,19 @@ template <class Request>
 rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext context,
                                      Request request) {
   if constexpr (!kOfNodes<Request>) co_await broker.controller().take_turn();
+  const RequestRoute route{.forwarded = context.forwarded,
+                           .attempt = context.forward_id,
+                           .api_version = context.api_version};
   AdminChanges changes;
   ResponseOf<Request> response;
   if constexpr (kStrictQuotaSince<Request> < 0) {
     response = co_await broker.controller().template serve<Request>(std::move(request), nullptr,
-                                                                    &changes, context.forwarded);
+                                                                    &changes, route);
   } else {
     const bool strict = context.api_version >= kStrictQuotaSince<Request>;
     Quotas::Mutations quota(broker.shard(0).quotas(), context, strict);
     response = co_await broker.controller().template serve<Request>(std::move(request), &quota,
-                                                                    &changes, context.forwarded);
+                                                                    &changes, route);
     response.throttle_time_ms = quota.pause();
   }
   tell(broker.shard(0).admin_log(), context, changes);

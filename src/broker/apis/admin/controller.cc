@@ -139,6 +139,7 @@ rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   inner.context.api_version = version;
   inner.context.correlation_id = header.correlation_id;
   inner.context.forwarded = true;
+  inner.context.forward_id = wire::forward_id_in(envelope.unknown_tags);
   Answer answered = co_await api->on_controller(shard, std::move(inner));
   if (!answered.frame) {
     co_return envelope_answer(shard, outer, wire::ErrorCode::kInvalidRequest, std::nullopt);
