@@ -125,6 +125,9 @@ rt::Task<> Lifecycle::send_heartbeat() {
   if (const base::Duration stall = options_.disk_stall(); stall > base::Duration()) {
     request.unknown_tags.push_back(wire::disk_stall_tag(stall));
   }
+  if (const auto report = options_.disk_report()) {
+    request.unknown_tags.push_back(wire::disk_report_tag(*report));
+  }
   if (state() != LifecycleState::kStarting) {
     request.cordoned_log_dirs = options_.cordoned_directories();
   }

@@ -22,6 +22,7 @@
 #include "wire/broker_heartbeat_response.h"
 #include "wire/broker_registration_request.h"
 #include "wire/broker_registration_response.h"
+#include "wire/disk_report.h"
 
 namespace moldau::broker {
 
@@ -41,6 +42,7 @@ struct LifecycleOptions {
   // Whether the broker hears from the leader of the metadata log.
   std::function<bool()> follows_metadata = [] { return true; };
   std::function<base::Duration()> disk_stall = [] { return base::Duration(); };
+  std::function<std::optional<wire::DiskReport>()> disk_report;
   SessionLease* lease = nullptr;
   base::Duration session_timeout = std::chrono::seconds(9);
   base::Duration heartbeat_interval = std::chrono::seconds(2);

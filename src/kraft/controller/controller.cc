@@ -13,6 +13,9 @@
 namespace moldau::controller {
 namespace {
 
+// Not in each NoOpRecord, because the entries of many brokers would swell an idle log.
+constexpr base::Duration kDiskProgressInterval = std::chrono::seconds(2);
+
 constexpr base::Duration as_duration(base::Milliseconds64 time) {
   return std::chrono::duration_cast<base::Duration>(time);
 }
@@ -77,6 +80,11 @@ std::expected<void, ReplayError> Controller::replay(std::span<const metadata::Re
   const base::Offset end = next->last_offset + 1;
   if (active_) in_flight_.push_back({.end = end, .before = state_});
   state_ = std::make_shared<const State>(std::move(*next));
+  for (const metadata::Record& record : records) {
+    if (const auto* no_op = std::get_if<wire::NoOpRecord>(&record.record)) {
+      disk_progress_.replay(*no_op, state_->image);
+    }
+  }
   // Who changes that setting has partitions offline, and should not wait for the next look.
   if (active_ && std::ranges::any_of(records, sets_unclean_election)) next_unclean_ = {};
   return {};
@@ -149,7 +157,7 @@ void Controller::set_voters(std::vector<base::BrokerId> voters, std::int16_t kra
 Decision<wire::BrokerRegistrationResponse> Controller::decide(
     const Context& context, const wire::BrokerRegistrationRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), register_broker(view(), context, request));
+  return with_own_level(view(), register_broker(view(), context, disk_progress_, request));
 }
 Decision<wire::BrokerHeartbeatResponse> Controller::decide(
     const Context&, const wire::BrokerHeartbeatRequest& request) const {
@@ -277,6 +285,9 @@ Decision<wire::UpdateFeaturesResponse> Controller::decide(
 void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instant now) {
   const auto* broker = state_->image.broker(request.broker_id);
   if (!active_ || broker == nullptr || broker->epoch != request.broker_epoch) return;
+  if (const auto report = wire::disk_report_in(request.unknown_tags)) {
+    disk_progress_.note(request.broker_id, *report);
+  }
   sessions_.touch(request.broker_id,
                   {.epoch = request.broker_epoch,
                    .last_contact = now,
@@ -351,7 +362,12 @@ Upkeep Controller::tick(const Context& context) {
   }
   if (context.now >= next_no_op_) {
     next_no_op_ = context.now + as_duration(settings_.idle_interval_max);
-    upkeep.records.push_back({.record = wire::NoOpRecord(), .version = 0});
+    wire::NoOpRecord no_op;
+    if (context.now >= next_disk_progress_ && state_->image.brokers().size() > 1) {
+      next_disk_progress_ = context.now + kDiskProgressInterval;
+      disk_progress_.write_to(no_op);
+    }
+    upkeep.records.push_back({.record = std::move(no_op), .version = 0});
   }
   return upkeep;
 }

@@ -34,6 +34,7 @@
 #include "base/time.h"
 #include "config/broker_config.h"
 #include "controller/credentials.h"
+#include "controller/disk_progress.h"
 #include "controller/sessions.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
@@ -272,6 +273,8 @@ class Controller {
   bool active_ = false;
   // Soft state.
   Sessions sessions_;
+  DiskProgress disk_progress_;
+  base::Instant next_disk_progress_{};
   base::Instant next_rebalance_ = base::kNever;
   base::Instant next_unclean_ = base::kNever;
   base::Instant next_no_op_ = base::kNever;

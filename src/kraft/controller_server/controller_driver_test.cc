@@ -70,6 +70,7 @@ class StubRaft final : public RaftDriver {
   bool in_touch() const override { return true; }
   base::Duration quorum_silence() const override { return {}; }
   std::vector<base::BrokerId> earlier_voters() const override { return {}; }
+  base::Offset durably_committed_end() const override { return told_offset(); }
   base::Offset told_offset() const override { return base::Offset(0); }
   const raft::VoterSet& voters() const override { return voters_; }
   raft::KRaftVersion kraft_version() const override { return raft::kKRaftVersion1; }

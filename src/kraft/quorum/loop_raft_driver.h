@@ -54,6 +54,9 @@ class LoopRaftDriver final : public RaftDriver {
   std::optional<raft::HostPort> leader_address(std::string_view listener) const override;
   std::optional<base::Offset> high_watermark() const override { return core_.high_watermark(); }
   base::Offset told_offset() const override { return feed_.next_offset(); }
+  base::Offset durably_committed_end() const override {
+    return core_.durably_committed().end.offset;
+  }
   const raft::VoterSet& voters() const override { return core_.voters(); }
   std::vector<base::BrokerId> earlier_voters() const override { return earlier_voters_; }
   raft::KRaftVersion kraft_version() const override { return core_.log().kraft_version(); }

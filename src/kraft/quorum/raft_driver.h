@@ -136,6 +136,8 @@ class RaftDriver {
   [[nodiscard]] virtual std::optional<base::Offset> high_watermark() const = 0;
   // The offset after the last batch told to the listeners.
   [[nodiscard]] virtual base::Offset told_offset() const = 0;
+  // No crash and no truncation leaves the log on this disk shorter.
+  [[nodiscard]] virtual base::Offset durably_committed_end() const = 0;
   [[nodiscard]] virtual const raft::VoterSet& voters() const = 0;
   // The fixed voters that quorum-state named when it was opened; empty with kraft.version 1.
   [[nodiscard]] virtual std::vector<base::BrokerId> earlier_voters() const = 0;

@@ -1,18 +1,67 @@
-// Signs that a data directory has less than the node left in it, although it has kept its id. Its
-// logs look whole then, so only the node can tell the controller. The storage's first loop.
+// Signs that data directories have less than the node left in them, although they have kept their
+// ids. Their logs look whole then, so the node has to tell the controller. A start destroys the
+// signs: it removes markers, and fetches metadata. So the file moldau.unregistered keeps them until
+// the broker has registered. The storage's first loop.
 #pragma once
 
+#include <expected>
+#include <optional>
+#include <set>
 #include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
-#include "rt/disk.h"
+#include "rt/loop.h"
 #include "rt/task.h"
 #include "storage/storage.h"
 
 namespace moldau::storage {
 
-// The sign, or nothing. For a directory of log.dirs under LogSync::kAck, before Storage::start().
-[[nodiscard]] rt::Task<std::string> find_directory_loss(rt::Disk* disk, const Storage* storage,
-                                                        const DataDirectory* directory,
-                                                        const JournalEvidence* evidence);
+class DirectoryLoss {
+ public:
+  struct Options {
+    std::vector<std::string> log_dirs;
+    LogSync sync = LogSync::kAck;
+    JournalEvidence evidence;
+    base::Offset metadata_end{0};  // as found on the disk
+    bool sole_voter = false;
+  };
+  struct Findings {
+    bool may_lack_records = false;
+    std::set<base::DirectoryId> rolled_back;  // wiped, or restored from a backup
+    // At the first start since the last registration. kNoOffset if only that log was removed.
+    base::Offset metadata_end = base::kNoOffset;
+    friend bool operator==(const Findings&, const Findings&) = default;
+  };
+
+  DirectoryLoss(rt::Loop& loop, const Storage& storage, Options options)
+      : loop_(&loop), storage_(&storage), options_(std::move(options)) {}
+
+  // Around Storage::recover(), and both before the node fetches metadata.
+  rt::Task<> inspect_before_recovery();
+  rt::Task<> inspect_after_recovery();
+  // Once the controller has the findings, and before any replica fetches.
+  [[nodiscard]] rt::Task<std::expected<void, std::string>> settle();
+
+  [[nodiscard]] const Findings& findings() const [[clang::lifetimebound]] { return findings_; }
+  [[nodiscard]] bool settled() const { return settled_; }
+
+ private:
+  [[nodiscard]] std::string path() const;
+  [[nodiscard]] bool has_partitions() const;
+  [[nodiscard]] bool may_have_been_used(const DataDirectory& directory) const;
+  rt::Task<> inspect(const DataDirectory* directory);
+  void note(const DataDirectory& directory, std::string_view sign);
+  rt::Task<> store();
+
+  rt::Loop* loop_;
+  const Storage* storage_;
+  Options options_;
+  Findings findings_;
+  std::optional<Findings> stored_;
+  bool may_have_file_ = false;
+  bool settled_ = false;
+};
 
 }  // namespace moldau::storage

@@ -141,11 +141,16 @@ bool lacks_a_directory(const RegistrationRequest& request, const BrokerRegistrat
 // What a former incarnation leaves behind. It is as if it had been fenced, unless it may have lost
 // records: then it leaves every ELR too. A replica whose directory is gone cannot lead in any case
 // (directories.cc).
-void clean_up_incarnation(const View& view, const RegistrationRequest& request,
-                          const BrokerRegistration* existing,
+void clean_up_incarnation(const View& view, const DiskProgress& disks,
+                          const RegistrationRequest& request, const BrokerRegistration* existing,
                           std::vector<metadata::Record>& records) {
   Departure gone{.removed = request.broker_id};
-  if (!kept_its_records(request, existing)) gone.unclean_shutdown = request.broker_id;
+  if (existing == nullptr || existing->epoch != request.previous_broker_epoch) {
+    gone.rolled_back = disks.rolled_back(request);
+  }
+  if (!kept_its_records(request, existing) || !gone.rolled_back.empty()) {
+    gone.unclean_shutdown = request.broker_id;
+  }
   if (existing != nullptr && lacks_a_directory(request, *existing)) {
     gone.lost_directory = request.broker_id;
   }
@@ -283,6 +288,7 @@ std::vector<metadata::Record> fence_broker(const View& view, const BrokerRegistr
 }
 
 Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, const Context& context,
+                                                           const DiskProgress& disks,
                                                            const RegistrationRequest& request) {
   Decision<wire::BrokerRegistrationResponse> decision;
   decision.response.error_code = check_registration(view, context, request);
@@ -296,7 +302,7 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
     record.broker_epoch = existing->epoch;
     if (view.version().cordoned_log_dirs()) record.cordoned_log_dirs = existing->cordoned_log_dirs;
   } else {
-    clean_up_incarnation(view, request, existing, decision.records);
+    clean_up_incarnation(view, disks, request, existing, decision.records);
     adopt_min_isr(view.settings, view.image(), request, decision.records);
     const bool second = existing == nullptr && view.image().brokers().size() == 1;
     if (second && view.image().elr_enabled()) unify_min_isr(view, decision.records);

@@ -15,7 +15,8 @@ namespace moldau::controller {
 
 // --- brokers.cc: registrations and liveness ---
 Decision<wire::BrokerRegistrationResponse> register_broker(
-    const View& view, const Context& context, const wire::BrokerRegistrationRequest& request);
+    const View& view, const Context& context, const DiskProgress& disks,
+    const wire::BrokerRegistrationRequest& request);
 Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
                                                   const wire::BrokerHeartbeatRequest& request);
 Decision<wire::UnregisterBrokerResponse> unregister_broker(
@@ -83,7 +84,12 @@ struct Departure {
   base::BrokerId unclean_shutdown = base::kNoBroker;  // leaves every ISR and ELR for good
   // Came back without one of its directories: a replica of unknown place may have lain there.
   base::BrokerId lost_directory = base::kNoBroker;
+  // Directories of `unclean_shutdown` that were wiped or restored, and have kept their ids.
+  std::vector<base::DirectoryId> rolled_back;
 };
+// Whether the departing replica is to be treated as one on a replaced disk.
+bool loses_directory(const View& view, const Departure& departure,
+                     const metadata::Partition& partition);
 void move_leaders(const View& view, const Departure& departure,
                   const std::vector<base::TopicIdPartition>& partitions,
                   std::vector<metadata::Record>& records);

@@ -19,6 +19,13 @@ bool may_have_records(const View& view, const metadata::Partition& partition, Br
          });
 }
 
+bool another_may_have_records(const View& view, const metadata::Partition& partition,
+                              BrokerId broker) {
+  return std::ranges::any_of(partition.replicas, [&](BrokerId other) {
+    return other != broker && may_have_records(view, partition, other);
+  });
+}
+
 // A replica that turns up in another directory after its own is gone has begun anew, on a replaced
 // disk for instance. It has the records again once a leader has taken it into the ISR.
 bool begins_empty(const View& view, const metadata::Partition& partition, BrokerId broker,
@@ -42,9 +49,7 @@ void assign(const View& view, BrokerId broker, const base::DirectoryId& director
     change.unclean_shutdown({broker});
     // With its old directory on record no election takes it, not even an unclean one, while
     // another replica may have records. The broker tells again when the partition changes.
-    withheld = online && std::ranges::any_of(partition.replicas, [&](BrokerId other) {
-                 return other != broker && may_have_records(view, partition, other);
-               });
+    withheld = online && another_may_have_records(view, partition, broker);
   }
   if (!withheld) change.directory(broker, directory);
   if (view.unclean_election(topic)) change.election(Election::kUnclean);
@@ -70,6 +75,21 @@ ErrorCode assign_one(const View& view, BrokerId broker, const base::DirectoryId&
 }
 
 }  // namespace
+
+bool loses_directory(const View& view, const Departure& departure,
+                     const metadata::Partition& partition) {
+  const BrokerId broker = departure.removed;
+  if (!partition.replicas.contains(broker)) return false;
+  const base::DirectoryId recorded = partition.directory_of(broker);
+  const bool place_unknown = base::is_reserved(recorded);
+  if (place_unknown && departure.lost_directory == broker) return true;
+  const bool rolled_back = std::ranges::any_of(departure.rolled_back, [&](const auto& directory) {
+    return place_unknown || recorded == directory ||
+           recorded == metadata::withdrawn_from(directory);
+  });
+  // Out of the ELR it would still be elected as the last leader, and the others would truncate.
+  return rolled_back && another_may_have_records(view, partition, broker);
+}
 
 Decision<wire::AssignReplicasToDirsResponse> assign_replicas_to_dirs(
     const View& view, const wire::AssignReplicasToDirsRequest& request) {

@@ -259,9 +259,8 @@ void move_leaders(const View& view, const Departure& departure,
     if (departure.unclean_shutdown != base::kNoBroker) {
       change.unclean_shutdown({departure.unclean_shutdown});
     }
-    if (partition->replicas.contains(departure.lost_directory) &&
-        base::is_reserved(partition->directory_of(departure.lost_directory))) {
-      change.directory(departure.lost_directory, base::kDirectoryLost);
+    if (loses_directory(view, departure, *partition)) {
+      change.directory(departure.removed, base::kDirectoryLost);
     }
     std::vector<BrokerId> isr;
     for (const BrokerId broker : partition->isr) {

@@ -13,6 +13,7 @@ class ReplicatedTest : public ControllerTest {
     bool syncs = true;
     BrokerEpoch previous_epoch = base::kNoBrokerEpoch;
     bool new_disk = false;
+    std::optional<wire::DiskReport> report;
   };
 
   void SetUp() override { set_up(1); }
@@ -92,6 +93,7 @@ class ReplicatedTest : public ControllerTest {
   void restart(int id, const Restart& how) {
     auto request = registration(id, ++incarnations_);
     request.previous_broker_epoch = how.previous_epoch;
+    if (how.report) request.unknown_tags.push_back(wire::disk_report_tag(*how.report));
     if (how.syncs) {
       auto& feature = request.features.emplace_back();
       feature.name = metadata::kSyncedWritesFeature;
