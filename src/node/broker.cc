@@ -18,7 +18,6 @@
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
-#include "storage/directory_loss.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
 
@@ -58,25 +57,6 @@ storage::CleanerOptions cleaner_options(const config::Layers& layers) {
           .io_buffer_bytes = static_cast<std::size_t>(cleaner.io_buffer_bytes),
           .io_bytes_per_second = cleaner.io_bytes_per_second,
           .backoff = cleaner.backoff};
-}
-
-rt::Task<bool> has_directory_loss(rt::Loop* loop, const config::BrokerConfig* config,
-                                  const storage::Storage* disks,
-                                  const storage::JournalEvidence* evidence) {
-  // Without synced writes, the controller trusts only a clean stop of all directories.
-  if (!config->is_broker || config->log.sync != config::LogSync::kAck) co_return false;
-  for (const std::string& path : config->log.dirs) {
-    const storage::DataDirectory* directory = disks->working_directory(path);
-    if (directory == nullptr) continue;
-    const std::string sign =
-        co_await storage::find_directory_loss(&loop->disk(), disks, directory, evidence);
-    if (sign.empty()) continue;
-    LOG_INFO(loop->log(), "storage",
-             "{directory} {reason}, so this broker's replicas leave the eligible leader replicas",
-             path, sign);
-    co_return true;
-  }
-  co_return false;
 }
 
 rt::Task<> warm_gateway(Gateway* gateway) {
@@ -264,11 +244,24 @@ rt::Task<StartResult<void>> Broker::open_quorum() {
   CO_TRY(co_await quorum_check_->before_start(scope_.token()));
   storage::JournalEvidence evidence = CO_TRY(co_await raft_->journal_evidence(config_.node_id));
   evidence.incarnation = incarnation_;
+  if (config_.is_broker) {
+    directory_loss_ = std::make_unique<storage::DirectoryLoss>(
+        loop0(), *storage_,
+        storage::DirectoryLoss::Options{
+            .log_dirs = config_.log.dirs,
+            .sync = config_.log.sync == config::LogSync::kOs ? storage::LogSync::kOs
+                                                             : storage::LogSync::kAck,
+            .evidence = evidence,
+            .metadata_end = raft_->next_offset(),
+            .sole_voter = raft_->voters().is_only_voter(
+                {.id = config_.node_id, .directory = storage_->metadata_directory().id()})});
+    co_await directory_loss_->inspect_before_recovery();
+  }
   const auto recovered = co_await storage_->recover(evidence);
   if (!recovered) co_return sentence(recovered.error());
   storage_usable_ = true;
   for (const storage::JournalOutcome& outcome : *recovered) log_journal_outcome(loop0(), outcome);
-  lost_records_ = co_await has_directory_loss(&loop0(), &config_, storage_.get(), &evidence);
+  if (config_.is_broker) co_await directory_loss_->inspect_after_recovery();
   if (!config_.is_controller) co_return {};
   co_return co_await make_controller(evidence.latest_registration.has_value());
 }
@@ -380,6 +373,11 @@ wire::BrokerRegistrationRequest Broker::registration() const {
   }
   std::ranges::sort(request.log_dirs);
   request.previous_broker_epoch = previous_broker_epoch();
+  const storage::DirectoryLoss::Findings& found = directory_loss_->findings();
+  request.unknown_tags.push_back(
+      wire::disk_report_tag({.metadata_directory = storage_->metadata_directory().id(),
+                             .metadata_end = found.metadata_end,
+                             .rolled_back = {found.rolled_back.begin(), found.rolled_back.end()}}));
   return request;
 }
 
@@ -401,21 +399,16 @@ std::optional<std::vector<base::DirectoryId>> Broker::cordoned_directories() con
   return cordoned;
 }
 
+// Until the findings are settled, the next start would report the older end of the log again.
+std::optional<wire::DiskReport> Broker::disk_report() const {
+  if (!directory_loss_->settled()) return std::nullopt;
+  return wire::DiskReport{.metadata_directory = storage_->metadata_directory().id(),
+                          .metadata_end = raft_->durably_committed_end()};
+}
+
 // Known only when every directory was left cleanly by the same incarnation.
 base::BrokerEpoch Broker::previous_broker_epoch() const {
-  if (lost_records_) return controller::kEpochAfterLoss;
-  // An empty directory beside others is a new disk. If all are empty, they may have been wiped and
-  // have kept their ids.
-  const bool all_empty = std::ranges::all_of(storage_->directories(), [](const auto& directory) {
-    return directory->partitions().empty();
-  });
-  for (const auto& directory : storage_->directories()) {
-    // After a crash the journal may have had the only copy of acknowledged records.
-    const bool lost_journal = directory->left_by_others() && !directory->clean_shutdown();
-    if (lost_journal && (all_empty || !directory->partitions().empty())) {
-      return controller::kEpochAfterLoss;
-    }
-  }
+  if (directory_loss_->findings().may_lack_records) return controller::kEpochAfterLoss;
   for (const storage::DirectorySpace& directory : storage_->space()) {
     if (!directory.offline.empty()) return base::kNoBrokerEpoch;
   }
@@ -440,6 +433,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
                        .cordoned_directories = [this] { return cordoned_directories(); },
                        .follows_metadata = [this] { return raft_->in_touch(); },
                        .disk_stall = [this] { return disk_probe_.longest_stall(); },
+                       .disk_report = [this] { return disk_report(); },
                        .lease = &session_lease_,
                        .session_timeout = config_.controller.broker_session_timeout,
                        .heartbeat_interval = config_.controller.broker_heartbeat_interval,
@@ -457,6 +451,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
+  CO_TRY(co_await directory_loss_->settle());
   stage_ = "opening its partitions, and waiting for the controller to let clients in";
   if (auto error = metadata::tiered_replica_error(*image(), config_.node_id)) {
     co_return std::unexpected(std::move(*error));

@@ -40,6 +40,7 @@
 #include "server/authorizer.h"
 #include "server/listeners.h"
 #include "server/logins.h"
+#include "storage/directory_loss.h"
 #include "storage/storage.h"
 
 namespace moldau::linker {
@@ -207,6 +208,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::optional<std::vector<base::DirectoryId>> cordoned_directories() const;
   [[nodiscard]] wire::BrokerRegistrationRequest registration() const;
   [[nodiscard]] base::BrokerEpoch previous_broker_epoch() const;
+  [[nodiscard]] std::optional<wire::DiskReport> disk_report() const;
 
   rt::Loops loops_;
   config::BrokerConfig config_;
@@ -254,7 +256,7 @@ class Broker final : public BrokerServices {
   std::atomic<std::int16_t> kraft_level_ = 0;
   bool storage_usable_ = false;  // recovered: may be closed with a clean marker
   bool left_unclean_ = false;
-  bool lost_records_ = false;  // perhaps, since its last run: storage/directory_loss.h
+  std::unique_ptr<storage::DirectoryLoss> directory_loss_;  // with the broker role
   rt::Scope scope_;
 };
 

@@ -5,7 +5,7 @@ import shutil
 from harness import Cluster, expect, thorough
 
 
-def expect_no_loss(folder, harm, disk=0, end="kill"):
+def expect_no_loss(folder, harm, disk=0, end="kill", dies_once=False):
     """harm(directory, backup) changes the leader's directory that holds the partition."""
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
         for node in (cluster[2], cluster[3]):
@@ -28,6 +28,13 @@ def expect_no_loss(folder, harm, disk=0, end="kill"):
         other.stop()
         getattr(last, end)()
         harm(directory, backup)
+        if dies_once:
+            cluster[1].stop()
+            last.launch()
+            cluster.wait("the start has removed the marker of the clean stop",
+                         lambda: not (directory / ".kafka_cleanshutdown").exists())
+            last.kill()
+            cluster.start(cluster[1])
         cluster.start(last)
         cluster.start(other)
         cluster.wait_for_full_isr(*topics)
@@ -75,6 +82,10 @@ def test_a_wiped_disk_that_had_the_metadata_log(folder):
 
 def test_one_disk_from_a_backup(folder):
     expect_no_loss(folder, restore, disk=1, end="stop")
+
+
+def test_a_backup_whose_first_start_dies_before_it_registers(folder):
+    expect_no_loss(folder, restore, disk=1, end="stop", dies_once=True)
 
 
 @thorough

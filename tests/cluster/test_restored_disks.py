@@ -1,0 +1,58 @@
+"""A broker returns on a wiped disk, or on a snapshot that was taken while it ran."""
+
+import shutil
+
+from harness import Cluster, expect, thorough
+from test_eligibility import restore, wipe
+
+ROLES = ["controller", "broker", "broker"]
+
+
+def expect_both_records(cluster):
+    cluster.wait_for_full_isr("a")
+    read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
+    expect(read == "first\nsecond\n", f"the topic holds {read!r}")
+
+
+def test_a_wiped_last_leader_waits_for_the_operator(folder):
+    with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}) as cluster:
+        last, other = cluster[2], cluster[3]
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\nsecond\n")
+        other.stop()
+        last.stop()
+        shutil.copy(last.data / "meta.properties", folder)
+        wipe(last.data, folder)
+        cluster.start(last)
+        expect(cluster.partitions("a")[0]["leader"] < 0, "the wiped broker leads")
+        cluster.start(other)
+        cluster.run("config", "set", "topic", "a", "unclean.leader.election.enable=true")
+        expect_both_records(cluster)
+
+
+def metadata_end(cluster):
+    return cluster.query("quorum")["high_watermark"]
+
+
+@thorough
+def test_a_snapshot_is_noticed_by_a_restarted_controller(folder):
+    settings = {"broker.heartbeat.interval.ms": 200, "min.insync.replicas": 2}
+    with Cluster(folder, ROLES, settings=settings) as cluster:
+        last, other = cluster[2], cluster[3]
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\n")
+        last.pause()
+        shutil.copytree(last.data, folder / "backup")
+        last.resume()
+        cluster.wait_for_full_isr("a")
+        cluster.run("produce", "a", text="second\n")
+        end = metadata_end(cluster)
+        cluster.wait("the disks' progress is in the log", lambda: metadata_end(cluster) > end + 8)
+        other.stop()
+        last.kill()
+        cluster[1].kill()
+        restore(last.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        cluster.start(cluster[1], last)
+        cluster.start(other)
+        expect_both_records(cluster)
