@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/result.h"
 #include "base/trace.h"
 #include "client/login.h"
@@ -120,7 +121,7 @@ tunnel::Tunnel* Uplinks::choose() {
 }
 
 rt::Task<> Uplinks::keep(std::size_t server) {
-  base::Duration pause = kRedialPauseMin;
+  base::Backoff backoff(kRedialPauseMin, kRedialPauseMax);
   std::map<std::string, std::string> told;  // by server
   for (; !scope_.stop_requested(); ++server) {
     const rt::Endpoint endpoint = settings_->servers[server % settings_->servers.size()];
@@ -134,8 +135,8 @@ rt::Task<> Uplinks::keep(std::size_t server) {
     if (std::exchange(told[name], why) != why || lasted) {
       LOG_WARN(loop_->log(), "edge", "no link to {server}: {why}", name, why);
     }
-    pause = lasted ? kRedialPauseMin : std::min(2 * pause, kRedialPauseMax);
-    co_await rt::sleep_for(*loop_, pause, scope_.token());
+    if (lasted) backoff.reset();
+    co_await rt::sleep_for(*loop_, backoff.next(), scope_.token());
     // The stores may have new certificates. While they are unfit, the old ones serve.
     if (auto fresh = co_await load_security()) security_ = std::move(*fresh);
   }

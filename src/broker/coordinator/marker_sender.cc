@@ -16,8 +16,6 @@ namespace {
 // To one leader, from one loop. With one only, a marker would wait for the disks twice.
 constexpr std::size_t kMarkerRequestsMax = 4;
 constexpr std::size_t kPartitionsInMarkerRequestMax = 10'000;
-constexpr base::Duration kMarkerPauseMin = std::chrono::milliseconds(10);
-constexpr base::Duration kMarkerPauseMax = std::chrono::milliseconds(500);
 // The log tells of markers that are not written after this: an election takes less.
 constexpr base::Duration kMarkerPatience = std::chrono::seconds(30);
 constexpr std::uint32_t kMarkerLinesMax = 5;
@@ -66,7 +64,7 @@ void MarkerSender::route(const Part& part) {
     }
   }
   for (auto& [leader, partitions] : by_leader) {
-    Part theirs{.job = part.job, .partitions = std::move(partitions), .pause = part.pause};
+    Part theirs{.job = part.job, .partitions = std::move(partitions), .backoff = part.backoff};
     if (leader == base::kNoBroker) {
       retry(std::move(theirs), wire::ErrorCode::kLeaderNotAvailable);
     } else {
@@ -139,7 +137,7 @@ void MarkerSender::settle(const Part& part,
       errors[{topic.name.view(), each.partition_index}] = each.error_code;
     }
   }
-  Part failed{.job = part.job, .partitions = {}, .pause = part.pause};
+  Part failed{.job = part.job, .partitions = {}, .backoff = part.backoff};
   wire::ErrorCode why = wire::ErrorCode::kNone;
   for (const base::TopicPartition& each : part.partitions) {
     const auto found = errors.find({each.topic.view(), each.partition});
@@ -188,12 +186,11 @@ void MarkerSender::retry(Part part, wire::ErrorCode why) {
                "its producer and read_committed consumers wait until it can",
                {part.job->markers.id, part.partitions.front().to_string(), name(why)});
   }
-  part.pause = std::clamp(part.pause * 2, kMarkerPauseMin, kMarkerPauseMax);
   scope_.spawn(route_later(std::move(part)));
 }
 
 rt::Task<> MarkerSender::route_later(Part part) {
-  co_await rt::sleep_for(scope_.loop(), part.pause, scope_.token());
+  co_await rt::sleep_for(scope_.loop(), part.backoff.next(), scope_.token());
   route(part);
 }
 

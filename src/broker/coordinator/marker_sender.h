@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordinator/transaction_services.h"
@@ -20,6 +21,9 @@
 #include "txn/transaction_coordinator.h"
 
 namespace moldau::broker {
+
+inline constexpr base::Duration kMarkerPauseMin = std::chrono::milliseconds(10);
+inline constexpr base::Duration kMarkerPauseMax = std::chrono::milliseconds(500);
 
 class ReplicaManager;
 
@@ -60,7 +64,7 @@ class MarkerSender {
   struct Part {
     std::shared_ptr<Job> job;
     std::vector<base::TopicPartition> partitions;
-    base::Duration pause{0};  // before this attempt
+    base::Backoff backoff{kMarkerPauseMin, kMarkerPauseMax};
   };
   struct Lane {
     std::deque<Part> queued;

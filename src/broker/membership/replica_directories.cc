@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "rt/sleep.h"
 #include "wire/assign_replicas_to_dirs_request.h"
 #include "wire/assign_replicas_to_dirs_response.h"
@@ -27,7 +28,7 @@ void ReplicaDirectories::tell(const base::TopicIdPartition& replica,
 }
 
 rt::Task<> ReplicaDirectories::run() {
-  base::Duration pause = kTellingPauseMin;
+  base::Backoff backoff(kTellingPauseMin, kTellingPauseMax);
   while (!untold_.empty() && !scope_.stop_requested()) {
     Directories sent;
     for (const auto& replica : untold_) {
@@ -35,11 +36,10 @@ rt::Task<> ReplicaDirectories::run() {
       sent.insert(sent.end(), replica);
     }
     if (!co_await send(sent)) {
-      co_await rt::sleep_for(*loop_, pause, scope_.token());
-      pause = std::min(2 * pause, kTellingPauseMax);
+      co_await rt::sleep_for(*loop_, backoff.next(), scope_.token());
       continue;
     }
-    pause = kTellingPauseMin;
+    backoff.reset();
     std::erase_if(untold_, [&](const auto& replica) {
       const auto told = sent.find(replica.first);
       return told != sent.end() && told->second == replica.second;

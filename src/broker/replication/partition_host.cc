@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/backoff.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
@@ -297,11 +298,10 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& pa
   storage::Result<storage::Log*> opened = std::unexpected(std::move(cause));
   rt::StopSource& stop = waiting_[&partition];
   if (changing_.stop_requested()) stop.request_stop();
-  base::Duration pause = kOpenPauseMin;
+  base::Backoff backoff(kOpenPauseMin, kOpenPauseMax);
   while (!opened && storage::passes(opened.error()) &&
-         co_await rt::sleep_for(replicas_->loop(), pause, rt::StopToken(stop))) {
+         co_await rt::sleep_for(replicas_->loop(), backoff.next(), rt::StopToken(stop))) {
     opened = co_await open_log(partition, is_new);
-    pause = std::min(2 * pause, kOpenPauseMax);
   }
   waiting_.erase(&partition);
   if (opened) {

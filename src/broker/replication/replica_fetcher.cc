@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/backoff.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/api_versions_request.h"
@@ -123,7 +124,7 @@ rt::Task<> ReplicaFetcher::pause(base::Duration time) {
 
 rt::Task<> ReplicaFetcher::run() {
   const base::Duration pause_max = replicas_->node().config().replication.fetch_backoff;
-  base::Duration after_error = kReconnectPauseMin;
+  base::Backoff after_error(kReconnectPauseMin, std::max(kReconnectPauseMin, pause_max));
   while (!scope_.stop_requested()) {
     if (channel_ != nullptr && channel_->closed()) {
       const std::shared_ptr<client::Channel> closed = std::exchange(channel_, nullptr);
@@ -132,10 +133,9 @@ rt::Task<> ReplicaFetcher::run() {
     } else if (in_session_ == 0 && changed_.empty() && forgotten_.empty()) {
       co_await pause(base::Duration::max());
     } else if (channel_ == nullptr ? co_await connect() : co_await fetch_once()) {
-      if (session_id_ != 0) after_error = kReconnectPauseMin;
+      if (session_id_ != 0) after_error.reset();
     } else {
-      co_await pause(after_error);
-      after_error = std::max(kReconnectPauseMin, std::min(2 * after_error, pause_max));
+      co_await pause(after_error.next());
     }
   }
   co_await peer_->close();

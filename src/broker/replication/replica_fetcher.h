@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "peers/peer_channel.h"
 #include "replication/partition.h"
@@ -43,7 +44,7 @@ class ReplicaFetcher {
     bool in_session = false;
     bool moving_start = false;
     base::Offset leader_start{0};
-    base::Duration backoff{0};
+    std::optional<base::Backoff> backoff;  // from an error until the next success
   };
   // Names a partition across a wait, during which it may leave and come again.
   struct Ticket {

@@ -139,7 +139,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   }
   const bool appended = has_records && append(followed, *data.records);
   if (find(ticket) == nullptr || !followed.ready) return false;
-  followed.backoff = base::Duration(0);
+  followed.backoff.reset();
   partition.set_leader_high_watermark(data.high_watermark);
   if (followed.leader_start > partition.log()->log_start_offset() &&
       !std::exchange(followed.moving_start, true)) {
@@ -190,9 +190,12 @@ void ReplicaFetcher::retry_later(Followed& followed, std::string_view error) {
                           followed.partition->id().partition.value(), leader_.value(), error});
   }
   const base::Duration longest = replicas_->node().config().replication.fetch_backoff;
-  followed.backoff = std::max(kPartitionBackoffMin, std::min(2 * followed.backoff, longest));
+  if (!followed.backoff) {
+    followed.backoff.emplace(kPartitionBackoffMin, std::max(kPartitionBackoffMin, longest));
+  }
+  const base::Duration delay = followed.backoff->next();
   leave_session(followed);
-  scope_.spawn(make_ready(ticket_of(followed), followed.backoff));
+  scope_.spawn(make_ready(ticket_of(followed), delay));
 }
 
 rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {

@@ -18,8 +18,6 @@ constexpr std::int32_t kPullPartitionBytesMax = 4 << 20;
 constexpr std::int32_t kTablePartitionBytesMax = 512 << 10;
 // A partition's replicas are at most twice this far behind their leader.
 constexpr std::size_t kUnreplicatedBytesMax = std::size_t{16} << 20;
-constexpr base::Duration kPullBackoffMin = std::chrono::milliseconds(10);
-constexpr base::Duration kPullBackoffMax = std::chrono::seconds(1);
 constexpr base::Duration kHaltedLook = std::chrono::seconds(5);
 constexpr std::int16_t kFetchEpochVersion = 12;
 constexpr std::int16_t kFetchByIdVersion = 13;
@@ -300,7 +298,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   }
   if (!taken) co_return;
   pull->fetched_epoch = epoch;
-  pull->backoff = base::Duration(0);
+  pull->backoff.reset();
   pull->problem.clear();
   pull->stopped = false;
   if (pull->cursor >= pull->source_end) {
@@ -428,8 +426,7 @@ void Puller::retry(Pull& pull, std::string problem) {
   if (partition != nullptr && partition->tails_lost() != pull.tails_lost) pull.prepared = false;
   if (!pull.stopped) pull.problem = std::move(problem);
   pull.leader = base::kNoBroker;
-  pull.backoff = std::clamp(2 * pull.backoff, kPullBackoffMin, kPullBackoffMax);
-  pull.retry_at = loop_->now() + pull.backoff;
+  pull.retry_at = loop_->now() + pull.backoff.next();
   if (pause_ != nullptr) pause_->set();
 }
 

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "linker/source.h"
 #include "links/linked_topic.h"
 #include "links/versions.h"
@@ -22,6 +23,9 @@
 #include "wire/fetch_response.h"
 
 namespace moldau::linker {
+
+inline constexpr base::Duration kPullBackoffMin = std::chrono::milliseconds(10);
+inline constexpr base::Duration kPullBackoffMax = std::chrono::seconds(1);
 
 enum class PullKind : std::uint8_t {
   kMirror,
@@ -84,7 +88,7 @@ class Puller {
     base::BrokerId leader{-1};  // at the source; -1: to be looked up
     base::LeaderEpoch leader_epoch{-1};
     base::Instant retry_at;
-    base::Duration backoff{0};
+    base::Backoff backoff{kPullBackoffMin, kPullBackoffMax};
 
     base::Offset cursor{0};               // what to fetch next
     base::LeaderEpoch fetched_epoch{-1};  // of the last batch, for the source to check

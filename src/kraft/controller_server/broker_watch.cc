@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/backoff.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -79,24 +80,23 @@ rt::Task<> BrokerWatch::stop() {
 rt::Task<> BrokerWatch::watch(std::shared_ptr<Watched> broker) {
   const rt::StopToken token(broker->stop);
   bool reached = false;
-  base::Duration pause = kWatchPauseMin;
+  base::Backoff backoff(kWatchPauseMin, kWatchPauseMax);
   while (!token.stop_requested()) {
     auto connected = co_await loop_->net().connect(broker->address, kWatchConnectTimeout, token);
     if (token.stop_requested()) co_return;
     if (connected) {
-      if (!std::exchange(reached, true)) pause = kWatchPauseMin;
+      if (!std::exchange(reached, true)) backoff.reset();
       const base::Instant opened = loop_->now();
       broker->connection = std::move(*connected);
       std::array<std::byte, 1> nothing{};  // A broker sends only responses.
       static_cast<void>(co_await broker->connection->receive(nothing));
       broker->connection.reset();
-      if (loop_->now() - opened >= kWatchPauseMax) pause = kWatchPauseMin;
+      if (loop_->now() - opened >= kWatchPauseMax) backoff.reset();
     } else if (reached && connected.error().code == rt::IoErrorCode::kRefused) {
       broker->refused_at = loop_->now();
       options_.on_death();
     }
-    co_await rt::sleep_for(*loop_, pause, token);
-    pause = std::min(2 * pause, kWatchPauseMax);
+    co_await rt::sleep_for(*loop_, backoff.next(), token);
   }
 }
 

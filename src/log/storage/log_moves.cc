@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "storage/internal/dirs/log_move.h"
@@ -65,7 +66,8 @@ rt::Task<> LogStore::run_moves(Log& log) {
 
 // Where there is no space it waits for some.
 rt::Task<Result<void>> LogStore::run_move(Log& log, LogMove& move) {
-  for (base::Duration pause = kMovePauseMin;; pause = std::min(2 * pause, kMovePauseMax)) {
+  for (base::Backoff backoff(kMovePauseMin, kMovePauseMax);;) {
+    const base::Duration pause = backoff.next();
     auto moved = co_await try_move(log, move);
     if (moved) co_return moved;
     const LogState& state = *log.state_;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/result.h"
 #include "rt/sleep.h"
 
@@ -30,7 +31,8 @@ rt::Task<std::expected<void, std::string>> KeySet::fetch_once() {
 rt::Task<std::expected<void, std::string>> KeySet::load() {
   const bool is_file = settings_.request.url.scheme == security::ProviderUrl::Scheme::kFile;
   const base::Instant end = loop_->now() + settings_.backoff_max;
-  for (base::Duration pause = settings_.backoff;; pause *= 2) {
+  for (base::Backoff backoff(settings_.backoff, base::Duration::max());;) {
+    const base::Duration pause = backoff.next();
     auto fetched = co_await fetch_once();
     if (fetched || is_file || loop_->now() + pause > end) co_return fetched;
     if (!co_await rt::sleep_for(*loop_, pause, token_)) co_return fetched;

@@ -147,17 +147,5 @@ TEST(Cluster, GivesUpOnServersThatAreNotThere) {
   EXPECT_LE(world.world.now() - before, 11s);
 }
 
-TEST(Backoff, DoublesToItsLimitWithSpread) {
-  base::Rng rng(1);
-  Backoff backoff(100ms, 1s);
-  base::Duration expected = 100ms;
-  for (int i = 0; i < 8; ++i) {
-    const base::Duration delay = backoff.next(rng);
-    EXPECT_GE(delay, expected * 8 / 10);
-    EXPECT_LE(delay, expected * 12 / 10);
-    expected = std::min<base::Duration>(expected * 2, 1s);
-  }
-}
-
 }  // namespace
 }  // namespace moldau::client

@@ -8,8 +8,6 @@
 namespace moldau::client {
 namespace {
 
-constexpr std::uint64_t kSpreadPercent = 20;
-
 PartitionInfo partition_info(const wire::MetadataResponse::MetadataResponsePartition& partition) {
   return {.leader = partition.leader_id,
           .leader_epoch = partition.leader_epoch,
@@ -48,13 +46,6 @@ bool keep_newer_leaders(const TopicInfo& known, TopicInfo& told) {
 constexpr base::Duration kOlderEpochsIgnoredMax = std::chrono::seconds(60);
 
 }  // namespace
-
-base::Duration Backoff::next(base::Rng& rng) {
-  const base::Duration delay = next_;
-  next_ = std::min(next_ * 2, max_);
-  const auto spread = delay.count() / 100 * static_cast<std::int64_t>(kSpreadPercent);
-  return delay + base::Duration(rng.between(-spread, spread));
-}
 
 Cluster::Cluster(rt::Loop& loop, ClusterOptions options)
     : loop_(&loop), options_(std::move(options)), scope_(loop) {

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/channel.h"
@@ -58,16 +59,7 @@ struct BrokerInfo {
   std::string rack;
 };
 
-// Delays between attempts: doubling, at most `max`, each spread by up to a fifth.
-class Backoff {
- public:
-  Backoff(base::Duration min, base::Duration max) : next_(min), max_(max) {}
-  [[nodiscard]] base::Duration next(base::Rng& rng);
-
- private:
-  base::Duration next_;
-  base::Duration max_;
-};
+using base::Backoff;
 
 class Cluster {
  public:

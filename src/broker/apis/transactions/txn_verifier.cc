@@ -8,6 +8,7 @@
 #include "apis/broker_services.h"
 #include "apis/on_partition.h"
 #include "apis/transactions/transactions.h"
+#include "base/backoff.h"
 #include "coordinator/transaction_partition.h"
 #include "rt/sleep.h"
 #include "rt/timed_event.h"
@@ -116,11 +117,10 @@ rt::Task<wire::ErrorCode> TxnVerifier::verify(TxnClaim claim) {
   rt::Loop& loop = scope_.loop();
   const config::ReplicationSettings& settings = shard_->broker().config().replication;
   const base::Instant give_up = loop.now() + settings.txn_add_patience;
-  base::Duration pause = kFirstAddPause;
+  base::Backoff backoff(kFirstAddPause, settings.txn_add_backoff);
   wire::ErrorCode error = co_await ask(&claim);
   while (claim.add && error == wire::ErrorCode::kConcurrentTransactions && loop.now() < give_up) {
-    co_await rt::sleep_for(loop, pause, scope_.token());
-    pause = std::min<base::Duration>(2 * pause, settings.txn_add_backoff);
+    co_await rt::sleep_for(loop, backoff.next(), scope_.token());
     error = co_await ask(&claim);
   }
   co_return for_producer(error, claim);

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/result.h"
 #include "io/internal/event_loop.h"
 #include "io/internal/file_calls.h"
@@ -48,7 +49,8 @@ template <class Call>
 rt::Task<std::invoke_result_t<Call&>> with_descriptor(EventLoop* loop, PoolChain* calls,
                                                       Call call) {
   constexpr base::Duration kPauseMax = std::chrono::milliseconds(512);
-  for (base::Duration pause = std::chrono::milliseconds(1);; pause *= 2) {
+  for (base::Backoff backoff(std::chrono::milliseconds(1), base::Duration::max());;) {
+    const base::Duration pause = backoff.next();
     auto result = co_await off_loop(*loop, *calls, call);
     const bool lacks_one = !result && result.error().code == rt::IoErrorCode::kTooManyFiles;
     if (!lacks_one || pause > kPauseMax) co_return std::move(result);
