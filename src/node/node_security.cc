@@ -129,7 +129,7 @@ rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::use(
   added.tls = tls;
   added.tried = std::move(*settings);
   warn_of_expiry(added);
-  if (waiting_ != nullptr) waiting_->set();
+  waiting_.notify_all();
   co_return tls;
 }
 
@@ -143,7 +143,7 @@ void NodeSecurity::follow(const config::Layers& layers) {
   stored_.reset();
   if (!layers.dynamic_broker.empty()) stored_ = layers;
   changed_ = true;
-  if (waiting_ != nullptr) waiting_->set();
+  waiting_.notify_all();
 }
 
 rt::Task<> NodeSecurity::watch(rt::StopToken token) {
@@ -151,10 +151,8 @@ rt::Task<> NodeSecurity::watch(rt::StopToken token) {
   const bool polls = interval.count() > 0;
   while (!token.stop_requested()) {
     if (!changed_) {
-      rt::TimedEvent due(*loop_, loop_->now() + (polls && !uses_.empty() ? interval : kExpiryLook));
-      waiting_ = &due;
-      co_await due.wait(token);
-      waiting_ = nullptr;
+      co_await waiting_.wait(loop_->now() + (polls && !uses_.empty() ? interval : kExpiryLook),
+                             token);
     }
     const bool reloads = std::exchange(changed_, false) || polls;
     if (uses_.empty() || token.stop_requested()) continue;

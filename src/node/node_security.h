@@ -16,7 +16,6 @@
 #include "peers/peer_security.h"
 #include "rt/loop.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "server/listener_tls.h"
 #include "server/listeners.h"
 
@@ -83,7 +82,7 @@ class NodeSecurity final : public ListenerSecurity {
   PeerSecurity peers_;
   std::list<Use> uses_;
   rt::Mutex loading_;  // held while uses_ is walked across a wait, or changed
-  rt::TimedEvent* waiting_ = nullptr;
+  rt::Signal waiting_{*loop_};
   bool changed_ = false;
 };
 

@@ -79,7 +79,7 @@ coord::Moment CoordinatorRuntime::moment() const {
 
 void CoordinatorRuntime::partition_changed() {
   lost_lead_ = running_ && !leads();
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
   if (running_ || !leads()) return;
   running_ = true;
   loading_ = true;
@@ -89,7 +89,7 @@ void CoordinatorRuntime::partition_changed() {
 void CoordinatorRuntime::records_lost() {
   if (loading_) lost_lead_ = running_;  // They may have been read.
   lost_from_ = partition_->replica()->log_end();
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
 }
 
 void CoordinatorRuntime::image_published(const ImagePtr& image) {
@@ -98,8 +98,8 @@ void CoordinatorRuntime::image_published(const ImagePtr& image) {
 
 void CoordinatorRuntime::submit(std::optional<coord::Append> append) {
   if (append) unwritten_.push_back(std::move(*append));
-  if (pause_ == nullptr || !active_) return;
-  if (!unwritten_.empty() || wake_at() < pause_until_) pause_->set();
+  if (!pause_.has_waiters() || !active_) return;
+  if (!unwritten_.empty() || wake_at() < pause_until_) pause_.notify_all();
 }
 
 // A task of each term; the partition stays as long as it runs.
@@ -155,15 +155,14 @@ rt::Task<> CoordinatorRuntime::load() {
 rt::Task<> CoordinatorRuntime::wait_until_committed(base::Offset end) {
   ASSERT(loading_);
   while (leads() && partition_->replica()->high_watermark() < end) {
-    rt::TimedEvent pause(loop(), base::kNever);
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    awaits_commit_ = true;
+    co_await pause_.wait(scope_.token());
+    awaits_commit_ = false;
   }
 }
 
 bool CoordinatorRuntime::waits_for_followers() const {
-  return loading_ && pause_ != nullptr && leads() && !partition_->replica()->is_sole();
+  return loading_ && awaits_commit_ && leads() && !partition_->replica()->is_sole();
 }
 
 rt::Task<> CoordinatorRuntime::lead() {
@@ -178,10 +177,7 @@ rt::Task<> CoordinatorRuntime::lead() {
     pause_until_ = active_ ? wake_at() : base::kNever;
     // What was decided just now is written on the next turn, with what comes until then.
     if (!unwritten_.empty()) pause_until_ = loop().now();
-    rt::TimedEvent pause(loop(), pause_until_);
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    co_await pause_.wait(pause_until_, scope_.token());
   }
 }
 

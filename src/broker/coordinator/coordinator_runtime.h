@@ -22,7 +22,6 @@
 #include "replication/replication_services.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "server/paced_log.h"
 #include "wire/error_code.h"
 
@@ -128,7 +127,8 @@ class CoordinatorRuntime : public PartitionObserver, public RecordReplay {
   std::optional<base::Offset> lost_from_;  // what the log has lost, until settled
   std::deque<coord::Append> unwritten_;
   std::deque<InFlight> in_flight_;
-  rt::TimedEvent* pause_ = nullptr;  // of run()
+  rt::Signal pause_{loop()};  // of run()
+  bool awaits_commit_ = false;
   base::Instant pause_until_ = base::kNever;
   rt::Scope scope_;  // last: its frames use the members above
 };

@@ -78,19 +78,13 @@ rt::Task<> Lifecycle::controlled_shutdown(base::Duration timeout, rt::StopToken 
 }
 
 rt::Task<> Lifecycle::wait_for_change(base::Instant deadline, rt::StopToken token) {
-  rt::TimedEvent changed(*loop_, deadline);
-  changed_ = &changed;
-  co_await changed.wait(token);
-  changed_ = nullptr;
+  co_await changed_.wait(deadline, token);
 }
 
 rt::Task<> Lifecycle::run() {
   while (!scope_.stop_requested()) {
     if (loop_->now() < session_.send_at()) {
-      rt::TimedEvent pause(*loop_, session_.send_at());
-      pause_ = &pause;
-      co_await pause.wait(scope_.token());
-      pause_ = nullptr;
+      co_await pause_.wait(session_.send_at(), scope_.token());
       continue;
     }
     const std::string logged = session_.problem();
@@ -140,8 +134,8 @@ rt::Task<> Lifecycle::send_heartbeat() {
 
 void Lifecycle::follow_session() {
   if (options_.lease != nullptr) options_.lease->set(session_.lease_end());
-  if (pause_ != nullptr && session_.send_at() <= loop_->now()) pause_->set();
-  if (changed_ != nullptr) changed_->set();
+  if (session_.send_at() <= loop_->now()) pause_.notify_all();
+  changed_.notify_all();
 }
 
 }  // namespace moldau::broker

@@ -17,7 +17,6 @@
 #include "peers/controller_channel.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "wire/broker_heartbeat_request.h"
 #include "wire/broker_heartbeat_response.h"
 #include "wire/broker_registration_request.h"
@@ -98,9 +97,9 @@ class Lifecycle {
   ControllerChannel* controller_;
   LifecycleOptions options_;
   BrokerSession session_;
-  rt::TimedEvent* pause_ = nullptr;    // while it waits for the next heartbeat
-  rt::TimedEvent* changed_ = nullptr;  // of wait_for_change()
-  rt::Scope scope_;                    // last: its frames use the members above
+  rt::Signal pause_{*loop_};    // while it waits for the next heartbeat
+  rt::Signal changed_{*loop_};  // of wait_for_change()
+  rt::Scope scope_;             // last: its frames use the members above
 };
 
 }  // namespace moldau::broker

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "replication/replica_manager.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 #include "wire/compaction_tag.h"
 
 namespace moldau::broker {
@@ -39,7 +39,7 @@ class FollowerSlice {
   rt::Task<FollowerNews> fetch(FollowerFetch asked);
   void end_wait() {
     ended_ = true;
-    if (waiting_ != nullptr) waiting_->set();
+    waiting_.notify_all();
   }
   [[nodiscard]] bool lost() const { return lost_; }
   [[nodiscard]] bool idle_since(base::Instant then) const { return used_at_ < then; }
@@ -96,7 +96,7 @@ class FollowerSlice {
   bool session_continues_ = false;
   bool has_records_ = false;
   bool ended_ = false;
-  rt::TimedEvent* waiting_ = nullptr;
+  rt::Signal waiting_{replicas_->loop()};
 };
 
 rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
@@ -113,11 +113,8 @@ rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
   for (;;) {
     co_await read_changed();
     if (ended_ || lost_ || loop.now() >= deadline_) break;
-    rt::TimedEvent event(loop, deadline_);
     const base::Instant since = loop.now();
-    waiting_ = &event;
-    co_await event.wait();
-    waiting_ = nullptr;
+    co_await waiting_.wait(deadline_);
     news_.waited += loop.now() - since;
   }
   replicas_->log_store().reader_left();
@@ -159,7 +156,7 @@ void FollowerSlice::mark_changed(Entry& entry, bool urgent) {
     entry.stage = Stage::kChanged;
     changed_.push_back(entry.id);
   }
-  if (urgent && waiting_ != nullptr) waiting_->set();
+  if (urgent) waiting_.notify_all();
 }
 
 rt::Task<> FollowerSlice::read_changed() {

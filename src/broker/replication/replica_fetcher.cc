@@ -42,6 +42,7 @@ ReplicaFetcher::ReplicaFetcher(ReplicaManager& replicas, base::BrokerId leader)
     : replicas_(&replicas),
       leader_(leader),
       peer_(replicas.brokers().make_channel(leader, PeerPurpose::kFetch)),
+      paused_(replicas.loop()),
       connection_log_(replicas.loop(), "replication", 1),
       partition_log_(replicas.loop(), "replication", kFetcherLinesMax),
       scope_(replicas.loop()) {
@@ -80,7 +81,7 @@ ReplicaFetcher::Ticket ReplicaFetcher::ticket_of(const Followed& followed) {
 
 void ReplicaFetcher::changed(const base::TopicIdPartition& id) {
   changed_.insert(id);
-  if (paused_ != nullptr) paused_->set();
+  paused_.notify_all();
   if (std::exchange(polling_, false)) scope_.spawn(end_long_poll());
 }
 
@@ -116,10 +117,8 @@ rt::Task<> ReplicaFetcher::end_long_poll() {
 // Until a partition is ready to be fetched, at the longest.
 rt::Task<> ReplicaFetcher::pause(base::Duration time) {
   rt::Loop& loop = replicas_->loop();
-  rt::TimedEvent event(loop, time == base::Duration::max() ? base::kNever : loop.now() + time);
-  paused_ = &event;
-  co_await event.wait(scope_.token());
-  paused_ = nullptr;
+  co_await paused_.wait(time == base::Duration::max() ? base::kNever : loop.now() + time,
+                        scope_.token());
 }
 
 rt::Task<> ReplicaFetcher::run() {

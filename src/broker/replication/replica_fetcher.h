@@ -19,7 +19,6 @@
 #include "replication/partition.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "server/paced_log.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
@@ -99,7 +98,7 @@ class ReplicaFetcher {
   std::unique_ptr<PeerChannel> peer_;
   std::shared_ptr<client::Channel> channel_;  // the connection of peer_ that has the session
   bool polling_ = false;  // the leader may be waiting for records, and nothing hurries it
-  rt::TimedEvent* paused_ = nullptr;
+  rt::Signal paused_;
   PacedLog connection_log_;
   PacedLog partition_log_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -51,7 +51,7 @@ bool LinkManager::serves(const links::LinkSpec& link) const {
 
 void LinkManager::hurry() {
   hurried_ = true;
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
 }
 
 std::optional<links::LinkNote> LinkManager::note() const {
@@ -86,11 +86,9 @@ rt::Task<> LinkManager::run() {
     if (hurried_) continue;
     const auto of_size = kPeriodPerPartition * static_cast<std::int64_t>(round.source_partitions);
     const base::Duration period = round.changed || round.draining ? kBusyRoundPeriod : kRoundPeriod;
-    rt::TimedEvent pause(
-        *loop_, loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax));
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    co_await pause_.wait(
+        loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax),
+        scope_.token());
   }
 }
 

@@ -11,7 +11,7 @@
 
 #include "linker/group_copier.h"
 #include "linker/home.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 #include "server/paced_log.h"
 
 namespace moldau::linker {
@@ -73,7 +73,7 @@ class LinkManager {
   base::Instant groups_forgotten_;
   std::optional<links::LinkNote> note_;
   bool hurried_ = false;
-  rt::TimedEvent* pause_ = nullptr;
+  rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
   rt::Scope scope_;  // last: its frames use the members above
 };

@@ -69,7 +69,7 @@ void LinkNode::image_applied() {
   seen_ = image->configs();
   if (scope_.stop_requested() || (same_settings && !following_)) return;
   changed_ = true;
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
   if (following_ || !has_work_for_links(*image)) return;
   following_ = true;
   scope_.spawn(follow());
@@ -100,10 +100,7 @@ rt::Task<> LinkNode::follow() {
     }
     if (changed_) continue;
     if (!has_work_for_links(*image)) break;
-    rt::TimedEvent pause(loop, moving ? loop.now() + kTransitionLook : base::kNever);
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    co_await pause_.wait(moving ? loop.now() + kTransitionLook : base::kNever, scope_.token());
   }
   following_ = false;
 }

@@ -11,6 +11,7 @@
 #include "apis/link_requests.h"
 #include "linker/link_manager.h"
 #include "linker/loop_links.h"
+#include "rt/sync.h"
 
 namespace moldau::linker {
 
@@ -48,7 +49,7 @@ class LinkNode final : public broker::LinkServices {
   bool following_ = false;
   bool changed_ = false;
   bool in_transitions_ = false;
-  rt::TimedEvent* pause_ = nullptr;
+  rt::Signal pause_{home_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
   MergeMemories memories_;
   std::map<std::string, std::unique_ptr<LinkManager>> managers_;  // by link

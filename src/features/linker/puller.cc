@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "rt/sleep.h"
+#include "rt/timed_event.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -61,7 +62,7 @@ void Puller::follow(links::LinkSpec link, std::vector<PullTarget> targets) {
   }
   for (const auto& [id, pull] : before) pull->dropped = true;
   changed_ = true;
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
 }
 
 std::optional<links::PullReport> Puller::report(const broker::Partition& partition) {
@@ -107,10 +108,7 @@ rt::Task<> Puller::run() {
       if (waits) next = std::min(next, pull->retry_at);
     }
     if (changed_) continue;
-    rt::TimedEvent pause(*loop_, next);
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    co_await pause_.wait(next, scope_.token());
   }
 }
 
@@ -427,7 +425,7 @@ void Puller::retry(Pull& pull, std::string problem) {
   if (!pull.stopped) pull.problem = std::move(problem);
   pull.leader = base::kNoBroker;
   pull.retry_at = loop_->now() + pull.backoff.next();
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
 }
 
 void Puller::halt(Pull& pull, std::string problem) {

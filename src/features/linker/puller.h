@@ -17,7 +17,7 @@
 #include "linker/source.h"
 #include "links/linked_topic.h"
 #include "links/versions.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 #include "server/paced_log.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
@@ -165,7 +165,7 @@ class Puller {
   std::map<base::TopicIdPartition, PullRef> pulls_;
   std::set<base::BrokerId> lanes_;  // the source's leaders that have a task
   bool changed_ = false;
-  rt::TimedEvent* pause_ = nullptr;
+  rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
   rt::Scope scope_;  // last: its frames use the members above
 };

@@ -188,7 +188,7 @@ void ControllerDriver::end_dead_sessions() {
   watch_.for_each_dead(
       loop_->now() - session_timeout_,
       [this](base::BrokerId id, base::BrokerEpoch epoch) { core_.died(id, epoch); });
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
 }
 
 std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
@@ -227,10 +227,7 @@ rt::Task<> ControllerDriver::run_upkeep() {
   while (!scope_.stop_requested()) {
     const base::Instant wake_at =
         core_.active() && !lost ? std::max(core_.wake_at(), retry_at) : base::kNever;
-    rt::TimedEvent pause(*loop_, wake_at);
-    pause_ = &pause;
-    co_await pause.wait(scope_.token());
-    pause_ = nullptr;
+    co_await pause_.wait(wake_at, scope_.token());
     lost = !co_await room(base::kNever);
     if (lost || scope_.stop_requested()) continue;
     retry_at = do_upkeep() ? base::Instant() : loop_->now() + kRefusedUpkeepPause;

@@ -23,7 +23,7 @@
 #include "quorum/raft_driver.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 
 namespace moldau::broker {
 
@@ -110,7 +110,7 @@ class ControllerDriver final : public RaftListener {
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
   std::optional<std::string> failed_;
-  rt::TimedEvent* pause_ = nullptr;  // of the upkeep task
+  rt::Signal pause_{*loop_};  // of the upkeep task
   // A snapshot that is being loaded.
   std::optional<metadata::Delta> snapshot_;
   base::Offset snapshot_end_{-1};
@@ -161,7 +161,7 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
   const auto committed = co_await raft_->wait_committed(epoch, *last, deadline);
   if (!committed) co_return refuse_all(request, committed.error());
   if (changes != nullptr) *changes = std::move(appended);
-  if (pause_ != nullptr) pause_->set();
+  pause_.notify_all();
   if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
     add_session_tags(decision.response);
   }

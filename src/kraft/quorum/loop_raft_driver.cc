@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "raft/control_records.h"
 #include "rt/sleep.h"
+#include "rt/sync.h"
 
 namespace moldau::broker {
 
@@ -128,11 +129,9 @@ void LoopRaftDriver::start() {
 
 rt::Task<> LoopRaftDriver::shut_down(base::Duration patience) {
   if (started_ && !failed_) {
-    rt::TimedEvent drained(*loop_, loop_->now() + patience);
-    drained_ = &drained;
+    const base::Instant deadline = loop_->now() + patience;
     step(raft::input::ShutDown{});
-    co_await drained.wait();
-    drained_ = nullptr;
+    if (!failed_ && !core_.drained()) co_await drained_.wait(deadline);
   }
   started_ = false;
   if (wake_.armed()) loop_->disarm(wake_);
@@ -165,7 +164,7 @@ void LoopRaftDriver::take(raft::Output out) {
   log_voters();
   orders_.push_back(std::move(out));
   ordered_.notify_all();
-  if (drained_ != nullptr && core_.drained()) drained_->set();
+  if (drained_.has_waiters() && core_.drained()) drained_.notify_all();
 }
 
 void LoopRaftDriver::note_committed() {
@@ -318,7 +317,7 @@ void LoopRaftDriver::fail(std::string why) {
   for (const auto& [id, waiting] : waiting_) waiting->answered.set();
   feed_.told().notify_all();
   ordered_.notify_all();
-  if (drained_ != nullptr) drained_->set();
+  drained_.notify_all();
 }
 
 // ---- the controller's side

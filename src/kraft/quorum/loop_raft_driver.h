@@ -21,7 +21,6 @@
 #include "rt/loop.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 
 namespace moldau::broker {
 
@@ -151,7 +150,7 @@ class LoopRaftDriver final : public RaftDriver {
   std::string last_fault_;
   std::optional<std::string> failed_;
   bool failed_permanently_ = false;
-  rt::TimedEvent* drained_ = nullptr;  // of shut_down()
+  rt::Signal drained_{*loop_};  // of shut_down()
   rt::Scope scope_;
 };
 

@@ -3,16 +3,13 @@
 namespace moldau::broker {
 
 rt::Task<> ControllerChannel::pause(base::Duration time, rt::StopToken token) {
-  rt::TimedEvent over(loop(), loop().now() + time);
-  const auto place = pauses_.insert(pauses_.end(), &over);
-  co_await over.wait(token);
-  pauses_.erase(place);
+  co_await leader_changed_.wait(loop().now() + time, token);
 }
 
 void ControllerChannel::follow_leader() {
   if (!has_peer()) return;
   follow_peer("the quorum has elected a leader anew");
-  for (rt::TimedEvent* waiting : pauses_) waiting->set();
+  leader_changed_.notify_all();
 }
 
 rt::Task<> ControllerChannels::close() {

@@ -4,12 +4,11 @@
 // many. Lives on loop 0.
 #pragma once
 
-#include <list>
 #include <utility>
 
 #include "peers/peer_channel.h"
+#include "rt/sync.h"
 #include "rt/task.h"
-#include "rt/timed_event.h"
 
 namespace moldau::broker {
 
@@ -25,7 +24,7 @@ class ControllerChannel : public PeerChannel {
   void follow_leader();
 
  private:
-  std::list<rt::TimedEvent*> pauses_;
+  rt::Signal leader_changed_{loop()};
 };
 
 // One channel for each purpose. A connection serves one request at a time, so on a shared channel a

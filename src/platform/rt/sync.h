@@ -40,6 +40,12 @@ class ListWait {
     return !stopped_;
   }
 
+ protected:
+  // Does nothing after a wake or a stop, or when the list is gone.
+  void wake() {
+    if (waiter_.waiting()) list_->wake(waiter_);
+  }
+
  private:
   struct WaitStop : StopCallback {
     explicit WaitStop(ListWait& wait) : StopCallback(&WaitStop::stop), owner(&wait) {}
@@ -60,6 +66,33 @@ class ListWait {
   WaitStop callback_;
 };
 
+// A ListWait that its deadline wakes, too. A deadline in the past still yields to the loop.
+class TimedListWait : public ListWait {
+ public:
+  TimedListWait(Loop& loop, WaitList& list, base::Instant deadline, StopToken token)
+      : ListWait(loop, list, false, token), loop_(&loop), deadline_(deadline), timer_(*this) {}
+  ~TimedListWait() {
+    if (timer_.armed()) loop_->disarm(timer_);
+    if (timer_.queue != nullptr) loop_->withdraw(timer_);
+  }
+
+  void await_suspend(std::coroutine_handle<> handle) {
+    ListWait::await_suspend(handle);
+    if (deadline_ != base::kNever) loop_->arm(timer_, deadline_);
+  }
+
+ private:
+  struct WaitTimer : Timer {
+    explicit WaitTimer(TimedListWait& wait) : Timer(&WaitTimer::fire), owner(&wait) {}
+    static void fire(Job& job) { static_cast<WaitTimer&>(job).owner->wake(); }
+    TimedListWait* owner;
+  };
+
+  Loop* loop_;
+  base::Instant deadline_;
+  WaitTimer timer_;
+};
+
 class Event {
  public:
   explicit Event(Loop& loop) : loop_(&loop) {}
@@ -78,6 +111,7 @@ class Event {
 };
 
 // The waiter looks at its condition again after each notify: while (!ready) co_await signal.wait();
+// A notify is not remembered, so no await may lie between that look and the wait.
 class Signal {
  public:
   explicit Signal(Loop& loop) : loop_(&loop) {}
@@ -85,6 +119,10 @@ class Signal {
   void notify_all() { waiters_.wake_all(); }
   [[nodiscard]] bool has_waiters() const { return !waiters_.empty(); }
   [[nodiscard]] ListWait wait(StopToken token = {}) { return {*loop_, waiters_, false, token}; }
+  // Also ends at the deadline, which may be base::kNever. False only when the token stopped it.
+  [[nodiscard]] TimedListWait wait(base::Instant deadline, StopToken token = {}) {
+    return {*loop_, waiters_, deadline, token};
+  }
 
  private:
   Loop* loop_;

@@ -1,5 +1,6 @@
 // TimedEvent waits for something to happen or for an instant, whichever comes first: the shape of a
 // long poll. set() and the deadline both end the wait; happened() says which it was. One loop.
+// It serves one wait that several sources can end. An object wakes its own task with a Signal.
 #pragma once
 
 #include "base/time.h"

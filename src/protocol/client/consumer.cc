@@ -145,9 +145,7 @@ void Consumer::read_no_further(const base::TopicPartition& partition) {
   found->second.ends_there = true;
 }
 
-void Consumer::changed() {
-  if (sleeping_ != nullptr) sleeping_->set();
-}
+void Consumer::changed() { sleeping_.notify_all(); }
 
 base::Instant Consumer::next_retry() const {
   base::Instant next = base::kNever;
@@ -167,10 +165,7 @@ rt::Task<ClientResult<std::optional<ConsumedBatch>>> Consumer::poll(base::Instan
     auto batch = next_batch();
     if (!batch || batch->has_value()) co_return batch;
     if (loop_->now() >= until) co_return std::optional<ConsumedBatch>();
-    rt::TimedEvent sleep(*loop_, std::min(until, next_retry()));
-    sleeping_ = &sleep;
-    co_await sleep.wait(cluster_->token());
-    sleeping_ = nullptr;
+    co_await sleeping_.wait(std::min(until, next_retry()), cluster_->token());
   }
 }
 

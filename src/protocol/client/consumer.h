@@ -26,7 +26,7 @@
 #include "client/cluster.h"
 #include "record/reader.h"
 #include "rt/scope.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 #include "wire/fetch_response.h"
 
 namespace moldau::client {
@@ -184,7 +184,7 @@ class Consumer {
   std::map<base::TopicName, bool> refreshing_;
   std::deque<Buffered> buffered_;
   std::size_t buffered_bytes_ = 0;
-  rt::TimedEvent* sleeping_ = nullptr;
+  rt::Signal sleeping_{*loop_};
   rt::Scope scope_;  // last: its frames use the members above
 };
 

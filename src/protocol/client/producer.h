@@ -30,7 +30,6 @@
 #include "record/builder.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 
 namespace moldau::client {
 
@@ -178,7 +177,7 @@ class Producer {
   std::size_t outstanding_ = 0;
   std::size_t flushing_ = 0;
   std::optional<ClientError> failure_;
-  rt::TimedEvent* sleeping_ = nullptr;
+  rt::Signal sleeping_{*loop_};
   bool woken_ = false;
   bool running_ = false;
   rt::Scope scope_;  // last: its frames use the members above

@@ -34,7 +34,7 @@ bool needs_new_number(wire::ErrorCode code) {
 
 void Producer::wake() {
   woken_ = true;
-  if (sleeping_ != nullptr) sleeping_->set();
+  sleeping_.notify_all();
 }
 
 void Producer::mark_ready(Partition& partition) {
@@ -62,10 +62,7 @@ rt::Task<> Producer::run() {
       send_ready();
     }
     if (woken_ || scope_.stop_requested()) continue;
-    rt::TimedEvent sleep(*loop_, next_wake());
-    sleeping_ = &sleep;
-    co_await sleep.wait(scope_.token());
-    sleeping_ = nullptr;
+    co_await sleeping_.wait(next_wake(), scope_.token());
   }
 }
 

@@ -11,7 +11,7 @@
 #include "base/backoff.h"
 #include "coordinator/transaction_partition.h"
 #include "rt/sleep.h"
-#include "rt/timed_event.h"
+#include "rt/sync.h"
 #include "wire/add_partitions_to_txn_request.h"
 #include "wire/add_partitions_to_txn_response.h"
 
@@ -81,8 +81,10 @@ wire::ErrorCode for_producer(wire::ErrorCode error, const TxnClaim& claim) {
 
 // Shared by the asker and the sender: either may end first.
 struct TxnVerifier::Question {
+  Question(rt::Loop& loop, TxnClaim asked) : claim(std::move(asked)), answered(loop) {}
   TxnClaim claim;
-  rt::TimedEvent* answered = nullptr;  // null when the asker has given up
+  rt::Signal answered;
+  bool done = false;
   wire::ErrorCode error = wire::ErrorCode::kNetworkException;
 };
 
@@ -130,9 +132,7 @@ rt::Task<wire::ErrorCode> TxnVerifier::ask(const TxnClaim* claim) {
   if (scope_.stop_requested()) co_return wire::ErrorCode::kNotLeaderOrFollower;
   const auto coordinator = transaction_coordinator_of(*shard_->image(), claim->transactional_id);
   if (!coordinator) co_return wire::ErrorCode::kCoordinatorNotAvailable;
-  rt::TimedEvent answered(scope_.loop(), scope_.loop().now() + kVerificationTimeout);
-  const auto question =
-      std::make_shared<Question>(Question{.claim = *claim, .answered = &answered});
+  const auto question = std::make_shared<Question>(scope_.loop(), *claim);
   Queue& queue = queues_[*coordinator];
   queue.waiting.push_back(question);
   if (!queue.sender_starts && queue.senders < kVerificationsInFlightMax) {
@@ -140,9 +140,8 @@ rt::Task<wire::ErrorCode> TxnVerifier::ask(const TxnClaim* claim) {
     ++queue.senders;
     scope_.spawn(send_all(*coordinator));
   }
-  co_await answered.wait(scope_.token());
-  question->answered = nullptr;
-  if (!answered.happened()) std::erase(queue.waiting, question);
+  co_await question->answered.wait(scope_.loop().now() + kVerificationTimeout, scope_.token());
+  if (!question->done) std::erase(queue.waiting, question);
   co_return scope_.stop_requested() ? wire::ErrorCode::kNotLeaderOrFollower : question->error;
 }
 
@@ -192,7 +191,8 @@ rt::Task<> TxnVerifier::send(base::BrokerId coordinator, Questions questions) {
   }
   for (const auto& question : questions) {
     if (response) question->error = verdict_on(question->claim, *response);
-    if (question->answered != nullptr) question->answered->set();
+    question->done = true;
+    question->answered.notify_all();
   }
 }
 

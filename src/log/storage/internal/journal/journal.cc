@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "rt/sync.h"
 #include "storage/internal/random_id.h"
 
 namespace moldau::storage::internal {
@@ -306,7 +307,7 @@ rt::Task<JournalReceipt> Journal::submit(JournalSubmission submission) {
   Waiting waiting{.submission = submission, .receipt = {}, .done = false};
   queue_.push_back(&waiting);
   submitted_.notify_one();
-  if (all_came_ != nullptr && queue_.size() >= expected_) all_came_->set();
+  if (queue_.size() >= expected_) all_came_.notify_all();
   while (!waiting.done) co_await finished_.wait();
   co_return waiting.receipt;
 }
@@ -337,10 +338,8 @@ rt::Task<> Journal::run() {
 // One request brings batches to several loops, a moment apart, and is answered when the last of
 // them is durable. If the first went alone, the others would wait for its write before their own.
 rt::Task<> Journal::wait_for_expected() {
-  rt::TimedEvent all_came(*loop_, loop_->now() + std::min(round_took_ / 2, kExpectedWaitMax));
-  all_came_ = &all_came;
-  co_await all_came.wait(scope_.token());
-  all_came_ = nullptr;
+  co_await all_came_.wait(loop_->now() + std::min(round_took_ / 2, kExpectedWaitMax),
+                          scope_.token());
 }
 
 // One after the other until nothing waits. Yields how many submissions they had.

@@ -30,7 +30,6 @@
 #include "rt/loop.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
-#include "rt/timed_event.h"
 #include "storage/error.h"
 #include "storage/internal/dirs/space_budget.h"
 #include "storage/internal/journal/journal_format.h"
@@ -246,8 +245,8 @@ class Journal {
   std::uint64_t round_first_entry_ = 0;
   std::size_t round_bytes_ = 0;
   base::Duration round_took_{0};
-  std::size_t expected_ = 0;            // submissions: as many as came between the last two pauses
-  rt::TimedEvent* all_came_ = nullptr;  // while they are waited for
+  std::size_t expected_ = 0;     // submissions: as many as came between the last two pauses
+  rt::Signal all_came_{*loop_};  // while they are waited for
 
   rt::Mutex header_mutex_;
   rt::Mutex free_mutex_;
