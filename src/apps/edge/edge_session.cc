@@ -38,28 +38,6 @@ struct Carried {
   rt::Signal changed;
 };
 
-// Nobody will read a response any more.
-class CloseStreamOnStop : rt::StopCallback {
- public:
-  CloseStreamOnStop(const EdgeProcessor& edge, tunnel::Stream& stream, rt::StopToken token)
-      : StopCallback(&CloseStreamOnStop::stop), edge_(&edge), stream_(&stream) {
-    if (token.stop_requested()) {
-      stop(*this);
-    } else if (token.source() != nullptr) {
-      token.source()->add(*this);
-    }
-  }
-
- private:
-  // A connection that is handed back stops its token, too, and still wants its responses.
-  static void stop(StopCallback& callback) {
-    const auto& self = static_cast<CloseStreamOnStop&>(callback);
-    if (!self.edge_->stopping()) self.stream_->close();
-  }
-  const EdgeProcessor* edge_;
-  tunnel::Stream* stream_;
-};
-
 rt::Task<> read_responses(EdgeProcessor* edge, Uplinks* uplinks, std::shared_ptr<Carried> carried) {
   while (auto frame = co_await carried->stream->next_frame()) {
     if (carried->waiters.empty()) break;
@@ -163,7 +141,10 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();
   tunnel::Stream* stream = carried_->stream.get();
-  const CloseStreamOnStop guard(*edge_, *stream, context.peer_gone);
+  // A connection that is handed back stops its token, too, and still wants its responses.
+  const rt::OnStop guard(context.peer_gone, [edge = edge_, &unread = *stream] {
+    if (!edge->stopping()) unread.close();
+  });
   stream->send_frame(base::ByteChain(request.frame));
   if (!has_response(request)) {
     // The client may leave at once. A broker that then cannot respond to the introduction would

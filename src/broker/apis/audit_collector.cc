@@ -155,7 +155,7 @@ rt::Task<std::optional<AuditBatch>> AuditCollector::fetch(PeerChannel* channel, 
   auto& asked = topic.partitions.emplace_back();
   asked.partition = base::PartitionIndex(-1);  // A node of Apache Kafka has no such partition.
   asked.fetch_offset = stored;
-  const CloseOnStop guard(**open, scope_.token());
+  const rt::CloseOnStop guard(**open, scope_.token());
   const auto answer =
       co_await channel->call_on<wire::FetchResponse>(*open, std::move(request), kAuditFetchVersion);
   // The node says so itself when its entries are not fetched.

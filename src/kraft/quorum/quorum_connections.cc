@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "metadata/metadata_version.h"
-#include "peers/close_on_stop.h"
 #include "raft/wire_messages.h"
 #include "raft/wire_voters.h"
 #include "rt/sleep.h"
+#include "rt/stop.h"
 
 namespace moldau::broker {
 namespace {
@@ -103,7 +103,7 @@ rt::Task<QuorumConnections::Result> QuorumConnections::exchange_any(client::Chan
                                                                     raft::Request request,
                                                                     base::Instant deadline,
                                                                     rt::StopToken token) {
-  const CloseOnStop guard(*channel, token);
+  const rt::CloseOnStop guard(*channel, token);
   if (const auto* own = std::get_if<raft::VoteRequest>(&request)) {
     co_return co_await exchange<wire::VoteResponse>(channel, *own, deadline);
   }

@@ -6,21 +6,6 @@
 namespace moldau::broker {
 namespace {
 
-// Stops a source when a token does.
-struct PassStopOn : rt::StopCallback {
-  PassStopOn(rt::StopToken from, rt::StopSource& to) : StopCallback(&PassStopOn::stop), next(&to) {
-    if (from.stop_requested()) {
-      to.request_stop();
-    } else if (from.source() != nullptr) {
-      from.source()->add(*this);
-    }
-  }
-  static void stop(StopCallback& callback) {
-    static_cast<PassStopOn&>(callback).next->request_stop();
-  }
-  rt::StopSource* next;
-};
-
 // A client's change must not be repeated early. The second CreateTopics would find that its topic
 // exists, and the first DeleteTopics could arrive after the client has created the topic anew.
 bool may_change_metadata(base::Bytes request) {
@@ -55,7 +40,7 @@ rt::Task<client::ClientResult<PeerChannel::ChannelPtr>> PeerChannel::open(rt::St
   }
   denials_ = {};
   rt::StopSource connecting;
-  const PassStopOn passed(token, connecting);
+  const rt::OnStop passed(token, [&connecting] { connecting.request_stop(); });
   connecting_ = &connecting;
   auto opened = co_await dialer_.connect(peer_, rt::StopToken(connecting));
   connecting_ = nullptr;

@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "client/channel.h"
-#include "peers/close_on_stop.h"
 #include "peers/peer_dialer.h"
 #include "peers/role_denial.h"
+#include "rt/stop.h"
 #include "rt/sync.h"
 #include "rt/task.h"
 
@@ -36,7 +36,7 @@ class PeerChannel {
       Request request, rt::StopToken token = {},
       std::int16_t version_max = Request::kStableVersion) {
     const ChannelPtr channel = CO_TRY(co_await open(token));
-    const CloseOnStop guard(*channel, token);
+    const rt::CloseOnStop guard(*channel, token);
     auto response = co_await call_on<Response>(channel, std::move(request), version_max);
     if (response) note_role(*channel, denies_role(*response));
     co_return response;

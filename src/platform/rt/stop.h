@@ -3,6 +3,8 @@
 // task unwinds by itself. A source outlives its tokens, and all of them live on one loop.
 #pragma once
 
+#include <utility>
+
 #include "base/assert.h"
 
 namespace moldau::rt {
@@ -23,9 +25,10 @@ class StopCallback {
  private:
   friend class StopSource;
   Function function_;
-  StopSource* source_ = nullptr;
-  StopCallback* before_ = nullptr;
-  StopCallback* after_ = nullptr;
+  // Mutable: guards are declared const, and the source still links and unlinks them.
+  mutable StopSource* source_ = nullptr;
+  mutable StopCallback* before_ = nullptr;
+  mutable StopCallback* after_ = nullptr;
 };
 
 class StopSource {
@@ -88,6 +91,38 @@ class StopToken {
 
  private:
   StopSource* source_ = nullptr;
+};
+
+// While it lives, a stop of the token calls the action once. If the token has stopped already, the
+// constructor calls it.
+template <class Action>
+class OnStop : StopCallback {
+ public:
+  OnStop(StopToken token, Action action) : StopCallback(&OnStop::run), action_(std::move(action)) {
+    if (token.stop_requested()) {
+      action_();
+    } else if (token.source() != nullptr) {
+      token.source()->add(*this);
+    }
+  }
+
+ private:
+  static void run(StopCallback& callback) { static_cast<OnStop&>(callback).action_(); }
+  Action action_;
+};
+
+// Closes a connection or a channel when the token stops, which ends the operations on it.
+template <class Target>
+class CloseOnStop {
+ public:
+  CloseOnStop(Target& target, StopToken token) : on_stop_(token, Close{&target}) {}
+
+ private:
+  struct Close {
+    void operator()() const { target->close(); }
+    Target* target;
+  };
+  OnStop<Close> on_stop_;
 };
 
 }  // namespace moldau::rt

@@ -33,17 +33,6 @@ rt::Task<rt::IoResult<void>> receive_all(rt::Connection& connection, base::Mutab
   co_return {};
 }
 
-// Closes the connection when the token stops, which ends the exchange of versions.
-struct CloseOnStop : rt::StopCallback {
-  CloseOnStop(Channel& owner, rt::StopToken token)
-      : StopCallback(&CloseOnStop::stop), channel(&owner) {
-    if (token.source() == nullptr) return;
-    token.stop_requested() ? channel->close() : token.source()->add(*this);
-  }
-  static void stop(StopCallback& callback) { static_cast<CloseOnStop&>(callback).channel->close(); }
-  Channel* channel;
-};
-
 std::string api_name(wire::ApiKey key) {
   const wire::ApiInfo* info = wire::find_api(key);
   return info == nullptr ? "a request" : std::string(info->name);
@@ -136,7 +125,7 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
   channel->scope_.spawn(channel->read_answers());
   ClientResult<void> negotiated;
   {
-    const CloseOnStop guard(*channel, token);
+    const rt::CloseOnStop guard(*channel, token);
     negotiated = co_await channel->negotiate();
     if (negotiated && channel->options_.security.sasl) negotiated = co_await channel->log_in();
   }
@@ -365,7 +354,7 @@ rt::Task<ClientResult<Channel::HandedOver>> Channel::hand_over(std::int16_t key,
   handing_over_ = true;
   ClientResult<base::SharedBytes> response;
   {
-    const CloseOnStop guard(*this, token);
+    const rt::CloseOnStop guard(*this, token);
     // The response has the header of an ApiVersions response.
     response = co_await exchange({.key = wire::ApiKey::kApiVersions, .version = 0, .id = id},
                                  out.finish().value_or(base::ByteChain()));

@@ -119,23 +119,6 @@ bool is_complete(const GroupAssignment& assignment, const PartitionCounts& topic
   return missing == 0;
 }
 
-// While it lives, a stop of the token stops the link.
-class StopsWith : rt::StopCallback {
- public:
-  StopsWith(rt::StopToken token, internal::CoordinatorLink& link)
-      : StopCallback(&StopsWith::stop), link_(&link) {
-    if (token.stop_requested()) {
-      link.stop();
-    } else if (token.source() != nullptr) {
-      token.source()->add(*this);
-    }
-  }
-
- private:
-  static void stop(StopCallback& callback) { static_cast<StopsWith&>(callback).link_->stop(); }
-  internal::CoordinatorLink* link_;
-};
-
 }  // namespace
 
 GroupMember::GroupMember(Cluster& cluster, GroupMemberOptions options)
@@ -228,7 +211,7 @@ rt::Task<> GroupMember::watch_topics() {
 // --- Joining ------------------------------------------------------------------------------------
 
 rt::Task<ClientResult<void>> GroupMember::join(rt::StopToken token) {
-  const StopsWith stops(token, *joins_);
+  const rt::OnStop stops(token, [&joins = *joins_] { joins.stop(); });
   if (scope_.size() == 0) {
     scope_.spawn(keep_place());
     scope_.spawn(watch_topics());
