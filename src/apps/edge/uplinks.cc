@@ -84,7 +84,7 @@ rt::Task<std::expected<void, std::string>> Uplinks::start() {
              "{key} to SSL or SASL_SSL",
              "cluster.security.protocol");
   }
-  for (std::size_t i = 0; i < settings_->links; ++i) scope_.spawn(keep(i));
+  for (std::size_t i = 0; i < settings_->links; ++i) scope_.spawn(&Uplinks::keep, this, i);
   co_return {};
 }
 

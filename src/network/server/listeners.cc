@@ -152,7 +152,8 @@ rt::Task<> Listeners::follow(Settings listeners, Settings advertised) {
       co_await rt::call(*loop_, server->loop(), close_port_here(*server));
     }
     LOG_INFO(loop_->log(), "network", "listener {listener} is closed", gone.asked.name);
-    for (auto& server : gone.servers) closing_.spawn(close_later(std::move(server)));
+    for (auto& server : gone.servers)
+      closing_.spawn(&Listeners::close_later, this, std::move(server));
   }
   for (const config::Listener& listener : listeners) {
     if (std::ranges::find(open_, listener, &Open::asked) != open_.end()) continue;

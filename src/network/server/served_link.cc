@@ -24,7 +24,9 @@ class ServedLink {
         asker_(std::move(asker)),
         hello_(std::move(hello)),
         link_(processor.loop(), hello_, processor.served_links(),
-              [this](tunnel::StreamPtr stream) { scope_.spawn(serve(std::move(stream))); }),
+              [this](tunnel::StreamPtr stream) {
+                scope_.spawn(&ServedLink::serve, this, std::move(stream));
+              }),
         scope_(processor.loop()) {}
 
   rt::Task<> run(rt::Connection* connection) {

@@ -46,7 +46,7 @@ Tunnel& Tunnels::tunnel_to(base::BrokerId broker) {
   } else if (!peer.target) {
     peer.tunnel->end(broker::kBrokerNotLocated);
   } else {
-    scope_.spawn(keep(peer.tunnel, std::move(hello), *peer.target, peer.dialling));
+    scope_.spawn(&Tunnels::keep, this, peer.tunnel, std::move(hello), *peer.target, peer.dialling);
   }
   return *peer.tunnel;
 }
@@ -93,7 +93,7 @@ void Tunnels::end_tunnel(const Peer& peer, std::string_view why) {
 void Tunnels::brokers_changed() {
   for (const auto& [id, peer] : peers_) {
     if (peer.tunnel->ended() || brokers_->locate(id) == peer.target) continue;
-    scope_.spawn(end_if_outdated(id, peer.tunnel));
+    scope_.spawn(&Tunnels::end_if_outdated, this, id, peer.tunnel);
   }
 }
 

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "rt/job.h"
 #include "rt/loop.h"
+#include "rt/owned.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
 #include "rt/task.h"
@@ -32,7 +33,22 @@ class Scope {
   [[nodiscard]] bool stop_requested() const { return stop_.stop_requested(); }
   [[nodiscard]] std::size_t size() const { return size_; }
 
+  // Whatever the task's arguments refer to must outlive the task. Nothing checks that.
   void spawn(Task<> task);
+
+  // Keeps copies of the arguments until the task ends, and does not compile with a view or a
+  // pointer among them. The function's parameters may be views of those copies. It costs one more
+  // frame.
+  template <PlainFunction Function, Owned... Arguments>
+  void spawn(Function function, Arguments... arguments) {
+    spawn(run_function(function, std::move(arguments)...));
+  }
+  // The same for a method. The object must outlive the task, as the owner of the scope does.
+  template <class Method, class Object, Owned... Arguments>
+    requires std::is_member_function_pointer_v<Method>
+  void spawn(Method method, Object* object, Arguments... arguments) {
+    spawn(run_method(method, object, std::move(arguments)...));
+  }
 
   void stop() { stop_.request_stop(); }
 
@@ -51,6 +67,15 @@ class Scope {
     struct promise_type;
     promise_type& promise;
   };
+
+  template <class Function, class... Arguments>
+  static Task<> run_function(Function function, Arguments... arguments) {
+    co_await function(std::move(arguments)...);
+  }
+  template <class Method, class Object, class... Arguments>
+  static Task<> run_method(Method method, Object* object, Arguments... arguments) {
+    co_await (object->*method)(std::move(arguments)...);
+  }
 
   void link(Child::promise_type& child);
   void finished(Child::promise_type& child);

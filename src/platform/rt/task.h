@@ -1,9 +1,11 @@
 // Task<T> is a lazy coroutine: it starts when awaited and resumes its awaiter, by symmetric
 // transfer, when it returns. One owner, one awaiter, one loop (call.h moves a task to another
 // loop). Destroying a Task that has not finished destroys its frame and, through it, everything it
-// awaits: that is how the simulator kills a node. Parameters of a coroutine are values, or
-// references to what the awaiting frame owns; clang rejects the rest. No exceptions: an escaped one
-// aborts.
+// awaits: that is how the simulator kills a node. No exceptions: an escaped one aborts.
+//
+// Whatever a reference, pointer or view among the parameters refers to must outlive the task. That
+// holds for a task that is awaited in the expression that creates it. The compiler does not check
+// it for a task that goes to Scope::spawn(task): prefer Scope::spawn(function, arguments...).
 #pragma once
 
 #include <coroutine>
