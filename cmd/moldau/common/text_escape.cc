@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/json_text.h"
 #include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 
@@ -130,27 +131,7 @@ std::string with_valid_utf8(std::string_view text) {
 }
 
 void append_json_string(std::string_view text, std::string& out) {
-  out += '"';
-  for (;;) {
-    const std::size_t plain = plain_prefix(text, true);
-    out += text.substr(0, plain);
-    text.remove_prefix(plain);
-    if (text.empty()) break;
-    const std::string_view character = first_character(text);
-    text.remove_prefix(character.size());
-    if (character == "\"") {
-      out += "\\\"";
-    } else if (const auto letter = short_escape(character[0])) {
-      out += '\\';
-      out += *letter;
-    } else if (is_control(character)) {
-      // The last byte of one above ASCII is its number.
-      append_hex("\\u00", character.back(), out);
-    } else {
-      out += character;
-    }
-  }
-  out += '"';
+  base::append_json_string(out, text, {.escape_delete = true, .escape_c1 = true});
 }
 
 }  // namespace moldau::cmd

@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "base/json_text.h"
 #include "base/utf8.h"
 #include "base/varint.h"
 
@@ -23,21 +24,7 @@ void append_with_size(const std::optional<base::Bytes>& bytes, base::ByteBuffer&
 }
 
 void append_quoted(std::string_view text, std::string& out) {
-  out += '"';
-  while (!text.empty()) {
-    const std::size_t size = base::utf8_character_bytes(text);
-    const auto first = static_cast<unsigned char>(text[0]);
-    if (size == 0) {
-      out += base::kUtf8Replacement;
-    } else if (first < ' ') {
-      out += fmt::format("\\u{:04x}", first);
-    } else {
-      if (first == '"' || first == '\\') out += '\\';
-      out += text.substr(0, size);
-    }
-    text.remove_prefix(std::max<std::size_t>(size, 1));
-  }
-  out += '"';
+  base::append_json_string(out, text, {.short_escapes = ""});
 }
 
 }  // namespace

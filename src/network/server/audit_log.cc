@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/utf8.h"
+#include "base/json_text.h"
 #include "wire/registry.h"
 
 namespace moldau::broker {
@@ -35,26 +35,6 @@ std::string audit_time_text(base::Timestamp time) {
 
 }  // namespace
 
-void append_json_text(std::string& out, std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  out += '"';
-  while (!text.empty()) {
-    const std::size_t bytes = base::utf8_character_bytes(text);
-    const auto first = static_cast<unsigned char>(text.front());
-    const auto last = static_cast<unsigned char>(text[bytes == 0 ? 0 : bytes - 1]);
-    if (bytes == 0) {
-      out += base::kUtf8Replacement;
-    } else if (first < 0x20 || first == 0x7f || (first == 0xc2 && last < 0xa0)) {
-      out += {'\\', 'u', '0', '0', kHex[last >> 4], kHex[last & 0xf]};
-    } else {
-      if (first == '"' || first == '\\') out += '\\';
-      out += text.substr(0, bytes);
-    }
-    text.remove_prefix(std::max<std::size_t>(bytes, 1));
-  }
-  out += '"';
-}
-
 std::string audit_json(base::Timestamp time, base::BrokerId node,
                        const std::vector<AuditField>& fields) {
   std::string json =
@@ -62,7 +42,8 @@ std::string audit_json(base::Timestamp time, base::BrokerId node,
   for (const auto& [name, text] : fields) {
     if (text.empty()) continue;
     json += ",\"" + std::string(name) + "\":";
-    append_json_text(json, text.substr(0, kAuditTextBytesMax));
+    base::append_json_string(json, text.substr(0, kAuditTextBytesMax),
+                             {.short_escapes = "", .escape_delete = true, .escape_c1 = true});
     if (text.size() > kAuditTextBytesMax) json.insert(json.size() - 1, "...");
   }
   return json + "}";

@@ -47,8 +47,6 @@ struct AuditEntry {
 
 using AuditField = std::pair<std::string_view, std::string_view>;
 
-// A text as a JSON string. Control characters are escaped, and what is not UTF-8 is replaced.
-void append_json_text(std::string& out, std::string_view text);
 // One object: time, node, and the fields that are not empty.
 [[nodiscard]] std::string audit_json(base::Timestamp time, base::BrokerId node,
                                      const std::vector<AuditField>& fields);

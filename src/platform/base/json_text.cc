@@ -14,17 +14,25 @@ bool is_plain_word(const char* bytes) {
   constexpr std::uint64_t kOnes = 0x0101010101010101;
   std::uint64_t word = 0;
   std::memcpy(&word, bytes, sizeof word);
-  const std::uint64_t special = word | (word - kOnes * ' ') | ((word ^ (kOnes * '"')) - kOnes) |
+  const std::uint64_t special = word | (word + kOnes) | (word - kOnes * ' ') |
+                                ((word ^ (kOnes * '"')) - kOnes) |
                                 ((word ^ (kOnes * '\\')) - kOnes);
   return (special & (kOnes * 0x80)) == 0;
 }
 
-void append_json_escape(std::string& out, unsigned char c) {
+bool needs_json_escape(std::string_view character, const JsonStyle& style) {
+  const auto first = static_cast<unsigned char>(character[0]);
+  if (first == 0xc2) return style.escape_c1 && static_cast<unsigned char>(character[1]) < 0xa0;
+  return first < ' ' || first == '"' || first == '\\' || (first == 0x7f && style.escape_delete);
+}
+
+void append_json_escape(std::string& out, unsigned char c, const JsonStyle& style) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   constexpr std::string_view kShort = "\"\\\n\r\t";
   constexpr std::string_view kLetters = "\"\\nrt";
   out += '\\';
-  if (const std::size_t at = kShort.find(static_cast<char>(c)); at != std::string_view::npos) {
+  const std::size_t at = kShort.find(static_cast<char>(c));
+  if (at != std::string_view::npos && (c >= ' ' || style.short_escapes.contains(kShort[at]))) {
     out += kLetters[at];
     return;
   }
@@ -35,7 +43,7 @@ void append_json_escape(std::string& out, unsigned char c) {
 
 }  // namespace
 
-bool append_json_string(std::string& out, std::string_view bytes) {
+bool append_json_string(std::string& out, std::string_view bytes, const JsonStyle& style) {
   bool exact = true;
   out += '"';
   std::size_t copied = 0;
@@ -45,16 +53,19 @@ bool append_json_string(std::string& out, std::string_view bytes) {
       continue;
     }
     const auto c = static_cast<unsigned char>(bytes[at]);
-    std::size_t plain = c >= ' ' && c != '"' && c != '\\' ? 1 : 0;
-    if (c >= 0x80) plain = utf8_character_bytes(bytes.substr(at));
-    at += plain;
-    if (plain > 0) continue;
+    const std::size_t size = c < 0x80 ? 1 : utf8_character_bytes(bytes.substr(at));
+    if (size > 0 && !needs_json_escape(bytes.substr(at, size), style)) {
+      at += size;
+      continue;
+    }
     out += bytes.substr(copied, at - copied);
-    copied = ++at;
-    if (c < 0x80) {
-      append_json_escape(out, c);
+    at += size > 0 ? size : 1;
+    copied = at;
+    if (size > 0) {
+      // Below U+00C0 the last byte of a character is its number.
+      append_json_escape(out, static_cast<unsigned char>(bytes[at - 1]), style);
     } else {
-      out += kUtf8Replacement;
+      out += style.replacement;
       exact = false;
     }
   }

@@ -4,14 +4,13 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/utf8.h"
+#include "base/json_text.h"
 
 namespace moldau::wire {
 namespace {
 
 constexpr std::string_view kBase64 =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr std::string_view kHex = "0123456789abcdef";
 
 std::string base64(base::Bytes bytes) {
   std::string text;
@@ -118,26 +117,9 @@ void Printer::value(const base::ByteChain& records) {
 }
 
 void Printer::quoted(std::string_view text) {
-  std::string escaped = "\"";
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      escaped += '\\';
-      escaped += c;
-    } else if (byte < 0x20 || byte == 0x7f) {
-      escaped += "\\u00";
-      escaped += kHex[byte >> 4U];
-      escaped += kHex[byte & 15U];
-    } else if (byte < 0x80) {
-      escaped += c;
-    } else {
-      const std::size_t size = base::utf8_character_bytes(text.substr(i));
-      escaped += size > 0 ? text.substr(i, size) : std::string_view("\\ufffd");
-      i += size > 0 ? size - 1 : 0;
-    }
-  }
-  escaped += '"';
+  std::string escaped;
+  base::append_json_string(escaped, text,
+                           {.short_escapes = "", .escape_delete = true, .replacement = "\\ufffd"});
   append(escaped);
 }
 

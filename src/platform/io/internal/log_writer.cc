@@ -13,7 +13,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "base/utf8.h"
+#include "base/json_text.h"
 #include "io/internal/clock.h"
 #include "io/internal/threads.h"
 
@@ -38,21 +38,8 @@ void append_escaped(std::string& out, std::string_view text) {
 }
 
 void append_quoted(std::string& out, std::string_view text) {
-  text = text.substr(0, kLineBytesMax);
-  out.push_back('"');
-  while (!text.empty()) {
-    const std::size_t bytes = base::utf8_character_bytes(text);
-    const std::string_view character = text.substr(0, std::max<std::size_t>(bytes, 1));
-    if (bytes == 0) {
-      out += base::kUtf8Replacement;
-    } else if (character == "\"" || character == "\\") {
-      out.append("\\").append(character);
-    } else {
-      append_escaped(out, character);
-    }
-    text.remove_prefix(character.size());
-  }
-  out.push_back('"');
+  base::append_json_string(out, text.substr(0, kLineBytesMax),
+                           {.short_escapes = "\n", .escape_delete = true});
 }
 
 std::string formatted_time(base::Timestamp at, bool local, const char* format) {
