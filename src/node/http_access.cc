@@ -5,7 +5,7 @@
 #include <cctype>
 #include <optional>
 
-#include "security/base64.h"
+#include "base/base64.h"
 #include "server/logins.h"
 
 namespace moldau::broker {
@@ -50,7 +50,7 @@ rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCalle
     mechanism = "Bearer";
     result = co_await broker->shard(0).logins().check_bearer(&broker->loop0(), std::move(*token));
   } else if (const auto basic = credentials_of(caller->authorization, "basic")) {
-    const std::string pair = security::from_base64(*basic).value_or("");
+    const std::string pair = base::from_base64(*basic).value_or("");
     const std::size_t colon = pair.find(':');
     if (colon != std::string::npos) context.principal.name = pair.substr(0, colon);
     if (!caller->tls) {

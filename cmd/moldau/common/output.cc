@@ -132,23 +132,6 @@ std::string iso_time(base::Timestamp time) {
                      time.value() % kMillisecondsPerSecond);
 }
 
-std::string base64(base::Bytes bytes) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-    std::uint32_t group = 0;
-    for (std::size_t i = 0; i < 3; ++i) {
-      group = group << 8 | (i < count ? std::to_integer<std::uint32_t>(bytes[at + i]) : 0);
-    }
-    for (std::size_t i = 0; i < 4; ++i) {
-      text += i <= count ? kAlphabet[group >> (18 - 6 * i) & 63] : '=';
-    }
-  }
-  return text;
-}
-
 bool is_utf8(base::Bytes bytes) {
   constexpr std::uint64_t kHighBits = 0x8080808080808080;
   for (std::size_t at = 0; at < bytes.size();) {

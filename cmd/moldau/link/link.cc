@@ -7,12 +7,12 @@
 #include <memory>
 #include <utility>
 
+#include "base/base64.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/profiles.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "rt/sleep.h"
-#include "security/base64.h"
 
 namespace moldau::cmd {
 namespace {
@@ -35,7 +35,7 @@ void add_link_tls(wire::ManageLinkRequest& request, const rt::TlsSettings& tls) 
   if (tls.key_password) add_link_setting(request, link_setting::kTlsKeySecret, *tls.key_password);
   const auto add = [&](std::string_view name, const std::optional<rt::TlsStore>& store) {
     if (!store) return;
-    add_link_setting(request, name, security::to_base64(store->content.value_or("")));
+    add_link_setting(request, name, base::to_base64(store->content.value_or("")));
     if (!store->password) return;
     add_link_setting(request, std::string(name) + std::string(link_setting::kPassword),
                      *store->password);

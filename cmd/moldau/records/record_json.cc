@@ -3,6 +3,7 @@
 #include <array>
 #include <limits>
 
+#include "base/base64.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 
@@ -26,7 +27,7 @@ void append_member(std::string_view name, const std::optional<base::Bytes>& byte
   } else {
     out += kBase64;
     out += "\":\"";
-    out += base64(*bytes);
+    out += base::to_base64(base::as_text(*bytes));
     out += '"';
   }
 }
@@ -36,29 +37,14 @@ void append_number(std::string_view member, std::int64_t number, std::string& ou
   out += std::to_string(number);
 }
 
-int digit_of(char letter) {
-  if (letter >= 'A' && letter <= 'Z') return letter - 'A';
-  if (letter >= 'a' && letter <= 'z') return letter - 'a' + 26;
-  if (letter >= '0' && letter <= '9') return letter - '0' + 52;
-  return letter == '+' ? 62 : letter == '/' ? 63 : -1;
-}
-
+// Takes any padding, and ignores a last digit that is too short for a byte.
 std::optional<std::vector<std::byte>> from_base64(std::string_view text) {
   while (text.ends_with('=')) text.remove_suffix(1);
-  std::vector<std::byte> bytes;
-  bytes.reserve(text.size() * 3 / 4);
-  std::uint32_t group = 0;
-  int bits = 0;
-  for (const char letter : text) {
-    const int digit = digit_of(letter);
-    if (digit < 0) return std::nullopt;
-    group = group << 6 | static_cast<std::uint32_t>(digit);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes.push_back(static_cast<std::byte>(group >> bits));
-  }
-  return bytes;
+  const auto decoded =
+      text.size() % 4 == 1 ? base::from_base64(std::string(text) + 'A') : base::from_base64(text);
+  if (!decoded) return std::nullopt;
+  const base::Bytes bytes = base::as_bytes(*decoded).first(text.size() * 3 / 4);
+  return std::vector(bytes.begin(), bytes.end());
 }
 
 // Nothing unless it is a whole number that the type holds.

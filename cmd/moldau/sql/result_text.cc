@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/base64.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 
@@ -175,7 +176,7 @@ void ResultText::add_json(std::span<const sql::Value> row, std::string& out) con
     out += columns_[i];
     const bool text = value.type == CellType::kText && is_utf8(base::as_bytes(value.bytes));
     if (!text && (value.type == CellType::kText || value.type == CellType::kBlob)) {
-      out += "_base64\":\"" + base64(base::as_bytes(value.bytes)) + '"';
+      out += "_base64\":\"" + base::to_base64(value.bytes) + '"';
       continue;
     }
     out += "\":";

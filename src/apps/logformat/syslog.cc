@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/json_text.h"
-#include "security/base64.h"
 
 namespace moldau::logformat {
 namespace {
@@ -252,7 +252,7 @@ SyslogReader::Read SyslogReader::read(const SyslogFrame& frame, std::string_view
   const bool exact = fields.data.empty() || add_structured_data(writer, fields.data);
   if (!parsed) writer.add_json("unparsed", "true");
   if (frame.part > 0) writer.add_json("part", std::to_string(frame.part));
-  if (!exact || !writer.exact()) writer.add_text("raw_base64", security::to_base64(frame.text));
+  if (!exact || !writer.exact()) writer.add_text("raw_base64", base::to_base64(frame.text));
   writer.finish();
   return {.host = host_, .json = json_, .parsed = parsed};
 }

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/base64.h"
 #include "base/bytes.h"
-#include "security/base64.h"
 
 namespace moldau::broker {
 namespace {
@@ -27,7 +27,7 @@ class ActivityLine {
   [[nodiscard]] std::string_view kind() const { return words_[0]; }
   [[nodiscard]] std::string name(std::size_t index) const {
     const std::string_view word = words_.at(1 + index);
-    return word.starts_with(':') ? security::from_base64(word.substr(1)).value_or("") : "";
+    return word.starts_with(':') ? base::from_base64(word.substr(1)).value_or("") : "";
   }
   [[nodiscard]] std::int64_t number(std::size_t index) const {
     const std::string_view word = words_.at(3 + index);
@@ -47,7 +47,7 @@ void add_activity_line(std::string& out, std::string_view kind,
                        std::initializer_list<std::string_view> names = {},
                        std::initializer_list<std::int64_t> numbers = {}) {
   out += kind;
-  for (const std::string_view name : names) out += " :" + security::to_base64(name);
+  for (const std::string_view name : names) out += " :" + base::to_base64(name);
   for (std::size_t i = names.size(); i < 2; ++i) out += " -";
   for (const std::int64_t number : numbers) out += " " + std::to_string(number);
   out += '\n';

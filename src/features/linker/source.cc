@@ -5,11 +5,11 @@
 #include <map>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/result.h"
 #include "client/login.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
-#include "security/base64.h"
 #include "wire/link_commands.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -37,7 +37,7 @@ std::optional<rt::TlsStore> store_in(const links::LinkSpec& link, std::string_vi
   if (link.get(key).empty()) return std::nullopt;
   return rt::TlsStore{.setting = "the link's " + std::string(what),
                       .path = {},
-                      .content = security::from_base64(link.get(key)).value_or(""),
+                      .content = base::from_base64(link.get(key)).value_or(""),
                       .password = optional_setting(
                           link, std::string(key) + std::string(wire::link_setting::kPassword))};
 }

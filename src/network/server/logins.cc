@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/result.h"
 #include "base/text_file.h"
 #include "config/properties.h"
@@ -11,7 +12,6 @@
 #include "rt/disk.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
-#include "security/base64.h"
 #include "security/sasl_messages.h"
 
 namespace moldau::broker {
@@ -228,7 +228,7 @@ rt::Task<ScramAccount> Logins::scram_account(rt::Loop* loop, ListenerKind listen
     account.principal.by_token = true;
     account.expires = std::min(token->expiration_timestamp, token->max_timestamp);
     account.credential = co_await stretch(
-        loop, mechanism, security::to_base64(security::token_hmac(token_secret(), user)), salt,
+        loop, mechanism, base::to_base64(security::token_hmac(token_secret(), user)), salt,
         security::kScramIterationsMin);
   }
   co_return account;

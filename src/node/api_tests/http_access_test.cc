@@ -2,13 +2,13 @@
 #include "node/http_access.h"
 
 #include "apis/audit_trail.h"
+#include "base/base64.h"
 #include "node/api_tests/acl_requests_test.h"
-#include "security/base64.h"
 
 namespace moldau::broker::testing {
 namespace {
 
-std::string basic_header(std::string_view pair) { return "Basic " + security::to_base64(pair); }
+std::string basic_header(std::string_view pair) { return "Basic " + base::to_base64(pair); }
 
 HttpCaller http_caller(std::string authorization = "") {
   HttpCaller caller;

@@ -13,7 +13,7 @@
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
 
-#include "security/base64.h"
+#include "base/base64.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -57,7 +57,7 @@ std::string jwt_text(const JwtObject& object, std::string_view name) {
   return jwt_text(object.if_contains(name));
 }
 std::string jwt_bytes(const JwtObject& object, std::string_view name) {
-  return from_base64_url(jwt_text(object, name)).value_or("");
+  return base::from_base64_url(jwt_text(object, name)).value_or("");
 }
 
 std::optional<base::Timestamp> jwt_time(const JwtObject& claims, std::string_view name) {
@@ -230,8 +230,8 @@ std::expected<Bearer, std::string_view> check_bearer_token(std::string_view toke
   constexpr std::string_view kNoJwt = "the token is not a JSON web token";
   const auto parts = split_at(token, '.');
   if (parts.size() != 3) return std::unexpected(kNoJwt);
-  const JwtObject header = jwt_object(from_base64_url(parts[0]).value_or(""));
-  const auto signature = from_base64_url(parts[2]);
+  const JwtObject header = jwt_object(base::from_base64_url(parts[0]).value_or(""));
+  const auto signature = base::from_base64_url(parts[2]);
   const std::string algorithm = jwt_text(header, "alg");
   if (algorithm.empty() || !signature) return std::unexpected(kNoJwt);
   if (!algorithm.starts_with("RS") && !algorithm.starts_with("PS") &&
@@ -248,7 +248,7 @@ std::expected<Bearer, std::string_view> check_bearer_token(std::string_view toke
     if (!id.empty() && key->id != id) continue;
     if (std::ranges::find(key->algorithms, algorithm) == key->algorithms.end()) continue;
     if (is_signed_by(*key, algorithm, content, *signature)) {
-      return check_claims(jwt_object(from_base64_url(parts[1]).value_or("")), rules, now);
+      return check_claims(jwt_object(base::from_base64_url(parts[1]).value_or("")), rules, now);
     }
     why = "the token's signature is wrong";
     if (--tries_left == 0) break;
@@ -272,7 +272,7 @@ GrantedToken parse_granted_token(std::string_view json) {
 std::optional<base::Timestamp> claimed_expiry(std::string_view token) {
   const auto parts = split_at(token, '.');
   if (parts.size() != 3) return std::nullopt;
-  return jwt_time(jwt_object(from_base64_url(parts[1]).value_or("")), "exp");
+  return jwt_time(jwt_object(base::from_base64_url(parts[1]).value_or("")), "exp");
 }
 
 }  // namespace moldau::security

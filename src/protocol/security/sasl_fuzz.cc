@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/assert.h"
-#include "security/base64.h"
+#include "base/base64.h"
 #include "security/identity_provider.h"
 #include "security/jaas.h"
 #include "security/jwt.h"
@@ -70,7 +70,7 @@ void read_as_bearer(std::string_view text) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace security = moldau::security;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  ASSERT(security::from_base64(security::to_base64(text)) == text);
+  ASSERT(moldau::base::from_base64(moldau::base::to_base64(text)) == text);
   static_cast<void>(security::parse_plain_hello(text));
   security::read_as_scram(text);
   security::read_as_jaas(text);

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/result.h"
-#include "security/base64.h"
 #include "security/sasl_messages.h"
 #include "security/sasl_text.h"
 #include "security/scram.h"
@@ -59,7 +59,7 @@ LoginChecked add_client_credentials(const SettingLookup& get, const JaasEntry& e
     id = form_encoded(id);
     secret = form_encoded(secret);
   }
-  request.authorization = "Basic " + to_base64(id + ":" + secret);
+  request.authorization = "Basic " + base::to_base64(id + ":" + secret);
   request.form = "grant_type=client_credentials";
   const std::string scope = first_setting({get("sasl.oauthbearer.scope"), entry.option("scope")});
   if (!scope.empty()) request.form += "&scope=" + form_encoded(scope);

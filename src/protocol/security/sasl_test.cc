@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "security/base64.h"
+#include "base/base64.h"
 #include "security/identity_provider.h"
 #include "security/jaas.h"
 #include "security/sasl_login.h"
@@ -46,7 +46,8 @@ TEST(ScramTest, AProofHoldsForOneExchangeOnly) {
 TEST(ScramTest, AddScramTakesAPasswordOrASaltedOne) {
   const auto plain = parse_add_scram(R"(SCRAM-SHA-256=[name=alice,password="a,b"])", "salt");
   ASSERT_TRUE(plain);
-  const std::string salted = to_base64(stretch_password(Digest::kSha256, "a,b", "salt", 4'096));
+  const std::string salted =
+      base::to_base64(stretch_password(Digest::kSha256, "a,b", "salt", 4'096));
   EXPECT_EQ(parse_add_scram(
                 "SCRAM-SHA-256=[name=alice,salt=\"c2FsdA==\",saltedpassword=" + salted + "]", "x"),
             plain);

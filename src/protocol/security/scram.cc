@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/result.h"
 #include "base/text_file.h"
-#include "security/base64.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -134,12 +134,12 @@ std::expected<ScramCredential, std::string> parse_add_scram(std::string_view arg
   const auto iterations = static_cast<std::int32_t>(count);
   const bool has_salt = parts.contains("salt");
   const std::string salt =
-      has_salt ? from_base64(parts["salt"]).value_or("") : std::string(random_salt);
+      has_salt ? base::from_base64(parts["salt"]).value_or("") : std::string(random_salt);
   if (salt.empty()) return std::unexpected("--add-scram takes salt= in base64");
   if (!parts["password"].empty()) {
     return scram_record(*mechanism, name, parts["password"], salt, iterations);
   }
-  const std::string salted = from_base64(parts["saltedpassword"]).value_or("");
+  const std::string salted = base::from_base64(parts["saltedpassword"]).value_or("");
   if (salted.empty() || !has_salt) {
     return std::unexpected("--add-scram needs password=, or saltedpassword= and salt= in base64");
   }
@@ -192,13 +192,13 @@ ScramServer::ScramServer(ScramMechanism mechanism, ScramHello hello, ScramCreden
       hello_(std::move(hello)),
       credential_(std::move(credential)),
       nonce_(hello_.nonce + base::to_hex(base::as_bytes(random))),
-      challenge_("r=" + nonce_ + ",s=" + to_base64(credential_.salt.text()) +
+      challenge_("r=" + nonce_ + ",s=" + base::to_base64(credential_.salt.text()) +
                  ",i=" + std::to_string(credential_.iterations)) {}
 
 std::expected<std::string, std::string_view> ScramServer::finish(std::string_view message) const {
   const auto parts = split_at(message, ',');
   if (parts.size() < 3 || !parts[0].starts_with("c=") || !parts[1].starts_with("r=") ||
-      !parts.back().starts_with("p=") || from_base64(parts[0].substr(2)) != hello_.header) {
+      !parts.back().starts_with("p=") || base::from_base64(parts[0].substr(2)) != hello_.header) {
     return std::unexpected(kMalformedScram);
   }
   // librdkafka before 2.6.1 puts its own nonce in front once more. That form has all of this
@@ -207,7 +207,7 @@ std::expected<std::string, std::string_view> ScramServer::finish(std::string_vie
   if (nonce != nonce_ && nonce != hello_.nonce + nonce_) {
     return std::unexpected("the last SCRAM message has the nonce of another login");
   }
-  const std::string proof = from_base64(parts.back().substr(2)).value_or("");
+  const std::string proof = base::from_base64(parts.back().substr(2)).value_or("");
   if (proof.size() != digest_bytes(digest_)) return std::unexpected(kMalformedScram);
   const std::string exchanged =
       hello_.bare + "," + challenge_ + "," +
@@ -217,7 +217,7 @@ std::expected<std::string, std::string_view> ScramServer::finish(std::string_vie
   if (!same_secret(digest_of(digest_, client_key), stored_key)) {
     return std::unexpected("the password is wrong");
   }
-  return "v=" + to_base64(hmac_of(digest_, credential_.server_key.text(), exchanged));
+  return "v=" + base::to_base64(hmac_of(digest_, credential_.server_key.text(), exchanged));
 }
 
 ScramClient::ScramClient(ScramMechanism mechanism, std::string_view user, bool by_token,
@@ -237,7 +237,7 @@ std::expected<ScramClient::Stretching, std::string_view> ScramClient::read_chall
   if (!nonce.starts_with(nonce_) || nonce.size() == nonce_.size()) {
     return std::unexpected("its SCRAM message has the nonce of another login");
   }
-  auto salt = from_base64(parts[1].substr(2));
+  auto salt = base::from_base64(parts[1].substr(2));
   if (!salt) return std::unexpected(kMalformedScram);
   const std::int64_t iterations = whole_number(parts[2].substr(2)).value_or(0);
   if (iterations < kScramIterationsMin || iterations > kClientIterationsMax) {
@@ -254,12 +254,12 @@ std::string ScramClient::proof(std::string_view salted_password) {
   const std::string client_key = hmac_of(digest_, salted_password, "Client Key");
   const std::string signature = hmac_of(digest_, digest_of(digest_, client_key), exchanged);
   signature_ = hmac_of(digest_, hmac_of(digest_, salted_password, "Server Key"), exchanged);
-  return message + ",p=" + to_base64(exclusive_or(client_key, signature));
+  return message + ",p=" + base::to_base64(exclusive_or(client_key, signature));
 }
 
 bool ScramClient::accepts(std::string_view message) const {
   return !signature_.empty() &&
-         same_secret(split_at(message, ',').front(), "v=" + to_base64(signature_));
+         same_secret(split_at(message, ',').front(), "v=" + base::to_base64(signature_));
 }
 
 }  // namespace moldau::security

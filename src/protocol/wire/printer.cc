@@ -4,32 +4,10 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/base64.h"
 #include "base/json_text.h"
 
 namespace moldau::wire {
-namespace {
-
-constexpr std::string_view kBase64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-std::string base64(base::Bytes bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    for (std::size_t j = 0; j < 3; ++j) {
-      group =
-          group << 8 | (i + j < bytes.size() ? std::to_integer<std::uint32_t>(bytes[i + j]) : 0);
-    }
-    text += kBase64[group >> 18 & 63];
-    text += kBase64[group >> 12 & 63];
-    text += i + 1 < bytes.size() ? kBase64[group >> 6 & 63] : '=';
-    text += i + 2 < bytes.size() ? kBase64[group & 63] : '=';
-  }
-  return text;
-}
-
-}  // namespace
 
 void Printer::list(const void* structs, std::size_t count, std::int16_t version,
                    PrintOne print_one) {
@@ -98,7 +76,7 @@ void Printer::value(ErrorCode code) {
 
 void Printer::value(const base::SharedBytes& bytes) {
   if (style_ == PrintStyle::kJson) {
-    quoted(base64(bytes.span()));
+    quoted(base::to_base64(bytes.text()));
     return;
   }
   integer(static_cast<std::int64_t>(bytes.size()));

@@ -5,10 +5,10 @@
 #include <limits>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "logformat/internal/otlp_entries.h"
-#include "security/base64.h"
 
 namespace moldau::logformat::internal {
 namespace {
@@ -112,7 +112,7 @@ OtlpResult<OtlpValue> protobuf_value(std::string_view message, std::size_t depth
     if (fields.is_bytes(5) || fields.is_bytes(6)) {
       value = TRY(protobuf_container(fields.bytes(), fields.is_bytes(6), depth + 1));
     }
-    if (fields.is_bytes(7)) value = {security::to_base64(fields.bytes()), true};
+    if (fields.is_bytes(7)) value = {base::to_base64(fields.bytes()), true};
   }
   return value;
 }

@@ -3,8 +3,8 @@
 
 #include <array>
 
+#include "base/base64.h"
 #include "base/result.h"
-#include "security/base64.h"
 
 namespace moldau::web {
 namespace {
@@ -73,7 +73,7 @@ rt::Task<console::Refusable<console::HttpHeader>> Door::log_in(console::Exchange
   const broker::Principal principal = CO_TRY(co_await admit_caller(exchange, exchange->caller()));
   std::array<std::byte, 33> random{};
   exchange->loop().fill_random(random);
-  const std::string token = security::to_base64(base::as_text(random));
+  const std::string token = base::to_base64(base::as_text(random));
   const base::Instant now = exchange->loop().now();
   sessions_.end(token_of(*exchange));
   sessions_.begin(

@@ -4,9 +4,9 @@
 
 #include <fmt/core.h>
 
+#include "base/base64.h"
 #include "base/utf8.h"
 #include "rt/work.h"
-#include "security/base64.h"
 #include "web/internal/ask.h"
 #include "web/internal/record_scan.h"
 #include "web/internal/views.h"
@@ -259,7 +259,7 @@ json::value bytes_document(const std::optional<ShownBytes>& bytes) {
   if (const auto text = as_shown_text(*bytes)) {
     document["text"] = *text;
   } else {
-    document["base64"] = security::to_base64(bytes->first);
+    document["base64"] = base::to_base64(bytes->first);
   }
   return document;
 }

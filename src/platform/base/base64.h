@@ -6,11 +6,11 @@
 #include <string>
 #include <string_view>
 
-namespace moldau::security {
+namespace moldau::base {
 
 [[nodiscard]] std::string to_base64(std::string_view bytes);
 // Nothing for a character outside the alphabet or an impossible length. Padding may be missing.
 [[nodiscard]] std::optional<std::string> from_base64(std::string_view text);
 [[nodiscard]] std::optional<std::string> from_base64_url(std::string_view text);
 
-}  // namespace moldau::security
+}  // namespace moldau::base
