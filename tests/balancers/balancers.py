@@ -3,12 +3,12 @@ which clients reach nothing but one address. README.md shows how to use it."""
 
 import atexit
 import contextlib
+import functools
 import pathlib
 import shutil
 import socket
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.request
 
@@ -16,7 +16,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 sys.path.insert(0, str(ROOT / "tests"))
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, metric_of  # noqa: E402
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, Failure, expect, metric_of  # noqa: E402
+from polling import wait_for  # noqa: E402
 import ports  # noqa: E402
 
 # HAProxy connects from here, so that a broker can tell it from its clients at 127.0.0.1.
@@ -35,12 +36,7 @@ parent.recv(1)
 """
 
 
-def wait_until(what, probe):
-    deadline = time.monotonic() + WAIT_SECONDS_MAX
-    while not (found := probe()):
-        expect(time.monotonic() < deadline, f"not within {WAIT_SECONDS_MAX:g} s: {what}")
-        time.sleep(0.05)
-    return found
+wait_until = functools.partial(wait_for, seconds=WAIT_SECONDS_MAX, error=Failure)
 
 
 def write_properties(path, settings):

@@ -11,7 +11,6 @@ import pathlib
 import re
 import subprocess
 import sys
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
@@ -19,6 +18,7 @@ sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
 
 from client import Client, end_on_sigterm, expect, run_checks
 from node import MOLDAU, Node
+from polling import wait_for
 import shells
 
 WAIT_SECONDS_MAX = 20
@@ -26,10 +26,7 @@ WAIT_SECONDS_MAX = 20
 
 def eventually(look, wanted, what):
     """What a controller has written is in force a moment later."""
-    until = time.monotonic() + WAIT_SECONDS_MAX
-    while (seen := look()) != wanted:
-        expect(time.monotonic() < until, f"{what}: {seen}, not {wanted}")
-        time.sleep(0.05)
+    wait_for(lambda: f"{what}: {look()}, not {wanted}", lambda: look() == wanted, WAIT_SECONDS_MAX)
 
 
 def setting(commands, kind, name, key):

@@ -15,7 +15,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
@@ -24,16 +23,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ports
 from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
 from node import MOLDAU
+from polling import wait_for
 
 NODE_ROW = re.compile(r"^ *(\d+)  (127\.0\.0\.1:\d+) +\S+ +(\d+)  ", re.MULTILINE)
-
-
-def wait_for(what, probe):
-    deadline = time.monotonic() + COMMAND_SECONDS_MAX
-    while not (result := probe()):
-        expect(time.monotonic() < deadline, f"waited in vain for {what}")
-        time.sleep(0.05)
-    return result
 
 
 def is_running(pid):

@@ -8,6 +8,7 @@ import codecs
 import collections
 import contextlib
 import csv
+import functools
 import io
 import json
 import os
@@ -26,6 +27,7 @@ sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
 import acls  # noqa: E402
 from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks  # noqa: E402
 from node import Node  # noqa: E402
+from polling import wait_for  # noqa: E402
 
 WAIT_SECONDS_MAX = 90
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
@@ -47,11 +49,7 @@ def committed(client, topic):
                         "read_committed")
 
 
-def until(what, condition):
-    deadline = time.monotonic() + WAIT_SECONDS_MAX
-    while not condition():
-        expect(time.monotonic() < deadline, f"in vain: {what}")
-        time.sleep(0.1)
+until = functools.partial(wait_for, seconds=WAIT_SECONDS_MAX)
 
 
 def until_count(client, topic, count):

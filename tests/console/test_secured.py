@@ -10,15 +10,9 @@ import ports
 from api import Api
 from browser import see, tab_of
 from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+from polling import wait_for
 
 PASSWORD = "pässword: of alice"
-
-
-def until(what, probe):
-    deadline = time.monotonic() + WAIT_SECONDS_MAX
-    while not probe():
-        expect(time.monotonic() < deadline, f"not in time: {what}")
-        time.sleep(0.1)
 
 
 class Secured:
@@ -45,7 +39,8 @@ class Secured:
                  self.folder / "data", "--override", f"moldau.http.listener=127.0.0.1:{self.http}",
                  "--override", "moldau.console.write=true"], stdout=out, stderr=out) as node:
             try:
-                until("the node serves", lambda: "Kafka Server started" in log.read_text())
+                wait_for("the node serves", lambda: "Kafka Server started" in log.read_text(),
+                         WAIT_SECONDS_MAX)
                 self.run("user", "set", "alice", text=PASSWORD)
                 self.run("acl", "allow", "alice", "read", "topic:hers")
                 self.run("acl", "allow", "alice", "describe", "group:readers")

@@ -3,10 +3,10 @@
 import pathlib
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 from node import MOLDAU, Node, ports
+from polling import wait_for
 from provider import AUDIENCE, ISSUER, Authority, Provider, Signer
 from raw import ClosedError, Connection, RefusedError
 
@@ -35,10 +35,7 @@ def refusal(attempt, *arguments, **options):
 
 
 def until(condition, what):
-    end = time.monotonic() + 60
-    while not condition():
-        expect(time.monotonic() < end, f"never: {what}")
-        time.sleep(0.05)
+    wait_for(what, condition, 60, AssertionError)
 
 
 def moldau(*arguments, given="", status=0):
