@@ -67,8 +67,8 @@ rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   snapshot.answer_bytes = shard.answer_budget().used();
   snapshot.fetch_sessions = shard.fetch_sessions().size();
   snapshot.fetch_session_bytes = shard.fetch_sessions().memory_bytes();
-  snapshot.dialled_links = shard.gateway().link_stats();
-  snapshot.served_links = shard.served_links();
+  snapshot.dialled_links = shard.gateway().tunnel_stats();
+  snapshot.served_links = shard.served_tunnels();
   snapshot.groups = groups_of(shard);
   snapshot.transactions = coordinated_by(shard.transactions());
   snapshot.limits = {{.name = "queued.max.request.bytes",

@@ -26,7 +26,7 @@ class Edge {
  public:
   Edge(rt::Loop& loop, EdgeSettings settings);
 
-  // Does not wait for a link. The error is a sentence for the operator.
+  // Does not wait for a tunnel. The error is a sentence for the operator.
   rt::Task<std::expected<void, std::string>> start();
   // Also after a start that has failed.
   rt::Task<> stop();

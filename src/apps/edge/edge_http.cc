@@ -96,16 +96,16 @@ std::string EdgeHttp::metrics() const {
     out.single(name, name.ends_with("_total") ? "counter" : "gauge", help,
                static_cast<double>(number));
   };
-  const tunnel::TunnelStats& links = uplinks_->stats();
-  add("moldau_edge_links", "Open links to the cluster.", uplinks_->open_links());
+  const tunnel::TunnelStats& tunnels = uplinks_->stats();
+  add("moldau_edge_links", "Open links to the cluster.", uplinks_->open_tunnels());
   add("moldau_edge_link_failures_total", "Links that ended or did not open.", uplinks_->failures());
-  add("moldau_edge_streams", "Streams on the links.", links.streams);
+  add("moldau_edge_streams", "Streams on the links.", tunnels.streams);
   add("moldau_edge_link_sent_bytes_total", "Bytes sent to the cluster, before TLS.",
-      links.sent_bytes);
+      tunnels.sent_bytes);
   add("moldau_edge_link_received_bytes_total", "Bytes received from the cluster, after TLS.",
-      links.received_bytes);
+      tunnels.received_bytes);
   add("moldau_edge_cache_hit_bytes_total", "Bytes of batches that did not cross a link again.",
-      links.repeated_bytes);
+      tunnels.repeated_bytes);
   add("moldau_edge_cache_bytes", "Bytes of batches that the links keep.", uplinks_->cached_bytes());
   add("moldau_edge_connections", "Open connections of clients.", clients_->connections());
   add("moldau_edge_connections_accepted_total", "Connections of clients since the start.",

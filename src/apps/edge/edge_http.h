@@ -1,4 +1,4 @@
-// EdgeHttp is an edge's HTTP side: /healthz (the process responds), /readyz (a link is open, and
+// EdgeHttp is an edge's HTTP side: /healthz (the process responds), /readyz (a tunnel is open, and
 // the edge does not stop) and /metrics. It names no topic, group or user, so it has no login. It
 // has the limits of a node's console; a new connection beyond them ends the oldest. One loop.
 #pragma once

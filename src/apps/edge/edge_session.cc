@@ -31,7 +31,7 @@ struct Carried {
   }
 
   tunnel::StreamPtr stream;
-  const tunnel::Tunnel* link = nullptr;
+  const tunnel::Tunnel* tunnel = nullptr;
   broker::ClientConnection* connection = nullptr;  // null once the session is gone
   std::deque<Waiter*> waiters;                     // null for a response that nobody wants
   bool ended = false;
@@ -51,7 +51,7 @@ rt::Task<> read_responses(EdgeProcessor* edge, Uplinks* uplinks, std::shared_ptr
   carried->ended = true;
   carried->changed.notify_all();
   const std::string why = carried->stream->failure();
-  if (why == tunnel::kHandedBack) uplinks->put_last(carried->link);
+  if (why == tunnel::kHandedBack) uplinks->put_last(carried->tunnel);
   if (carried->connection == nullptr) co_return;
   if (!why.empty()) {
     edge->peer_log().write(base::LogLevel::kWarn, "closing the connection from {}: {}",
@@ -106,7 +106,7 @@ class EdgeSession final : public broker::Session {
   rt::Task<broker::Answer> serve(broker::Request request) override;
 
  private:
-  // False when no link is open.
+  // False when no tunnel is open.
   bool open_stream(const broker::RequestContext& context);
 
   EdgeProcessor* edge_;
@@ -118,10 +118,10 @@ class EdgeSession final : public broker::Session {
 // The broker learns from the client's own ApiVersions request which software it is and which node
 // it means. That leaves together with the first request, so it costs no round trip.
 bool EdgeSession::open_stream(const broker::RequestContext& context) {
-  tunnel::Tunnel* link = edge_->uplinks_->choose();
-  if (link == nullptr) return false;
-  carried_->link = link;
-  carried_->stream = link->open(opening_for(context));
+  tunnel::Tunnel* tunnel = edge_->uplinks_->choose();
+  if (tunnel == nullptr) return false;
+  carried_->tunnel = tunnel;
+  carried_->stream = tunnel->open(opening_for(context));
   edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));
   if (!introduction_.empty()) {
     carried_->stream->send_frame(base::ByteChain(std::exchange(introduction_, {})));

@@ -83,9 +83,9 @@ UplinkSettings take_uplinks(config::Properties& file, Problems& problems) {
     file.erase(key);
     return number.value_or(unset);
   };
-  uplinks.links = take_number("moldau.edge.links", 1, kUplinksMax, uplinks.links);
-  uplinks.link_clients =
-      take_number("moldau.edge.link.clients", 1, tunnel::kTunnelStreamsMax, uplinks.link_clients);
+  uplinks.tunnels = take_number("moldau.edge.links", 1, kUplinksMax, uplinks.tunnels);
+  uplinks.tunnel_clients =
+      take_number("moldau.edge.link.clients", 1, tunnel::kTunnelStreamsMax, uplinks.tunnel_clients);
   uplinks.cache_bytes = static_cast<std::uint32_t>(
       take_number("moldau.edge.cache.bytes", 0, tunnel::kRingBytesMax, uplinks.cache_bytes));
   const std::vector<std::string> servers = config::split_list(file.get(kServersKey).value_or(""));

@@ -1,5 +1,5 @@
 // The properties file of an edge. Towards its clients an edge has a node's keys; with the prefix
-// "cluster." it has those of a Java client, for its links. Values; any loop.
+// "cluster." it has those of a Java client, for its tunnels. Values; any loop.
 #pragma once
 
 #include <cstddef>
@@ -18,10 +18,10 @@ inline constexpr std::size_t kUplinksMax = 16;
 
 struct UplinkSettings {
   std::vector<rt::Endpoint> servers;
-  std::string cluster_id;     // empty: that of the first broker that takes a link
+  std::string cluster_id;     // empty: that of the first broker that takes a tunnel
   config::Properties client;  // the keys with the prefix "cluster.", without it
-  std::size_t links = 2;
-  std::size_t link_clients = 1000;
+  std::size_t tunnels = 2;
+  std::size_t tunnel_clients = 1000;
   std::uint32_t cache_bytes = std::uint32_t{64} << 20;
 };
 

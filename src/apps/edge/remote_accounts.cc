@@ -9,12 +9,12 @@ rt::Task<broker::ScramAccount> RemoteAccounts::fetch(broker::ScramQuery query) {
   broker::ScramAccount unavailable;
   unavailable.refusal = "this edge has no link to the cluster";
   unavailable.unavailable = true;
-  tunnel::Tunnel* link = uplinks_->choose();
-  if (link == nullptr) co_return unavailable;
+  tunnel::Tunnel* tunnel = uplinks_->choose();
+  if (tunnel == nullptr) co_return unavailable;
   tunnel::Opening opening;
   opening.principal_type = "Edge";
   opening.purpose = tunnel::Purpose::kScramAccount;
-  const tunnel::StreamPtr stream = link->open(opening);
+  const tunnel::StreamPtr stream = tunnel->open(opening);
   stream->send_frame(broker::question_frame(query));
   const auto frame = co_await stream->next_frame();
   if (!frame) co_return unavailable;

@@ -23,7 +23,7 @@ class RemoteAccounts final : public broker::ScramAccounts {
  public:
   RemoteAccounts(rt::Loop& loop, Uplinks& uplinks) : loop_(&loop), uplinks_(&uplinks) {}
 
-  // The account is `unavailable` when no link has brought a response.
+  // The account is `unavailable` when no tunnel has brought a response.
   rt::Task<broker::ScramAccount> find(rt::Loop* loop, broker::ScramQuery query) override;
 
  private:

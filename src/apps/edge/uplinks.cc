@@ -1,4 +1,4 @@
-// Dials an edge's links, and keeps them open.
+// Dials an edge's tunnels, and keeps them open.
 #include "edge/uplinks.h"
 
 #include <algorithm>
@@ -22,10 +22,10 @@ namespace {
 // The first in which features are complete, and the last without a node id.
 constexpr std::int16_t kAskedVersionsAt = 4;
 
-rt::Task<std::optional<wire::ApiVersionsResponse>> ask_versions(tunnel::Tunnel* link) {
+rt::Task<std::optional<wire::ApiVersionsResponse>> ask_versions(tunnel::Tunnel* tunnel) {
   tunnel::Opening opening;
   opening.principal_type = "Edge";
-  const tunnel::StreamPtr stream = link->open(opening);
+  const tunnel::StreamPtr stream = tunnel->open(opening);
   wire::ApiVersionsRequest request;
   request.client_software_name = "moldau-edge";
   request.client_software_version = "1";
@@ -84,38 +84,38 @@ rt::Task<std::expected<void, std::string>> Uplinks::start() {
              "{key} to SSL or SASL_SSL",
              "cluster.security.protocol");
   }
-  for (std::size_t i = 0; i < settings_->links; ++i) scope_.spawn(&Uplinks::keep, this, i);
+  for (std::size_t i = 0; i < settings_->tunnels; ++i) scope_.spawn(&Uplinks::keep, this, i);
   co_return {};
 }
 
 rt::Task<> Uplinks::stop() {
   scope_.stop();
-  for (tunnel::Tunnel& link : links_) link.end("the edge stops");
+  for (tunnel::Tunnel& tunnel : tunnels_) tunnel.end("the edge stops");
   co_await scope_.join();
 }
 
-std::size_t Uplinks::open_links() const {
-  return static_cast<std::size_t>(std::ranges::count(links_, false, &tunnel::Tunnel::ended));
+std::size_t Uplinks::open_tunnels() const {
+  return static_cast<std::size_t>(std::ranges::count(tunnels_, false, &tunnel::Tunnel::ended));
 }
 
 std::size_t Uplinks::cached_bytes() const {
   std::size_t bytes = 0;
-  for (const tunnel::Tunnel& link : links_) bytes += link.ring_bytes();
+  for (const tunnel::Tunnel& tunnel : tunnels_) bytes += tunnel.ring_bytes();
   return bytes;
 }
 
-void Uplinks::put_last(const tunnel::Tunnel* link) {
+void Uplinks::put_last(const tunnel::Tunnel* tunnel) {
   const auto place =
-      std::ranges::find(links_, link, [](const tunnel::Tunnel& each) { return &each; });
-  if (place != links_.end()) links_.splice(links_.end(), links_, place);
+      std::ranges::find(tunnels_, tunnel, [](const tunnel::Tunnel& each) { return &each; });
+  if (place != tunnels_.end()) tunnels_.splice(tunnels_.end(), tunnels_, place);
 }
 
 tunnel::Tunnel* Uplinks::choose() {
   tunnel::Tunnel* emptiest = nullptr;
-  for (tunnel::Tunnel& link : links_) {
-    if (link.ended()) continue;
-    if (link.streams() < settings_->link_clients) return &link;
-    if (emptiest == nullptr || link.streams() < emptiest->streams()) emptiest = &link;
+  for (tunnel::Tunnel& tunnel : tunnels_) {
+    if (tunnel.ended()) continue;
+    if (tunnel.streams() < settings_->tunnel_clients) return &tunnel;
+    if (emptiest == nullptr || tunnel.streams() < emptiest->streams()) emptiest = &tunnel;
   }
   return emptiest;
 }
@@ -126,7 +126,7 @@ rt::Task<> Uplinks::keep(std::size_t server) {
   for (; !scope_.stop_requested(); ++server) {
     const rt::Endpoint endpoint = settings_->servers[server % settings_->servers.size()];
     const base::Instant began = loop_->now();
-    const std::string why = co_await run_link(endpoint);
+    const std::string why = co_await run_tunnel(endpoint);
     if (scope_.stop_requested()) break;
     ++failures_;
     const bool lasted = loop_->now() - began > kRedialPauseMax;
@@ -142,7 +142,7 @@ rt::Task<> Uplinks::keep(std::size_t server) {
   }
 }
 
-rt::Task<std::string> Uplinks::run_link(rt::Endpoint server) {
+rt::Task<std::string> Uplinks::run_tunnel(rt::Endpoint server) {
   const tunnel::Hello hello{.role = tunnel::Role::kEdge,
                             .cluster_id = cluster_id_,
                             .window_bytes = kUplinkWindowBytes,
@@ -157,20 +157,20 @@ rt::Task<std::string> Uplinks::run_link(rt::Endpoint server) {
   if (!ready()) versions_ = std::move(dialled->versions);
   LOG_INFO(loop_->log(), "edge", "the link to broker {broker} at {server} is open",
            dialled->welcome.node.value(), server.to_string());
-  const auto link = links_.emplace(links_.end(), *loop_, hello, stats_);
+  const auto tunnel = tunnels_.emplace(tunnels_.end(), *loop_, hello, stats_);
   rt::Scope asking(*loop_);
-  asking.spawn(follow_versions(&*link, asking.token()));
-  co_await link->run(dialled->connection.get());
+  asking.spawn(follow_versions(&*tunnel, asking.token()));
+  co_await tunnel->run(dialled->connection.get());
   co_await asking.stop_and_join();
-  std::string why = link->failure();
-  links_.erase(link);
+  std::string why = tunnel->failure();
+  tunnels_.erase(tunnel);
   co_return why;
 }
 
-rt::Task<> Uplinks::follow_versions(tunnel::Tunnel* link, rt::StopToken token) {
+rt::Task<> Uplinks::follow_versions(tunnel::Tunnel* tunnel, rt::StopToken token) {
   do {
-    if (link != &links_.front()) continue;
-    if (auto versions = co_await ask_versions(link)) versions_ = std::move(*versions);
+    if (tunnel != &tunnels_.front()) continue;
+    if (auto versions = co_await ask_versions(tunnel)) versions_ = std::move(*versions);
   } while (co_await rt::sleep_for(*loop_, kVersionsInterval, token));
 }
 

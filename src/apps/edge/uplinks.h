@@ -1,5 +1,5 @@
-// Uplinks are an edge's links to its cluster. Each is dialled again when it ends, at the next of
-// the servers. New clients get the first link until that has its share of them: each link has a
+// Uplinks are an edge's tunnels to its cluster. Each is dialled again when it ends, at the next of
+// the servers. New clients get the first tunnel until that has its share of them: each tunnel has a
 // ring of its own, so consumers save bytes only while they share one. The others stay warm. One
 // loop.
 #pragma once
@@ -34,15 +34,15 @@ class Uplinks {
   rt::Task<std::expected<void, std::string>> start();
   rt::Task<> stop();
 
-  // For a new stream; null when no link is open. Valid until the next await.
+  // For a new stream; null when no tunnel is open. Valid until the next await.
   [[nodiscard]] tunnel::Tunnel* choose();
-  // Its broker hands clients back: other links come first from now on. It may be gone.
-  void put_last(const tunnel::Tunnel* link);
-  [[nodiscard]] bool ready() const { return open_links() > 0; }
-  [[nodiscard]] std::size_t open_links() const;
-  // Why the last link has ended or did not open.
+  // Its broker hands clients back: other tunnels come first from now on. It may be gone.
+  void put_last(const tunnel::Tunnel* tunnel);
+  [[nodiscard]] bool ready() const { return open_tunnels() > 0; }
+  [[nodiscard]] std::size_t open_tunnels() const;
+  // Why the last tunnel has ended or did not open.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
-  // What the cluster serves; it stays when the links end.
+  // What the cluster serves; it stays when the tunnels end.
   [[nodiscard]] const wire::ApiVersionsResponse& versions() const { return versions_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
 
@@ -53,9 +53,9 @@ class Uplinks {
  private:
   rt::Task<std::expected<client::ChannelSecurity, std::string>> load_security();
   rt::Task<> keep(std::size_t server);
-  // Yields why the link has ended, or did not open.
-  rt::Task<std::string> run_link(rt::Endpoint server);
-  rt::Task<> follow_versions(tunnel::Tunnel* link, rt::StopToken token);
+  // Yields why the tunnel has ended, or did not open.
+  rt::Task<std::string> run_tunnel(rt::Endpoint server);
+  rt::Task<> follow_versions(tunnel::Tunnel* tunnel, rt::StopToken token);
 
   rt::Loop* loop_;
   const UplinkSettings* settings_;
@@ -65,8 +65,8 @@ class Uplinks {
   std::string trouble_ = "the first link is being dialled";
   tunnel::TunnelStats stats_;
   std::uint64_t failures_ = 0;
-  std::list<tunnel::Tunnel> links_;  // in the order in which they are filled
-  rt::Scope scope_;                  // last: its frames use the members above
+  std::list<tunnel::Tunnel> tunnels_;  // in the order in which they are filled
+  rt::Scope scope_;                    // last: its frames use the members above
 };
 
 }  // namespace moldau::edge

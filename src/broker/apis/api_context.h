@@ -36,8 +36,8 @@ class ApiContext : public Processor {
   // These three are in link_rules.cc.
   [[nodiscard]] tunnel::Welcome welcome(const RequestContext& asker,
                                         const tunnel::Hello& hello) const override;
-  [[nodiscard]] bool may_keep_link(const RequestContext& asker,
-                                   const tunnel::Hello& hello) const override;
+  [[nodiscard]] bool may_keep_tunnel(const RequestContext& asker,
+                                     const tunnel::Hello& hello) const override;
   [[nodiscard]] std::string stream_refusal(const tunnel::Hello& hello,
                                            const tunnel::Opening& opening) const override;
 

@@ -46,7 +46,7 @@ tunnel::Welcome ApiContext::welcome(const RequestContext& asker, const tunnel::H
   return welcome;
 }
 
-bool ApiContext::may_keep_link(const RequestContext& asker, const tunnel::Hello& hello) const {
+bool ApiContext::may_keep_tunnel(const RequestContext& asker, const tunnel::Hello& hello) const {
   return hello.role == tunnel::Role::kEdge ||
          authorizer().allows(asker, Operation::kClusterAction, ResourceType::kCluster,
                              kClusterResource);

@@ -37,7 +37,7 @@ class Gateway::Guest final : public Session {
         connection_(&connection),
         place_(gateway.guests_.insert(gateway.guests_.end(), this)),
         came_(gateway.shard_->loop().now()),
-        router_(*gateway.shard_, gateway.links_, gateway.newest_, connection) {}
+        router_(*gateway.shard_, gateway.tunnels_, gateway.newest_, connection) {}
   Guest(const Guest&) = delete;
   Guest& operator=(const Guest&) = delete;
   ~Guest() override {
@@ -76,9 +76,9 @@ class Gateway::Guest final : public Session {
 
 Gateway::Gateway(ApiContext& shard, BrokerChannels& brokers)
     : shard_(&shard),
-      links_(shard.loop(), brokers),
+      tunnels_(shard.loop(), brokers),
       newest_(shard),
-      local_clients_(shard, links_),
+      local_clients_(shard, tunnels_),
       left_(shard.loop()),
       scope_(shard.loop()) {}
 
@@ -99,7 +99,7 @@ std::unique_ptr<Session> Gateway::open_session(ClientConnection& connection) {
 void Gateway::warm() {
   const ImagePtr image = shard_->image();
   for (const auto& [id, broker] : image->brokers()) {
-    if (id != shard_->node_id() && !broker.fenced) links_.warm(id);
+    if (id != shard_->node_id() && !broker.fenced) tunnels_.warm(id);
   }
 }
 
@@ -135,7 +135,7 @@ rt::Task<> Gateway::stop() {
   begin_leaving();
   while (watching_ && !guests_.empty()) co_await left_.wait();
   co_await scope_.stop_and_join();
-  co_await links_.stop();
+  co_await tunnels_.stop();
 }
 
 }  // namespace moldau::broker

@@ -1,6 +1,6 @@
 // Gateway serves the connections of routed listeners on one loop: it gives each a session that
-// routes its requests, keeps the links that they share, and hands the connections back to the load
-// balancer when this node should not be their entry. One for each loop, used only there.
+// routes its requests, keeps the tunnels that they share, and hands the connections back to the
+// load balancer when this node should not be their entry. One for each loop, used only there.
 #pragma once
 
 #include <chrono>
@@ -48,10 +48,10 @@ class Gateway {
   void warm();
   // Hands all connections back, and those that come later.
   void begin_leaving();
-  // Waits for the responses that are due, then ends the links.
+  // Waits for the responses that are due, then ends the tunnels.
   rt::Task<> stop();
 
-  [[nodiscard]] const tunnel::TunnelStats& link_stats() const { return links_.stats(); }
+  [[nodiscard]] const tunnel::TunnelStats& tunnel_stats() const { return tunnels_.stats(); }
   [[nodiscard]] LocalClients& local_clients() { return local_clients_; }
 
  private:
@@ -61,7 +61,7 @@ class Gateway {
   rt::Task<> watch();
 
   ApiContext* shard_;
-  tunnel::Tunnels links_;
+  tunnel::Tunnels tunnels_;
   gateway::NewestMetadata newest_;
   LocalClients local_clients_;
   std::list<Guest*> guests_;

@@ -29,8 +29,8 @@ std::optional<base::BrokerId> broker_at(const metadata::Image& image, std::strin
 
 }  // namespace
 
-LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& links)
-    : shard_(&shard), links_(&links), scope_(shard.loop()) {
+LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels)
+    : shard_(&shard), tunnels_(&tunnels), scope_(shard.loop()) {
   listener_.name = shard.broker().config().network.inter_broker_listener;
 }
 
@@ -68,7 +68,7 @@ rt::IoResult<rt::ConnectionPtr> LocalClients::dial(const LocalClient& who, const
   opening.listener = listener_.name;
   opening.advertised = to;
   opening.hops = 1;
-  return gateway::connection_over(links_->open(*node, opening));
+  return gateway::connection_over(tunnels_->open(*node, opening));
 }
 
 rt::Task<> LocalClients::serve(rt::ConnectionPtr connection, Principal principal) {

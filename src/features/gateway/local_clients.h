@@ -1,8 +1,8 @@
 // LocalClients lets code of this node use the Kafka client in the name of somebody else. The
 // client's connections are no sockets: to this node a pipe in memory, to every other broker a
-// stream on its link. Each ends in a ClientConnection that knows the principal, so ACLs, quotas and
-// limits apply as on a port. The client finds leaders and coordinators as any other does, by the
-// addresses of the inter-broker listener. One for each loop, used only there.
+// stream on its tunnel. Each ends in a ClientConnection that knows the principal, so ACLs, quotas
+// and limits apply as on a port. The client finds leaders and coordinators as any other does, by
+// the addresses of the inter-broker listener. One for each loop, used only there.
 #pragma once
 
 #include <list>
@@ -20,7 +20,7 @@ class ApiContext;
 
 class LocalClients {
  public:
-  LocalClients(ApiContext& shard, tunnel::Tunnels& links);
+  LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels);
 
   // For a client::Cluster on this loop. It connects only while the node serves as a broker.
   [[nodiscard]] client::ClusterOptions options(const LocalClient& who);
@@ -32,7 +32,7 @@ class LocalClients {
   rt::Task<> serve(rt::ConnectionPtr connection, Principal principal);
 
   ApiContext* shard_;
-  tunnel::Tunnels* links_;
+  tunnel::Tunnels* tunnels_;
   ListenerInfo listener_;
   std::list<ClientConnection> connections_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -51,7 +51,7 @@ PeerTimeouts peer_timeouts(PeerPurpose purpose, const PeerLimits& limits) {
       return growing(limits.fetch_wait + 2s, limits.replica_socket);
     case PeerPurpose::kTransaction:  // The peer may wait until a dead follower is fenced.
       return growing(5s, limits.replica_socket);
-    case PeerPurpose::kRelay:  // As long as an open link may be silent.
+    case PeerPurpose::kRelay:  // As long as an open tunnel may be silent.
       return fixed(6s);
     case PeerPurpose::kQuorum:  // Raft gives the request up after this time.
       return fixed(limits.quorum_request);

@@ -20,7 +20,7 @@ enum class PeerPurpose : std::uint8_t {
   kFetch,
   kTransaction,  // markers and verifications
   kAudit,
-  kRelay,  // until the link is open; then it sends its own pings
+  kRelay,  // until the tunnel is open; then it sends its own pings
   kQuorum,
   kQuorumCheck,
   kMetrics,

@@ -13,7 +13,7 @@
 #include "server/processor.h"
 #include "server/proxy_header.h"
 #include "server/request_trace.h"
-#include "server/served_link.h"
+#include "server/served_tunnel.h"
 #include "tunnel/stream.h"
 #include "wire/frame.h"
 #include "wire/registry.h"
@@ -302,7 +302,7 @@ rt::Task<> ClientConnection::become_link(Frame frame) {
   while (!slots_.empty() && !closing_) co_await changed_.wait();
   if (closing_) co_return;
   is_link_ = true;
-  co_await serve_link(processor_, connection_.get(), context(), std::move(frame.bytes));
+  co_await serve_tunnel(processor_, connection_.get(), context(), std::move(frame.bytes));
 }
 
 void ClientConnection::speak_for_client(RequestContext& context, bool alone) {

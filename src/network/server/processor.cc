@@ -57,7 +57,7 @@ tunnel::Welcome Processor::welcome(const RequestContext&, const tunnel::Hello&) 
   return welcome;
 }
 
-bool Processor::may_keep_link(const RequestContext&, const tunnel::Hello&) const { return false; }
+bool Processor::may_keep_tunnel(const RequestContext&, const tunnel::Hello&) const { return false; }
 
 std::string Processor::stream_refusal(const tunnel::Hello&, const tunnel::Opening&) const {
   return "this is not a broker";

@@ -64,15 +64,15 @@ class Processor {
     return nullptr;
   }
 
-  // The response to who asks for a link; whether it may keep one that it has; and why a stream may
-  // not open on it, which is empty when it may.
+  // The response to who asks for a tunnel; whether it may keep one that it has; and why a stream
+  // may not open on it, which is empty when it may.
   [[nodiscard]] virtual tunnel::Welcome welcome(const RequestContext& asker,
                                                 const tunnel::Hello& hello) const;
-  [[nodiscard]] virtual bool may_keep_link(const RequestContext& asker,
-                                           const tunnel::Hello& hello) const;
+  [[nodiscard]] virtual bool may_keep_tunnel(const RequestContext& asker,
+                                             const tunnel::Hello& hello) const;
   [[nodiscard]] virtual std::string stream_refusal(const tunnel::Hello& hello,
                                                    const tunnel::Opening& opening) const;
-  [[nodiscard]] tunnel::TunnelStats& served_links() { return served_links_; }
+  [[nodiscard]] tunnel::TunnelStats& served_tunnels() { return served_tunnels_; }
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }
@@ -128,7 +128,7 @@ class Processor {
   AnswerBudget answer_budget_;
   rt::Mutex long_answers_;
   RequestStats stats_;
-  tunnel::TunnelStats served_links_;
+  tunnel::TunnelStats served_tunnels_;
   PacedLog peer_log_;
   PacedLog parked_log_;
   AuditLog audit_;

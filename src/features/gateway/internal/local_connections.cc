@@ -1,4 +1,4 @@
-// A pipe in memory, and a stream of a link as a client's connection.
+// A pipe in memory, and a stream of a tunnel as a client's connection.
 #include "gateway/internal/local_connections.h"
 
 #include <algorithm>

@@ -115,7 +115,7 @@ class RelayedFetch {
     leg.bytes_asked += static_cast<std::size_t>(std::max(target.bytes_max, 0));
   }
 
-  // Each leader gets its part of max_bytes: what it sent beyond that would cross the link, count
+  // Each leader gets its part of max_bytes: what it sent beyond that would cross the tunnel, count
   // against the client's quota, and be dropped here.
   void share_bytes() {
     std::size_t asked = 0;

@@ -16,7 +16,7 @@ namespace moldau::broker::gateway {
 
 struct Sight {
   ApiContext* shard;
-  const tunnel::Tunnels* links;
+  const tunnel::Tunnels* tunnels;
   View view;
 };
 

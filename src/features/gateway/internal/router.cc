@@ -41,9 +41,12 @@ rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
 }  // namespace
 
-Router::Router(ApiContext& shard, tunnel::Tunnels& links, NewestMetadata& newest,
+Router::Router(ApiContext& shard, tunnel::Tunnels& tunnels, NewestMetadata& newest,
                ClientConnection& connection)
-    : shard_(&shard), links_(&links), newest_(&newest), targets_(shard.loop(), links, connection) {}
+    : shard_(&shard),
+      tunnels_(&tunnels),
+      newest_(&newest),
+      targets_(shard.loop(), tunnels, connection) {}
 
 View Router::view(const RequestContext& context) const {
   const ListenerInfo& listener = *context.listener;
@@ -95,7 +98,7 @@ rt::Task<Answer> Router::serve_through_view(Request request) {
   if (request.context.api_key == wire::ApiKey::kApiVersions) hear_introduction(request);
   const RequestContext context = request.context;
   Answer original = co_await shard_->serve_request(std::move(request));
-  const Sight sight{.shard = shard_, .links = links_, .view = view(context)};
+  const Sight sight{.shard = shard_, .tunnels = tunnels_, .view = view(context)};
   co_return rewrite_of(context.api_key)(sight, context, std::move(original));
 }
 

@@ -20,7 +20,7 @@ namespace moldau::broker::gateway {
 
 class Router {
  public:
-  Router(ApiContext& shard, tunnel::Tunnels& links, NewestMetadata& newest,
+  Router(ApiContext& shard, tunnel::Tunnels& tunnels, NewestMetadata& newest,
          ClientConnection& connection);
 
   rt::Task<Answer> serve(Request request);
@@ -43,7 +43,7 @@ class Router {
                                Routing routing);
 
   ApiContext* shard_;
-  tunnel::Tunnels* links_;
+  tunnel::Tunnels* tunnels_;
   NewestMetadata* newest_;
   Targets targets_;
   ProduceOrder produce_order_;

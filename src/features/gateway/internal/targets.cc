@@ -75,7 +75,7 @@ Targets::Sent Targets::send(base::BrokerId node, const RequestContext& context,
     target.reset();
   }
   if (target == nullptr) {
-    target = std::make_shared<Target>(*loop_, links_->open(node, opening_for(context)));
+    target = std::make_shared<Target>(*loop_, tunnels_->open(node, opening_for(context)));
   }
   Sent sent(node, target, target->stream->send_frame(frame));
   if (has_response) {

@@ -77,8 +77,8 @@ class Targets {
     std::optional<std::uint64_t> turn_;  // among the responses
   };
 
-  Targets(rt::Loop& loop, tunnel::Tunnels& links, ClientConnection& connection)
-      : loop_(&loop), links_(&links), connection_(&connection) {}
+  Targets(rt::Loop& loop, tunnel::Tunnels& tunnels, ClientConnection& connection)
+      : loop_(&loop), tunnels_(&tunnels), connection_(&connection) {}
 
   // Queues the frame at once.
   [[nodiscard]] Sent send(base::BrokerId node, const RequestContext& context,
@@ -94,7 +94,7 @@ class Targets {
   Reply failed(const Sent& sent);
 
   rt::Loop* loop_;
-  tunnel::Tunnels* links_;
+  tunnel::Tunnels* tunnels_;
   ClientConnection* connection_;
   std::map<base::BrokerId, std::shared_ptr<Target>> targets_;
   std::map<base::BrokerId, base::Instant> failing_since_;

@@ -97,7 +97,7 @@ void show(const Sight& sight, wire::ApiVersionsResponse& response) {
   if (response.error_code != wire::ErrorCode::kNone) return;
   const ImagePtr image = sight.shard->image();
   for (const auto& [id, broker] : image->brokers()) {
-    const wire::ApiVersionsResponse* theirs = sight.links->versions_of(id);
+    const wire::ApiVersionsResponse* theirs = sight.tunnels->versions_of(id);
     if (theirs != nullptr) keep_common_versions(response, *theirs);
   }
 }

@@ -1,4 +1,4 @@
-// The far end of a link: each stream is served by a ClientConnection of its own, under the
+// The far end of a tunnel: each stream is served by a ClientConnection of its own, under the
 // principal and address that the stream speaks for. Streams count in no connection limit and are
 // never idle: that is up to the end that has the client's socket. One loop.
 #pragma once
@@ -16,12 +16,12 @@ namespace moldau::broker {
 
 class Processor;
 
-// Responds to the request for a link, which `asker` has sent as `frame`, and returns when the link
-// has ended. Closing the connection ends it.
-rt::Task<> serve_link(Processor* processor, rt::Connection* connection, RequestContext asker,
-                      base::SharedBytes frame);
+// Responds to the request for a tunnel, which `asker` has sent as `frame`, and returns when the
+// tunnel has ended. Closing the connection ends it.
+rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, RequestContext asker,
+                        base::SharedBytes frame);
 
-// Returns when the link has taken the frame. False when the stream has ended.
+// Returns when the tunnel has taken the frame. False when the stream has ended.
 rt::Task<bool> send_on_stream(rt::Loop* loop, tunnel::Stream* stream, base::ByteChain frame);
 
 }  // namespace moldau::broker

@@ -1,5 +1,5 @@
-// Admits links and their streams, and serves the streams.
-#include "server/served_link.h"
+// Admits tunnels and their streams, and serves the streams.
+#include "server/served_tunnel.h"
 
 #include <list>
 #include <utility>
@@ -17,21 +17,21 @@
 namespace moldau::broker {
 namespace {
 
-class ServedLink {
+class ServedTunnel {
  public:
-  ServedLink(Processor& processor, RequestContext asker, tunnel::Hello hello)
+  ServedTunnel(Processor& processor, RequestContext asker, tunnel::Hello hello)
       : processor_(&processor),
         asker_(std::move(asker)),
         hello_(std::move(hello)),
-        link_(processor.loop(), hello_, processor.served_links(),
-              [this](tunnel::StreamPtr stream) {
-                scope_.spawn(&ServedLink::serve, this, std::move(stream));
-              }),
+        tunnel_(processor.loop(), hello_, processor.served_tunnels(),
+                [this](tunnel::StreamPtr stream) {
+                  scope_.spawn(&ServedTunnel::serve, this, std::move(stream));
+                }),
         scope_(processor.loop()) {}
 
   rt::Task<> run(rt::Connection* connection) {
     scope_.spawn(watch());
-    co_await link_.run(connection);
+    co_await tunnel_.run(connection);
     for (ClientConnection& client : clients_) client.close();
     co_await scope_.stop_and_join();
   }
@@ -46,14 +46,14 @@ class ServedLink {
   Processor* processor_;
   RequestContext asker_;
   tunnel::Hello hello_;
-  tunnel::Tunnel link_;
+  tunnel::Tunnel tunnel_;
   // Before the connections, which refer to them.
   std::list<ListenerInfo> listeners_;
   std::list<ClientConnection> clients_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 
-ListenerInfo ServedLink::listener_of(const tunnel::Opening& opening) const {
+ListenerInfo ServedTunnel::listener_of(const tunnel::Opening& opening) const {
   ListenerInfo listener = *asker_.listener;
   listener.advertised = opening.advertised;
   listener.protocol = static_cast<config::SecurityProtocol>(opening.protocol);
@@ -70,7 +70,7 @@ ListenerInfo ServedLink::listener_of(const tunnel::Opening& opening) const {
 }
 
 // An edge has no audit trail of its own.
-void ServedLink::note_login(const ListenerInfo& listener, const tunnel::Opening& opening) {
+void ServedTunnel::note_login(const ListenerInfo& listener, const tunnel::Opening& opening) {
   RequestContext client;
   client.listener = &listener;
   client.principal.name = opening.principal_name;
@@ -78,7 +78,7 @@ void ServedLink::note_login(const ListenerInfo& listener, const tunnel::Opening&
   processor_->audit().login(client, "edge " + asker_.principal.to_string(), "");
 }
 
-rt::Task<> ServedLink::serve(tunnel::StreamPtr stream) {
+rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
   if (scope_.stop_requested()) co_return;
   const tunnel::Opening& opening = stream->opening();
   if (const std::string why = processor_->stream_refusal(hello_, opening); !why.empty()) {
@@ -101,7 +101,7 @@ rt::Task<> ServedLink::serve(tunnel::StreamPtr stream) {
   listeners_.erase(listener);
 }
 
-rt::Task<> ServedLink::tell_account(tunnel::Stream* stream) {
+rt::Task<> ServedTunnel::tell_account(tunnel::Stream* stream) {
   const auto frame = co_await stream->next_frame();
   const std::optional<ScramQuery> query = frame ? query_of(*frame) : std::nullopt;
   if (!query) co_return;
@@ -117,13 +117,13 @@ rt::Task<> ServedLink::tell_account(tunnel::Stream* stream) {
   stream->finish();
 }
 
-rt::Task<> ServedLink::watch() {
+rt::Task<> ServedTunnel::watch() {
   rt::Loop& loop = processor_->loop();
   while (co_await rt::sleep_for(loop, tunnel::kPingInterval, scope_.token())) {
-    if (!processor_->may_keep_link(asker_, hello_)) {
+    if (!processor_->may_keep_tunnel(asker_, hello_)) {
       LOG_WARN(loop.log(), "relay", "ending the link from {peer}: {principal} may have none now",
                asker_.peer.to_string(), asker_.principal.to_string());
-      co_return link_.end("the permission for the link is gone");
+      co_return tunnel_.end("the permission for the link is gone");
     }
     const bool frames_wait = processor_->frame_budget().contended();
     const bool answers_wait = processor_->answer_budget().full();
@@ -142,8 +142,8 @@ rt::Task<> ServedLink::watch() {
 
 }  // namespace
 
-rt::Task<> serve_link(Processor* processor, rt::Connection* connection, RequestContext asker,
-                      base::SharedBytes frame) {
+rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, RequestContext asker,
+                        base::SharedBytes frame) {
   wire::Reader in(frame);
   static_cast<void>(in.i16());
   const std::int16_t version = in.i16();
@@ -169,8 +169,8 @@ rt::Task<> serve_link(Processor* processor, rt::Connection* connection, RequestC
   const base::SharedBytes response = out.finish().value_or(base::ByteChain()).flatten();
   const auto sent = co_await connection->send(response.span());
   if (!sent || !hello || !welcome.refusal.empty()) co_return;
-  ServedLink link(*processor, std::move(asker), *hello);
-  co_await link.run(connection);
+  ServedTunnel tunnel(*processor, std::move(asker), *hello);
+  co_await tunnel.run(connection);
 }
 
 rt::Task<bool> send_on_stream(rt::Loop* loop, tunnel::Stream* stream, base::ByteChain frame) {
