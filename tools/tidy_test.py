@@ -125,6 +125,7 @@ CASES = {
     "Beast's buffers in http": (
         None, "src/http/a.cc", "#include <boost/asio/buffer.hpp>\n"),
     "Asio in http": ("ban", "src/http/a.cc", "#include <boost/asio/ip/tcp.hpp>\n"),
+    "Boost.URL in a shell": ("ban", "src/shell/a.cc", "#include <boost/url.hpp>\n"),
     "Beast in http": (None, "src/http/a.cc", "#include <boost/beast/http.hpp>\n"),
     "hash table iterated": (
         "unordered", "src/core/a.cc",

@@ -1,15 +1,13 @@
 #include "client/provider_fetch.h"
 
 #include <utility>
-#include <vector>
 
 #include "base/result.h"
 #include "base/text_file.h"
+#include "client/http_client.h"
 #include "client/tls_keys.h"
 #include "rt/disk.h"
 #include "rt/net.h"
-#include "rt/scope.h"
-#include "rt/timed_event.h"
 #include "security/jwt.h"
 
 namespace moldau::client {
@@ -18,8 +16,8 @@ namespace {
 template <class T>
 using FromProvider = std::expected<T, std::string>;
 
-rt::Task<FromProvider<rt::ConnectionPtr>> connect_to_provider(
-    rt::Loop* loop, const security::ProviderRequest* request, rt::StopToken token) {
+rt::Task<FromProvider<rt::TlsContextRef>> provider_tls(rt::Loop* loop,
+                                                       const security::ProviderRequest* request) {
   rt::TlsContextRef context;
   if (request->url.scheme == security::ProviderUrl::Scheme::kHttps) {
     const auto lookup = [request](std::string_view key) -> std::optional<TlsKey> {
@@ -31,40 +29,26 @@ rt::Task<FromProvider<rt::ConnectionPtr>> connect_to_provider(
     rt::TlsSettings read = CO_TRY(co_await rt::read_tls_stores(&loop->disk(), std::move(settings)));
     context = CO_TRY(co_await loop->net().load_tls(std::move(read)));
   }
-  const rt::Endpoint endpoint{.host = request->url.host, .port = request->url.port};
-  auto connection = co_await loop->net().connect(endpoint, request->connect_timeout, token);
-  if (!connection) co_return std::unexpected(connection.error().to_string());
-  if (context == nullptr) co_return std::move(*connection);
-  auto secured = co_await loop->net().start_tls(
-      std::move(*connection), context, {.host = endpoint.host, .timeout = request->connect_timeout},
-      token);
-  if (!secured) co_return std::unexpected("TLS failed: " + secured.error().message);
-  co_return std::move(*secured);
+  co_return context;
 }
 
-rt::Task<> hang_up_on_provider(rt::Connection* connection, rt::TimedEvent* end, bool* hung_up,
-                               rt::StopToken token) {
-  co_await end->wait(token);
-  *hung_up = true;
-  connection->close();
-}
-
-rt::Task<FromProvider<security::ProviderResponse>> ask_provider(rt::Connection* connection,
-                                                                std::string text,
-                                                                const bool* hung_up) {
-  const auto sent = co_await connection->send(base::as_bytes(text));
-  if (!sent) co_return std::unexpected(sent.error().to_string());
-  std::string received;
-  std::vector<std::byte> block(std::size_t{16} << 10);
-  while (received.size() <= security::kProviderResponseBytesMax) {
-    const auto count = co_await connection->receive(base::MutableBytes(block));
-    if (*hung_up) co_return std::unexpected("no response within sasl.login.read.timeout.ms");
-    if (count) received += base::as_text(base::Bytes(block).first(*count));
-    const auto parsed = security::parse_provider_response(received, !count);
-    if (!parsed) co_return std::unexpected(std::string(parsed.error()));
-    if (const auto& response = *parsed) co_return *response;
+std::string provider_error(const HttpError& error) {
+  switch (error.kind) {
+    case HttpError::Kind::kConnect:
+    case HttpError::Kind::kSend:
+      return error.cause;
+    case HttpError::Kind::kTls:
+      return "TLS failed: " + error.cause;
+    case HttpError::Kind::kTimeout:
+      return "no response within sasl.login.read.timeout.ms";
+    case HttpError::Kind::kCutOff:
+      return "its response is cut off";
+    case HttpError::Kind::kMalformed:
+      return "its response is not HTTP";
+    case HttpError::Kind::kTooLarge:
+      return "its response is larger than 1 MiB";
   }
-  co_return std::unexpected("its response is larger than 1 MiB");
+  UNREACHABLE();
 }
 
 rt::Task<FromProvider<std::string>> fetch_body(rt::Loop* loop,
@@ -78,15 +62,15 @@ rt::Task<FromProvider<std::string>> fetch_body(rt::Loop* loop,
     if (!text) co_return std::unexpected("it " + text.error());
     co_return std::move(*text);
   }
-  const rt::ConnectionPtr connection = CO_TRY(co_await connect_to_provider(loop, request, token));
-  bool hung_up = false;
-  rt::TimedEvent end(*loop, loop->now() + request->read_timeout);
-  rt::Scope watching(*loop);
-  watching.spawn(hang_up_on_provider(connection.get(), &end, &hung_up, token));
-  auto response = co_await ask_provider(connection.get(), request->to_http(), &hung_up);
-  end.set();
-  co_await watching.join();
-  if (!response) co_return std::unexpected(response.error());
+  rt::TlsContextRef tls = CO_TRY(co_await provider_tls(loop, request));
+  HttpCall call{.server = {.host = request->url.host, .port = request->url.port},
+                .tls = std::move(tls),
+                .request = request->to_http(),
+                .connect_timeout = request->connect_timeout,
+                .read_timeout = request->read_timeout,
+                .response_bytes_max = security::kProviderResponseBytesMax};
+  auto response = co_await call_http(loop, std::move(call), token);
+  if (!response) co_return std::unexpected(provider_error(response.error()));
   if (response->status / 100 == 2) co_return std::move(response->body);
   const std::string code = security::parse_granted_token(response->body).error;
   co_return std::unexpected("it responds with the HTTP status " + std::to_string(response->status) +

@@ -1,11 +1,9 @@
-// What is said to an OAuth identity provider, and how its response is read: URLs, and as much of
-// HTTP/1.1 as one request on a connection needs. Pure; any loop.
+// The URL of an OAuth identity provider, and a request to it. Pure; any loop.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -44,17 +42,5 @@ struct ProviderRequest {
   [[nodiscard]] std::string to_http() const;
   friend bool operator==(const ProviderRequest&, const ProviderRequest&) = default;
 };
-
-// As a value of a form has it.
-[[nodiscard]] std::string form_encoded(std::string_view text);
-
-struct ProviderResponse {
-  int status = 0;
-  std::string body;
-};
-// Nothing while more has to come. `ended`: the provider has closed the connection. The error is a
-// clause.
-[[nodiscard]] std::expected<std::optional<ProviderResponse>, std::string_view>
-parse_provider_response(std::string_view received, bool ended);
 
 }  // namespace moldau::security

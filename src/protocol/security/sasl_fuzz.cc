@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/base64.h"
+#include "security/http_text.h"
 #include "security/identity_provider.h"
 #include "security/jaas.h"
 #include "security/jwt.h"
@@ -60,8 +61,18 @@ void read_as_bearer(std::string_view text) {
   static_cast<void>(parse_granted_token(text));
   static_cast<void>(claimed_expiry(text));
   if (const auto url = parse_provider_url(text)) static_cast<void>(url->to_string());
-  for (const bool ended : {false, true})
-    static_cast<void>(parse_provider_response(text, ended).has_value());
+}
+
+void read_as_http(std::string_view text) {
+  for (const std::string_view head :
+       {"", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"}) {
+    HttpResponseReader reader;
+    reader.read(head);
+    const std::size_t step = 1 + text.size() / 4;
+    for (std::size_t at = 0; at < text.size(); at += step) reader.read(text.substr(at, step));
+    reader.read_end();
+    ASSERT(reader.take().body.size() <= text.size());
+  }
 }
 
 }  // namespace
@@ -75,5 +86,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   security::read_as_scram(text);
   security::read_as_jaas(text);
   security::read_as_bearer(text);
+  security::read_as_http(text);
   return 0;
 }

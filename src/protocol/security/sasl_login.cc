@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "security/http_text.h"
 #include "security/sasl_messages.h"
 #include "security/sasl_text.h"
 #include "security/scram.h"

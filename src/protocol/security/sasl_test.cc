@@ -93,19 +93,5 @@ TEST(SaslLoginTest, ReadsTheKeysOfJavaAndOfLibrdkafka) {
   EXPECT_TRUE(login_with({}).error().contains("Kerberos"));
 }
 
-TEST(ProviderTest, AResponseIsWholeOnlyAtItsEnd) {
-  for (const std::string text :
-       {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;x\r\n{\r\n1\r\n}\r\n0\r\n",
-        "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}"}) {
-    for (std::size_t size = 0; size < text.size(); ++size) {
-      const auto begun = parse_provider_response(text.substr(0, size), false);
-      EXPECT_TRUE(begun && !begun->has_value()) << size;
-      EXPECT_FALSE(parse_provider_response(text.substr(0, size), true)) << size;
-    }
-    const auto whole = parse_provider_response(text, false).value_or(std::nullopt);
-    EXPECT_EQ(whole.value_or(ProviderResponse()).body, "{}");
-  }
-}
-
 }  // namespace
 }  // namespace moldau::security

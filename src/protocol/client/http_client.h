@@ -1,0 +1,47 @@
+// The HTTP client: one request on a connection of its own. It follows no redirects. Any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+
+#include "rt/loop.h"
+#include "rt/net.h"
+#include "rt/task.h"
+#include "security/http_text.h"
+
+namespace moldau::client {
+
+struct HttpCall {
+  rt::Endpoint server;
+  rt::TlsContextRef tls;               // null for plain HTTP
+  std::string request;                 // head and body
+  base::Duration connect_timeout{0};   // for the connection, and again for the TLS handshake
+  base::Duration read_timeout{0};      // from the request to the end of the response
+  std::size_t response_bytes_max = 0;  // with the head
+};
+
+// The caller words the message, because it knows the setting or the flag that helps.
+struct HttpError {
+  // A stop of the token while the response is due counts as a timeout.
+  enum class Kind : std::uint8_t {
+    kConnect,
+    kTls,
+    kSend,
+    kTimeout,
+    kCutOff,
+    kMalformed,
+    kTooLarge
+  };
+  Kind kind;
+  std::string cause;  // the runtime's message, for the first three kinds
+  std::size_t received_bytes = 0;
+};
+
+// A response of any status is a success.
+using HttpResult = std::expected<security::HttpResponse, HttpError>;
+
+rt::Task<HttpResult> call_http(rt::Loop* loop, HttpCall call, rt::StopToken token = {});
+
+}  // namespace moldau::client

@@ -1,0 +1,52 @@
+// The text of HTTP as a client needs it: responses, and parts of URLs. Boost's parsers stay behind
+// this header, because they are slow to compile. Pure; any loop.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace moldau::security {
+
+struct UrlAuthority {
+  std::string host;  // without the brackets of an IPv6 address
+  std::uint16_t port = 0;
+};
+// "host" or "host:port". Nothing when it is malformed or names a user.
+[[nodiscard]] std::optional<UrlAuthority> parse_url_authority(std::string_view text,
+                                                              std::uint16_t default_port);
+
+// As a value of a form has it.
+[[nodiscard]] std::string form_encoded(std::string_view text);
+
+struct HttpResponse {
+  int status = 0;
+  std::string reason;
+  std::string body;
+};
+
+// Reads one response as it arrives. It holds no more bytes than it was given: the caller limits
+// those.
+class HttpResponseReader {
+ public:
+  enum class State : std::uint8_t { kIncomplete, kComplete, kMalformed };
+
+  HttpResponseReader();
+  ~HttpResponseReader();
+
+  // Bytes after the response, or after an error, are ignored.
+  State read(std::string_view bytes);
+  // The server has closed the connection, which ends a response that names no length.
+  State read_end();
+  [[nodiscard]] HttpResponse take();
+
+ private:
+  class Parser;
+  std::unique_ptr<Parser> parser_;
+  std::string unparsed_;
+  State state_ = State::kIncomplete;
+};
+
+}  // namespace moldau::security
