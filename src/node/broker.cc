@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "apis/audit_collector.h"
+#include "audit/audit_collector.h"
 #include "base/result.h"
 #include "client/login.h"
 #include "client/provider_fetch.h"

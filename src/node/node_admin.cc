@@ -3,7 +3,7 @@
 #include <limits>
 #include <optional>
 
-#include "apis/audit_trail.h"
+#include "audit/audit_trail.h"
 #include "node/http_access.h"
 #include "node/read_links.h"
 #include "node/read_topics.h"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "apis/api_context.h"
-#include "apis/fork_stagings.h"
+#include "fork/fork_stagings.h"
 #include "coordinator/group_host.h"
 #include "coordinator/transaction_host.h"
 #include "gateway/gateway.h"

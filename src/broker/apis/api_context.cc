@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "apis/api.h"
-#include "apis/audit_trail.h"
+#include "audit/audit_trail.h"
 #include "apis/broker_services.h"
 #include "rt/sleep.h"
 

@@ -33,7 +33,7 @@ class ApiContext : public Processor {
   [[nodiscard]] std::optional<ServedApi> served_api(std::int16_t key,
                                                     ListenerKind listener) const override;
   rt::Task<Answer> serve_request(Request request) override;
-  // These three are in link_rules.cc.
+  // These three are in tunnel_rules.cc.
   [[nodiscard]] tunnel::Welcome welcome(const RequestContext& asker,
                                         const tunnel::Hello& hello) const override;
   [[nodiscard]] bool may_keep_tunnel(const RequestContext& asker,

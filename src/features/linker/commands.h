@@ -2,7 +2,7 @@
 // 0.
 #pragma once
 
-#include "apis/link_requests.h"
+#include "linker/link_requests.h"
 #include "linker/home.h"
 
 namespace moldau::linker {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "apis/forward.h"
-#include "apis/link_requests.h"
+#include "linker/link_requests.h"
 #include "rt/call_all.h"
 
 namespace moldau::linker {

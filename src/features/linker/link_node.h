@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "apis/link_requests.h"
+#include "linker/link_requests.h"
 #include "linker/link_manager.h"
 #include "linker/loop_links.h"
 #include "rt/sync.h"

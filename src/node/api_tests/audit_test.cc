@@ -1,6 +1,6 @@
 // The audit trail: what it says, that a flood hides nothing else, and that the entries of each node
 // reach the topic when its leader fails.
-#include "apis/audit_trail.h"
+#include "audit/audit_trail.h"
 #include "node/api_tests/acl_requests_test.h"
 #include "node/cluster_test.h"
 

@@ -1,7 +1,6 @@
 // Who is let in over HTTP, on a node with users and on one without.
 #include "node/http_access.h"
 
-#include "apis/audit_trail.h"
 #include "base/base64.h"
 #include "node/api_tests/acl_requests_test.h"
 

@@ -1,5 +1,5 @@
 // The way of audit entries from the loops to the file, and to the collector's fetch.
-#include "apis/audit_trail.h"
+#include "audit/audit_trail.h"
 
 #include <algorithm>
 #include <chrono>

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "apis/link_requests.h"
+#include "linker/link_requests.h"
 #include "links/link_spec.h"
 #include "links/linked_topic.h"
 #include "node/broker.h"

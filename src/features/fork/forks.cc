@@ -1,12 +1,12 @@
 // PlanFork and StageFork.
-#include "apis/forks.h"
+#include "fork/forks.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "apis/ask_partitions.h"
-#include "apis/fork_stagings.h"
+#include "fork/fork_stagings.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
 #include "controller/topic_name.h"

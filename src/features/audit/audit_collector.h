@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "apis/audit_trail.h"
+#include "audit/audit_trail.h"
 #include "client/channel.h"
 #include "peers/peer_channel.h"
 #include "rt/scope.h"

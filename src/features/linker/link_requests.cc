@@ -1,5 +1,5 @@
 // Who may manage links, look at them, and copy a topic by one.
-#include "apis/link_requests.h"
+#include "linker/link_requests.h"
 
 #include <array>
 #include <set>

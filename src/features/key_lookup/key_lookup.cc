@@ -1,5 +1,5 @@
 // Asks the key indexes of the partitions that a LookUpKeys request names.
-#include "apis/records/key_lookup.h"
+#include "key_lookup/key_lookup.h"
 
 #include <algorithm>
 #include <atomic>

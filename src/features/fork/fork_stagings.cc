@@ -1,5 +1,5 @@
 // The life of a staged directory: made, kept while its client asks, adopted or removed.
-#include "apis/fork_stagings.h"
+#include "fork/fork_stagings.h"
 
 #include <utility>
 

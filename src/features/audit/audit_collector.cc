@@ -1,5 +1,5 @@
 // The audit topic: its creation, and the fetches that fill it.
-#include "apis/audit_collector.h"
+#include "audit/audit_collector.h"
 
 #include <chrono>
 
