@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "apis/health.h"
+#include "apis/metric_family.h"
 #include "apis/security/tls_state.h"
 #include "base/ids.h"
 #include "base/time.h"
@@ -90,19 +91,6 @@ struct ShardSnapshot {
   std::vector<LimitUse> limits;
 };
 
-// Audit entries of one kind, since the start.
-struct AuditKindSnapshot {
-  std::string_view kind;
-  std::uint64_t noted = 0;
-  std::uint64_t dropped = 0;
-};
-
-struct AuditSnapshot {
-  std::vector<AuditKindSnapshot> kinds;
-  std::uint64_t not_in_file = 0;
-  std::size_t waiting = 0;
-};
-
 struct NodeSnapshot {
   base::BrokerId node_id{-1};
   std::string cluster_id;
@@ -119,7 +107,6 @@ struct NodeSnapshot {
   std::vector<storage::DirectorySpace> directories;
   std::vector<ShardSnapshot> shards;
   std::vector<LimitUse> limits;  // of the node and of the cluster
-  AuditSnapshot audit;
   std::vector<TlsState> tls;
 };
 
@@ -155,21 +142,9 @@ struct ControllerSnapshot {
   std::size_t partitions_not_preferred = 0;  // led by another replica than the first
 };
 
-// A link from another cluster, in the partitions that this node leads.
-struct LinkSnapshot {
-  std::string name;
-  std::size_t partitions_copying = 0;
-  std::size_t partitions_retrying = 0;
-  std::size_t partitions_stopped = 0;
-  std::size_t topics_halted = 0;  // refused or stopped; only the link's manager counts them
-  std::int64_t lag_records = 0;
-  base::Duration lag{0};  // since the partition that is furthest behind had all of its source
-};
-
 struct TopicsSnapshot {
   std::vector<TopicSnapshot> topics;  // by name
   std::optional<ControllerSnapshot> controller;
-  std::vector<LinkSnapshot> links;
 };
 
 // How far a consumer group is behind in a partition.
@@ -198,6 +173,7 @@ class Admin {
   [[nodiscard]] virtual rt::Task<TopicsSnapshot> topics() = 0;
   // Of the groups that this node coordinates.
   [[nodiscard]] virtual rt::Task<GroupLags> group_lags() = 0;
+  [[nodiscard]] virtual rt::Task<MetricFamilies> feature_metrics() = 0;
   // What is not served, or is at risk.
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
   // Logs the caller in and asks the ACLs: each route but the health checks begins with this.

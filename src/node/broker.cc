@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
-#include "audit/audit_collector.h"
 #include "base/result.h"
 #include "client/login.h"
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "controller/broker_defaults.h"
-#include "linker/link_node.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/metadata_version.h"
 #include "node/activity_recorder.h"
@@ -114,7 +112,6 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
     quotas.push_back(&shard.quotas());
   }
   for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
-  audit_trail_ = std::make_unique<AuditTrail>(*this);
   activity_ = std::make_unique<ActivityRecorder>(*this);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),
@@ -127,17 +124,17 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
           .applied =
               [this](base::Offset offset) {
                 if (lifecycle_ != nullptr) lifecycle_->applied(offset);
-                if (links_ != nullptr && serving()) links_->image_applied();
+                if (!config_.is_broker || !serving()) return;
+                for (const auto& feature : features_) feature->image_applied();
               },
           .admit =
               [this](const metadata::Image& image) {
                 return lifecycle_ == nullptr || lifecycle_->admit(image);
               }});
+  add_built_in_features();
 }
 
 Broker::~Broker() = default;
-
-LinkServices& Broker::links() const { return *links_; }
 
 ActivitySource& Broker::activity() const { return *activity_; }
 
@@ -162,7 +159,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   CO_TRY(co_await load_security());
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());
-  CO_TRY(co_await audit_trail_->start());
+  for (const auto& feature : features_) CO_TRY(co_await feature->start());
   const config::NetworkConfig& network = config_.network;
   CO_TRY(co_await listeners_.open(network.controller_listeners,
                                   network.advertised_controller_listeners,
@@ -446,7 +443,6 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   offsets_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kGroups);
   transactions_topic_ =
       std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kTransactions);
-  links_ = std::make_unique<linker::LinkNode>(*this);
   lifecycle_->admit(*image());
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
@@ -458,7 +454,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   }
   storage_->start();
   co_await shards_.front()->replicas().clear_strays(publisher_->deleted_topics());
-  shards_.front()->fork_stagings().watch_those_of_last_run();
+  for (const auto& feature : features_) feature->caught_up();
   publisher_->go_live();
   scope_.spawn(tell_recovery());
   co_await publisher_->wait_applied();
@@ -480,8 +476,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   serving_.store(true, std::memory_order_release);
   follow_listeners();
   activity_->start();
-  links_->image_applied();
-  if (config_.access.audit) audit_collector_ = std::make_unique<AuditCollector>(*this);
+  for (const auto& feature : features_) feature->began_serving();
   co_return {};
 }
 
@@ -505,8 +500,6 @@ rt::Task<> Broker::tell_recovery() {
 }
 
 namespace {
-
-rt::Task<> stop_shard(Shard& shard) { co_await shard.stop(); }
 
 rt::Task<> stop_without_leader(const RaftDriver* raft, rt::Scope* scope) {
   base::Instant last = scope->loop().now();
@@ -546,9 +539,10 @@ rt::Task<> Broker::stop() {
   scope_.stop();
   serving_.store(false, std::memory_order_release);
   co_await activity_->stop();
-  if (!failed()) co_await audit_trail_->flush();
-  if (links_ != nullptr) links_->stop();
-  if (audit_collector_ != nullptr) audit_collector_->stop();
+  if (!failed()) {
+    for (const auto& feature : features_) co_await feature->flush();
+  }
+  for (const auto& feature : features_) feature->stop();
   stage_ = "stopping";
   // Clients of one address find another node, while this one can still serve what they have sent.
   co_await listeners_.close_routed_ports();
@@ -562,14 +556,13 @@ rt::Task<> Broker::stop() {
   co_await on_gateways(&stop_gateway);
   co_await publisher_->stop();
   for (const auto& shard : shards_) {
-    co_await rt::call(loop0(), shard->loop(), stop_shard(*shard));
+    co_await rt::call(loop0(), shard->loop(), shard->stop(&features_));
   }
   for (const auto& shard : shards_) co_await rt::call(loop0(), shard->loop(), shard->join());
   co_await listeners_.stop(ListenerKind::kBroker);
   if (replica_directories_ != nullptr) co_await replica_directories_->stop();
   if (channels_ != nullptr) channels_->shut();
-  if (audit_collector_ != nullptr) co_await audit_collector_->join();
-  if (links_ != nullptr) co_await links_->join();
+  for (const auto& feature : features_) co_await feature->join();
   if (lifecycle_ != nullptr) co_await lifecycle_->stop();
   if (channels_ != nullptr) co_await channels_->close();
   // First the quorum: a leader names its successors before they find its port closed.
@@ -577,7 +570,7 @@ rt::Task<> Broker::stop() {
   if (quorum_connections_ != nullptr) co_await quorum_connections_->close();
   co_await listeners_.stop(ListenerKind::kController);
   if (controller_ != nullptr) co_await controller_->stop();
-  co_await audit_trail_->stop();
+  for (const auto& feature : features_) co_await feature->close();
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
         lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());

@@ -18,6 +18,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/coordinator_topic.h"
+#include "apis/feature.h"
 #include "config/broker_config.h"
 #include "controller_server/controller_driver.h"
 #include "coordinator/group_count.h"
@@ -43,14 +44,9 @@
 #include "storage/directory_loss.h"
 #include "storage/storage.h"
 
-namespace moldau::linker {
-class LinkNode;
-}
-
 namespace moldau::broker {
 
 class ActivityRecorder;
-class AuditCollector;
 
 template <class T>
 using StartResult = std::expected<T, std::string>;
@@ -68,6 +64,11 @@ class Broker final : public BrokerServices {
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
   ~Broker();
+
+  // Before start(). The constructor adds those of features.cc.
+  void add_feature(std::unique_ptr<Feature> feature);
+  [[nodiscard]] const FeatureList& features() const { return features_; }
+  [[nodiscard]] const ApiTable& apis() const override { return apis_; }
 
   [[nodiscard]] rt::Task<StartResult<void>> start();
   // Ends a start() that is under way, with an error.
@@ -156,8 +157,6 @@ class Broker final : public BrokerServices {
                         const base::DirectoryId& directory) override {
     replica_directories_->tell(id, directory);
   }
-  [[nodiscard]] AuditTrail& audit_trail() const override { return *audit_trail_; }
-  [[nodiscard]] LinkServices& links() const override;
   [[nodiscard]] CoordinatorTopic& offsets_topic() override { return *offsets_topic_; }
   [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
   // What is not served, or is at risk; empty until clients are served.
@@ -182,6 +181,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] rt::StopToken token() { return scope_.token(); }
 
  private:
+  void add_built_in_features();
   rt::Task<StartResult<void>> open_storage();
   rt::Task<StartResult<void>> load_security();
   rt::Task<StartResult<void>> open_quorum();
@@ -215,6 +215,7 @@ class Broker final : public BrokerServices {
   std::string cluster_id_;
   std::string_view stage_ = "reading its settings";
   base::Uuid incarnation_;
+  ApiTable apis_;
   AllowAll allow_all_;
   Guards guards_;
   storage::LogStoreOptions store_options_;
@@ -243,9 +244,7 @@ class Broker final : public BrokerServices {
   std::unique_ptr<CoordinatorTopic> transactions_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
   std::unique_ptr<FollowerMonitor> follower_monitor_;
-  std::unique_ptr<AuditTrail> audit_trail_;
-  std::unique_ptr<AuditCollector> audit_collector_;
-  std::unique_ptr<linker::LinkNode> links_;
+  FeatureList features_;  // after all that their tasks use; before the listeners, which call them
   std::vector<base::GroupId> misplaced_groups_;
   std::unique_ptr<ActivityRecorder> activity_;
   Listeners listeners_;

@@ -104,18 +104,22 @@ constexpr std::string_view kAdvertised =
     "81 RemoveRaftVoter 0-0 broker controller\n"
     "82 UpdateRaftVoter 0-0 controller\n";
 
-std::string advertised() {
+std::string advertised(const ApiTable& table) {
   std::string text;
-  for (const Api& api : apis()) {
+  for (const Api& api : table.of_kafka()) {
     text += fmt::format("{} {} {}-{}{}{}\n", static_cast<std::int16_t>(api.key),
                         wire::find_api(api.key)->name, api.min_version, api.max_version,
-                        api.on_broker != nullptr ? " broker" : "",
-                        api.on_controller != nullptr ? " controller" : "");
+                        api.on_broker ? " broker" : "", api.on_controller ? " controller" : "");
   }
   return text;
 }
 
-TEST(Apis, AreThoseWeMeanToAdvertise) { EXPECT_EQ(advertised(), kAdvertised); }
+using Apis = NodeTest;
+
+TEST_F(Apis, AreThoseWeMeanToAdvertise) {
+  const Broker broker(node_.loops(), config());
+  EXPECT_EQ(advertised(broker.apis()), kAdvertised);
+}
 
 // A request with enough in it for an answer that has something in it. Most need nothing.
 struct Sample {
@@ -349,7 +353,7 @@ class EveryApi : public ServingNodeTest {
   void each() {
     const auto key = static_cast<std::int16_t>(Request::kApiKey);
     for (const ListenerKind kind : {ListenerKind::kBroker, ListenerKind::kController}) {
-      const Api* api = find_api(key, kind);
+      const Api* api = broker_->apis().find(key, kind);
       if (api == nullptr) continue;
       const bool controller = kind == ListenerKind::kController;
       client::Channel& channel = controller ? *channel_ : *clients_;
@@ -460,7 +464,7 @@ void ask_each(Test& test) {
 // Regression: DescribeQuorum hung up on versions 0 and 1.
 TEST_F(EveryApi, IsAnsweredInEachVersion) {
   ask_each(*this);
-  for (const Api& api : apis()) {
+  for (const Api& api : broker_->apis().of_kafka()) {
     EXPECT_TRUE(asked_.contains(static_cast<std::int16_t>(api.key)))
         << "not asked: " << wire::find_api(api.key)->name;
   }
@@ -500,7 +504,7 @@ class Rights : public EveryApi {
   template <class Request, class Response>
   void each() {
     constexpr auto kKey = static_cast<std::int16_t>(Request::kApiKey);
-    const Api* api = find_api(kKey, ListenerKind::kBroker);
+    const Api* api = broker_->apis().find(kKey, ListenerKind::kBroker);
     if (api == nullptr) return;
     refuse_.asked.clear();
     Request request;

@@ -3,9 +3,8 @@
 #include <limits>
 #include <optional>
 
-#include "audit/audit_trail.h"
+#include "apis/append.h"
 #include "node/http_access.h"
-#include "node/read_links.h"
 #include "node/read_topics.h"
 #include "rt/call_all.h"
 #include "wire/registry.h"
@@ -133,14 +132,6 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
   return limits;
 }
 
-AuditSnapshot audit_of(const AuditCounts& counts) {
-  AuditSnapshot audit{.kinds = {}, .not_in_file = counts.not_in_file, .waiting = counts.waiting};
-  for (std::size_t kind = 0; kind < kAuditKindNames.size(); ++kind) {
-    audit.kinds.push_back({kAuditKindNames[kind], counts.noted[kind], counts.dropped[kind]});
-  }
-  return audit;
-}
-
 }  // namespace
 
 rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
@@ -172,13 +163,14 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   node.shards = co_await calls;
   node.limits = limits_of(*broker_, node);
   node.tls = broker_->security().states();
-  node.audit = audit_of(broker_->audit_trail().counts());
   co_return node;
 }
 
-rt::Task<TopicsSnapshot> NodeAdmin::topics() {
-  TopicsSnapshot all = co_await read_topics(*broker_);
-  all.links = co_await read_links(broker_);
+rt::Task<TopicsSnapshot> NodeAdmin::topics() { co_return co_await read_topics(*broker_); }
+
+rt::Task<MetricFamilies> NodeAdmin::feature_metrics() {
+  MetricFamilies all;
+  for (const auto& feature : broker_->features()) append(all, co_await feature->metrics());
   co_return all;
 }
 

@@ -14,6 +14,7 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] rt::Task<NodeSnapshot> snapshot() override;
   [[nodiscard]] rt::Task<TopicsSnapshot> topics() override;
   [[nodiscard]] rt::Task<GroupLags> group_lags() override;
+  [[nodiscard]] rt::Task<MetricFamilies> feature_metrics() override;
   [[nodiscard]] rt::Task<Health> health() override { co_return co_await broker_->health(); }
   [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }

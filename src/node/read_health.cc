@@ -151,6 +151,7 @@ rt::Task<Health> Broker::health() {
   if (!serving()) co_return health;
   check_node_health(*this, disk_probe_, health);
   check_certificates(*this, health);
+  for (const auto& feature : features_) feature->check_health(health);
   health.merge(co_await health_of_voters(this));
   const ImagePtr seen = image();
   std::size_t checked = 0;

@@ -16,9 +16,9 @@ Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& networ
       transaction_host_(replica_manager_, broker.config().transactions, *this, transaction_bytes),
       gateway_(*this, replica_manager_.brokers()) {}
 
-rt::Task<> Shard::stop() {
+rt::Task<> Shard::stop(const FeatureList* features) {
   txn_verifier().shut();
-  co_await fork_stagings().stop();
+  for (const auto& feature : *features) co_await feature->stop_on_loop(this);
   co_await replica_manager_.stop();
   co_await group_host_.stop();
   co_await transaction_host_.stop();

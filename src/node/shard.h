@@ -3,7 +3,7 @@
 #pragma once
 
 #include "apis/api_context.h"
-#include "fork/fork_stagings.h"
+#include "apis/feature.h"
 #include "coordinator/group_host.h"
 #include "coordinator/transaction_host.h"
 #include "gateway/gateway.h"
@@ -25,9 +25,8 @@ class Shard final : public ApiContext, private TransactionServices {
   [[nodiscard]] std::unique_ptr<Session> open_session(ClientConnection& connection) override {
     return gateway_.open_session(connection);
   }
-  [[nodiscard]] ForkStagings& fork_stagings() override { return fork_stagings_; }
   [[nodiscard]] TxnVerifier& txn_verifier() override { return txn_verifier_; }
-  rt::Task<> stop();
+  rt::Task<> stop(const FeatureList* features);
   // After all shards have stopped: until then its tasks may be waiting on another loop.
   rt::Task<> join();
 
@@ -37,7 +36,6 @@ class Shard final : public ApiContext, private TransactionServices {
       base::BrokerId leader, wire::WriteTxnMarkersRequest request) override;
 
   ReplicaManager replica_manager_;
-  ForkStagings fork_stagings_{*this, loop()};
   GroupHost group_host_;
   TransactionHost transaction_host_;
   Gateway gateway_;

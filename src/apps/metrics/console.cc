@@ -51,6 +51,7 @@ rt::Task<Outcome> Console::metrics(Exchange* exchange) {
   std::string names = exchange->query("names").value_or(options_.metric_names);
   NodeMetrics metrics{.node = co_await admin_->snapshot(),
                       .topics = co_await admin_->topics(),
+                      .features = co_await admin_->feature_metrics(),
                       .groups = co_await admin_->group_lags(),
                       .health = co_await admin_->health(),
                       .load = {},

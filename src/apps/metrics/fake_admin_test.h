@@ -9,6 +9,7 @@ class FakeAdmin final : public broker::Admin {
  public:
   rt::Task<broker::NodeSnapshot> snapshot() override { co_return node; }
   rt::Task<broker::TopicsSnapshot> topics() override { co_return seen; }
+  rt::Task<broker::MetricFamilies> feature_metrics() override { co_return {}; }
   rt::Task<broker::GroupLags> group_lags() override { co_return groups; }
   rt::Task<broker::Health> health() override { co_return findings; }
   rt::Task<broker::HttpAdmission> admit(broker::HttpCaller caller, broker::HttpRoute,

@@ -13,7 +13,7 @@ std::optional<std::string> metrics_text(std::string_view names, const broker::Ad
   if (own) {
     add_own_metrics(text, admin, metrics);
     add_relay_metrics(text, metrics.node);
-    add_link_metrics(text, metrics.topics.links);
+    for (const broker::MetricFamily& family : metrics.features) text.family(family);
   }
   if (kafka) {
     add_kafka_metrics(text, admin, metrics);

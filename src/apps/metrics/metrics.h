@@ -17,6 +17,7 @@ namespace moldau::console {
 struct NodeMetrics {
   broker::NodeSnapshot node;
   broker::TopicsSnapshot topics;
+  broker::MetricFamilies features = {};
   broker::GroupLags groups;
   broker::Health health;
   Load load;

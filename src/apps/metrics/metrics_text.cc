@@ -48,6 +48,24 @@ void append_number(std::string& out, double number) {
   out.append(digits.data(), written.ptr);
 }
 
+std::string_view label_text(const LabelValue& value) { return value.text(); }
+std::string_view label_text(const std::string& value) { return value; }
+
+void append_sample(std::string& out, std::string_view name, const auto& labels, double number) {
+  out += name;
+  char separator = '{';
+  for (const auto& [label, value] : labels) {
+    out += separator;
+    out.append(label).append("=\"");
+    append_escaped(out, label_text(value));
+    out += '"';
+    separator = ',';
+  }
+  out += labels.size() > 0 ? "} " : " ";
+  append_number(out, number);
+  out += '\n';
+}
+
 }  // namespace
 
 void MetricsText::describe(std::string_view name, std::string_view type, std::string_view help) {
@@ -56,18 +74,14 @@ void MetricsText::describe(std::string_view name, std::string_view type, std::st
 }
 
 void MetricsText::value(std::string_view name, Labels labels, double number) {
-  out_ += name;
-  char separator = '{';
-  for (const auto& [label, value] : labels) {
-    out_ += separator;
-    out_.append(label).append("=\"");
-    append_escaped(out_, value.text());
-    out_ += '"';
-    separator = ',';
+  append_sample(out_, name, labels, number);
+}
+
+void MetricsText::family(const broker::MetricFamily& family) {
+  describe(family.name, family.name.ends_with("_total") ? "counter" : "gauge", family.help);
+  for (const auto& sample : family.samples) {
+    append_sample(out_, family.name, sample.labels, sample.value);
   }
-  out_ += labels.size() > 0 ? "} " : " ";
-  append_number(out_, number);
-  out_ += '\n';
 }
 
 void MetricsText::single(std::string_view name, std::string_view type, std::string_view help,

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "apis/metric_family.h"
 #include "base/strong.h"
 #include "base/time.h"
 
@@ -37,6 +38,7 @@ class MetricsText {
   void value(std::string_view name, Labels labels, double number);
   // One value without labels, described.
   void single(std::string_view name, std::string_view type, std::string_view help, double number);
+  void family(const broker::MetricFamily& family);
   [[nodiscard]] std::string take() { return std::move(out_); }
 
  private:

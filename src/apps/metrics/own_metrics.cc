@@ -492,23 +492,6 @@ void tls_part(MetricsText& text, const std::vector<broker::TlsState>& states) {
   }
 }
 
-void audit_part(MetricsText& text, const broker::AuditSnapshot& audit) {
-  text.describe("moldau_audit_entries_total", "counter", "Audit entries that this node has noted.");
-  for (const broker::AuditKindSnapshot& of : audit.kinds) {
-    text.value("moldau_audit_entries_total", {{"kind", of.kind}}, static_cast<double>(of.noted));
-  }
-  text.describe("moldau_audit_dropped_total", "counter",
-                "Audit entries that will not reach the topic: over the rate, or too many waited.");
-  for (const broker::AuditKindSnapshot& of : audit.kinds) {
-    text.value("moldau_audit_dropped_total", {{"kind", of.kind}}, static_cast<double>(of.dropped));
-  }
-  text.single("moldau_audit_waiting", "gauge", "Audit entries that are not in the topic yet.",
-              static_cast<double>(audit.waiting));
-  text.single("moldau_audit_not_in_file_total", "counter",
-              "Audit entries that could not be written to moldau.audit.file.",
-              static_cast<double>(audit.not_in_file));
-}
-
 }  // namespace
 
 void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
@@ -526,7 +509,6 @@ void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMe
   topic_part(text, metrics.topics);
   group_part(text, metrics.groups);
   tls_part(text, metrics.node.tls);
-  audit_part(text, metrics.node.audit);
 }
 
 }  // namespace moldau::console

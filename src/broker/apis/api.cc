@@ -5,7 +5,6 @@
 #include "apis/api_context.h"
 #include "apis/handlers.h"
 #include "wire/frame.h"
-#include "wire/own_apis.h"
 #include "wire/response_header.h"
 
 namespace moldau::broker {
@@ -13,14 +12,6 @@ namespace moldau::broker {
 void encode_response_header(const RequestContext& context, wire::Writer& out) {
   const wire::ResponseHeader header{.correlation_id = context.correlation_id};
   encode(header, wire::response_header_version(context.api_key, context.api_version), out);
-}
-
-const Api* find_api(std::int16_t key, ListenerKind listener) {
-  const auto rows = wire::is_own_api(key) ? own_apis() : apis();
-  const auto found = std::ranges::lower_bound(
-      rows, key, {}, [](const Api& api) { return static_cast<std::int16_t>(api.key); });
-  if (found == rows.end() || static_cast<std::int16_t>(found->key) != key) return nullptr;
-  return found->on(listener) != nullptr ? &*found : nullptr;
 }
 
 std::size_t decoded_bytes_max(const Request& request) {

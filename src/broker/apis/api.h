@@ -1,14 +1,14 @@
 // The APIs that a listener serves: one row per api key with the versions we advertise and the
 // function that serves it. What has no row is neither advertised nor answered. A handler is a
 // coroutine from a decoded request to a response; the glue around it (decode, header, encode) is
-// here, once. Handlers run on the loop of the connection.
+// in serve.h. Handlers run on the loop of the connection.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
+#include <utility>
 
 #include "apis/routing.h"
 #include "base/bytes.h"
@@ -25,29 +25,70 @@ namespace moldau::broker {
 
 class ApiContext;
 
-using Serve = rt::Task<Answer> (*)(ApiContext& shard, Request request);
+// Passes a shard to a handler, whether that takes ApiContext& or ApiContext*.
+class ShardArgument {
+ public:
+  explicit ShardArgument(ApiContext& shard) : shard_(&shard) {}
+  operator ApiContext&() const { return *shard_; }
+  operator ApiContext*() const { return shard_; }
+
+ private:
+  ApiContext* shard_;
+};
+
+// A function from a request's bytes to the response's, in any of three forms; or none.
+class Serve {
+ public:
+  using ByReference = rt::Task<Answer> (*)(ApiContext& shard, Request request);
+  using ByPointer = rt::Task<Answer> (*)(ApiContext* shard, Request request);
+  using WithOwner = rt::Task<Answer> (*)(void* owner, ApiContext* shard, Request request);
+
+  constexpr Serve() = default;
+  constexpr Serve(ByReference function) : by_reference_(function) {}
+  constexpr Serve(ByPointer function) : by_pointer_(function) {}
+  constexpr Serve(WithOwner function, void* owner) : with_owner_(function), owner_(owner) {}
+  // Calls kFunction(owner, shard, request).
+  template <auto kFunction, class Owner>
+  static Serve with(Owner* owner) {
+    return {&call_with<kFunction, Owner>, owner};
+  }
+
+  explicit operator bool() const {
+    return by_reference_ != nullptr || by_pointer_ != nullptr || with_owner_ != nullptr;
+  }
+  [[clang::coro_wrapper]] rt::Task<Answer> operator()(ApiContext& shard, Request request) const {
+    if (by_reference_ != nullptr) return by_reference_(shard, std::move(request));
+    if (by_pointer_ != nullptr) return by_pointer_(&shard, std::move(request));
+    return with_owner_(owner_, &shard, std::move(request));
+  }
+
+ private:
+  template <auto kFunction, class Owner>
+  [[clang::coro_wrapper]] static rt::Task<Answer> call_with(void* owner, ApiContext* shard,
+                                                            Request request) {
+    return kFunction(static_cast<Owner*>(owner), shard, std::move(request));
+  }
+
+  ByReference by_reference_ = nullptr;
+  ByPointer by_pointer_ = nullptr;
+  WithOwner with_owner_ = nullptr;
+  void* owner_ = nullptr;
+};
 
 struct Api {
   wire::ApiKey key;
   std::int16_t min_version;
   std::int16_t max_version;
-  Serve on_broker = nullptr;  // null: not served on that kind of listener
-  Serve on_controller = nullptr;
+  Serve on_broker = {};  // none: not served on that kind of listener
+  Serve on_controller = {};
   // Later requests of the connection start before this one is answered; answers keep their order.
   bool pipelined = false;
   Routing routing = Routing::kUndecided;
 
-  [[nodiscard]] Serve on(ListenerKind listener) const {
+  [[nodiscard]] const Serve& on(ListenerKind listener) const {
     return listener == ListenerKind::kBroker ? on_broker : on_controller;
   }
 };
-
-// The rows of Kafka's APIs, by key.
-[[nodiscard]] std::span<const Api> apis();
-// Those of our own (wire/own_apis.h).
-[[nodiscard]] std::span<const Api> own_apis();
-// Null when the listener does not serve the key.
-[[nodiscard]] const Api* find_api(std::int16_t key, ListenerKind listener);
 
 // Writes the response header; the body follows.
 void encode_response_header(const RequestContext& context, wire::Writer& out);
@@ -59,11 +100,6 @@ Answer answer(ApiContext& shard, const RequestContext& context, const Response& 
 
 // An answer's block takes at most this much at once; it grows when more has to be copied into it.
 inline constexpr std::size_t kAnswerBlockBytes = std::size_t{64} << 10;
-
-// Decodes, handles, encodes: the `serve` of a row.
-template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
-rt::Task<Answer> serve(ApiContext& shard, Request request);
 
 // A decoded request may take this many times its frame, or what is free in the loop's budget if
 // that is more. The densest honest requests (topics with names of a few bytes) stay well below.
@@ -124,17 +160,6 @@ Answer throttled_answer(ApiContext& shard, const RequestContext& context, Respon
   Answer answered = answer(shard, context, response);
   answered.throttle = throttle;
   return answered;
-}
-
-template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
-rt::Task<Answer> serve(ApiContext& shard, Request request) {
-  RequestType message;
-  if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
-  Response response = co_await kHandle(shard, request.context, std::move(message));
-  base::Milliseconds32 throttle(0);
-  if (has_quotas(shard)) throttle = co_await pause_after_request(shard, request.context);
-  co_return throttled_answer(shard, request.context, response, throttle);
 }
 
 }  // namespace moldau::broker

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "apis/api.h"
-#include "audit/audit_trail.h"
 #include "apis/broker_services.h"
+#include "apis/served_apis.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -35,6 +35,7 @@ ApiContext::ApiContext(BrokerServices& broker, rt::Loop& loop, const SharedNetwo
                        ReplicaManager* replicas, GroupHost* groups, TransactionHost* transactions)
     : Processor(loop, network),
       broker_(&broker),
+      apis_(&broker.apis()),
       replicas_(replicas),
       groups_(groups),
       transactions_(transactions),
@@ -48,7 +49,7 @@ const Authorizer& ApiContext::authorizer() const {
 }
 
 std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind listener) const {
-  const Api* api = find_api(key, listener);
+  const Api* api = apis_->find(key, listener);
   if (api == nullptr) return std::nullopt;
   return ServedApi{.key = api->key,
                    .min_version = api->min_version,
@@ -61,11 +62,8 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
       !is_served_early(request.context, *acls_, broker_->config().access)) [[unlikely]] {
     return serve_with_acls(std::move(request));
   }
-  if (is_audit_fetch(request.context)) [[unlikely]]
-    return serve_audit_fetch(this, std::move(request));
-  const ListenerKind listener = request.context.listener->kind;
-  const Api* api = find_api(static_cast<std::int16_t>(request.context.api_key), listener);
-  return api->on(listener)(*this, std::move(request));
+  const Serve& handler = apis_->handler_of(request.context);
+  return handler(*this, std::move(request));
 }
 
 // A denial would be final for the client, and an Apache Kafka node would exit on it.

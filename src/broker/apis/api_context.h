@@ -20,8 +20,8 @@
 
 namespace moldau::broker {
 
+class ApiTable;
 class BrokerServices;
-class ForkStagings;
 class TransactionHost;
 
 class ApiContext : public Processor {
@@ -42,6 +42,7 @@ class ApiContext : public Processor {
                                            const tunnel::Opening& opening) const override;
 
   [[nodiscard]] BrokerServices& broker() const { return *broker_; }
+  [[nodiscard]] const ApiTable& apis() const { return *apis_; }
   [[nodiscard]] base::BrokerId node_id() const { return replicas_->node_id(); }
   [[nodiscard]] ImagePtr image() const { return replicas_->image(); }
   [[nodiscard]] const Authorizer& authorizer() const;
@@ -57,7 +58,6 @@ class ApiContext : public Processor {
   [[nodiscard]] LeaderCheck& leader_check() { return leader_check_; }
   [[nodiscard]] NewerLeaders& newer_leaders() { return newer_leaders_; }
   [[nodiscard]] HeartbeatConnections& heartbeat_connections() { return heartbeat_connections_; }
-  [[nodiscard]] virtual ForkStagings& fork_stagings() = 0;
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
@@ -68,6 +68,7 @@ class ApiContext : public Processor {
   rt::Task<Answer> serve_with_acls(Request request);
 
   BrokerServices* broker_;
+  const ApiTable* apis_;
   ReplicaManager* replicas_;
   GroupHost* groups_;
   TransactionHost* transactions_;

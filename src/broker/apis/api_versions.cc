@@ -6,6 +6,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/served_apis.h"
 #include "metadata/metadata_version.h"
 #include "wire/own_apis.h"
 
@@ -21,7 +22,7 @@ constexpr std::int16_t kTargetVersion = 5;
 void list_apis(wire::ApiVersionsResponse& response, ListenerKind listener,
                std::span<const Api> rows) {
   for (const Api& api : rows) {
-    if (api.on(listener) == nullptr) continue;
+    if (!api.on(listener)) continue;
     auto& row = response.api_keys.emplace_back();
     row.api_key = static_cast<std::int16_t>(api.key);
     row.min_version = api.min_version;
@@ -93,8 +94,8 @@ wire::ErrorCode check(const ApiContext& shard, const RequestContext& context,
 rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
   RequestContext& context = request.context;
   wire::ApiVersionsResponse response;
-  const Api* self =
-      find_api(static_cast<std::int16_t>(wire::ApiKey::kApiVersions), context.listener->kind);
+  const Api* self = shard.apis().find(static_cast<std::int16_t>(wire::ApiKey::kApiVersions),
+                                      context.listener->kind);
   if (context.api_version < self->min_version || context.api_version > self->max_version) {
     context.api_version = 0;
     response.error_code = wire::ErrorCode::kUnsupportedVersion;
@@ -108,10 +109,9 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   response.error_code = check(shard, context, message);
   if (response.error_code == wire::ErrorCode::kNone) {
-    list_apis(response, context.listener->kind, apis());
-    if (wire::knows_own_apis(message.client_software_name)) {
-      list_apis(response, context.listener->kind, own_apis());
-    }
+    const bool ours = wire::knows_own_apis(message.client_software_name);
+    list_apis(response, context.listener->kind,
+              ours ? shard.apis().all() : shard.apis().of_kafka());
     list_features(response, shard.broker(), context.api_version);
   }
   base::Milliseconds32 throttle(0);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "apis/api.h"
 #include "apis/api_context.h"
 #include "apis/on_partition.h"
 #include "rt/call.h"
@@ -26,28 +27,29 @@ struct PartitionQuestion {
   Answer answer;
 };
 
-// Asks one partition, on its loop.
-template <class Answer, class Terms>
-using AskPartition = rt::Task<Answer> (*)(ApiContext&, base::TopicIdPartition, Terms);
+// Asks one partition, on its loop. `Context` is ApiContext& or ApiContext*.
+template <class Answer, class Terms, class Context>
+using AskPartition = rt::Task<Answer> (*)(Context, base::TopicIdPartition, Terms);
 
 namespace internal {
 
 constexpr std::size_t kAskedAtOnceMax = 64;
 
-template <class Answer, class Terms>
+template <class Answer, class Terms, class Context>
 rt::Task<> ask_next(std::vector<PartitionQuestion<Answer, Terms>>& questions, std::size_t& next,
-                    AskPartition<Answer, Terms> ask) {
+                    AskPartition<Answer, Terms, Context> ask) {
   while (next < questions.size()) {
     auto& question = questions[next++];
-    question.answer = co_await ask(*question.at.shard, question.at.id, question.terms);
+    question.answer =
+        co_await ask(ShardArgument(*question.at.shard), question.at.id, question.terms);
   }
 }
 
 // On the loop of the partitions.
-template <class Answer, class Terms>
+template <class Answer, class Terms, class Context>
 rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
     ApiContext& shard, std::vector<PartitionQuestion<Answer, Terms>> questions,
-    AskPartition<Answer, Terms> ask) {
+    AskPartition<Answer, Terms, Context> ask) {
   std::size_t next = 0;
   rt::Scope asking(shard.loop());
   for (std::size_t i = 0; i < std::min(kAskedAtOnceMax, questions.size()); ++i) {
@@ -57,9 +59,9 @@ rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
   co_return std::move(questions);
 }
 
-template <class Answer, class Terms>
+template <class Answer, class Terms, class Context>
 rt::Task<> ask_shard(ApiContext& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
-                     AskPartition<Answer, Terms> ask,
+                     AskPartition<Answer, Terms, Context> ask,
                      std::vector<PartitionQuestion<Answer, Terms>>& answered) {
   ApiContext& shard = *questions.front().at.shard;
   auto answers =
@@ -70,10 +72,10 @@ rt::Task<> ask_shard(ApiContext& asking, std::vector<PartitionQuestion<Answer, T
 }  // namespace internal
 
 // The questions with their answers, in any order.
-template <class Answer, class Terms>
+template <class Answer, class Terms, class Context>
 rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_partitions(
     ApiContext& asking, std::vector<PartitionQuestion<Answer, Terms>> questions,
-    AskPartition<Answer, Terms> ask) {
+    AskPartition<Answer, Terms, Context> ask) {
   using Questions = std::vector<PartitionQuestion<Answer, Terms>>;
   std::vector<Questions> by_shard;
   for (auto& question : questions) {

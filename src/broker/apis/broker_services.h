@@ -21,14 +21,13 @@
 namespace moldau::broker {
 
 class ActivitySource;
-class AuditTrail;
-class LinkServices;
 
 class BrokerServices : public ReplicationServices {
  public:
   // Any loop.
   [[nodiscard]] std::size_t shard_count() const { return loops().size(); }
   [[nodiscard]] virtual ApiContext& shard(std::size_t index) const = 0;
+  [[nodiscard]] virtual const ApiTable& apis() const = 0;
   // Handlers ask ApiContext::authorizer().
   [[nodiscard]] virtual const Authorizer& authorizer_without_acls() const = 0;
   // The image has what the cluster had committed when this node started.
@@ -48,9 +47,7 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual ControllerChannel& controller_channel() = 0;
   [[nodiscard]] virtual MetadataPublisher& publisher() const = 0;
   [[nodiscard]] virtual ProducerIds& producer_ids() = 0;
-  [[nodiscard]] virtual AuditTrail& audit_trail() const = 0;
   // Only with the broker role.
-  [[nodiscard]] virtual LinkServices& links() const = 0;
   [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
   [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;

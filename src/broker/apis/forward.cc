@@ -132,4 +132,15 @@ rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(ApiCo
                                                     : wire::ErrorCode::kUnknownServerError);
 }
 
+rt::Task<Answer> forward_message(ApiContext* shard, Request request,
+                                 std::unique_ptr<ForwardedMessage> message) {
+  if (auto refused = message->read(*shard, request)) co_return std::move(*refused);
+  auto frame = co_await ask_controller(*shard, request.context, request.frame,
+                                       message->deadline(shard->loop().now()));
+  if (!frame) co_return message->refuse(*shard, request.context, frame.error());
+  base::Milliseconds32 throttle(0);
+  if (has_quotas(*shard)) throttle = co_await pause_after_request(*shard, request.context);
+  co_return message->respond(*shard, request.context, std::move(*frame), throttle);
+}
+
 }  // namespace moldau::broker

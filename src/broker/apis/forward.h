@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <expected>
+#include <memory>
 
 #include "apis/api.h"
 #include "apis/api_context.h"
@@ -66,18 +67,47 @@ Answer throttled_frame(ApiContext& shard, const RequestContext& context, base::S
   return answered;
 }
 
+// The steps of forwarding that depend on the message type.
+class ForwardedMessage {
+ public:
+  virtual ~ForwardedMessage() = default;
+  virtual std::optional<Answer> read(ApiContext& shard, const Request& request) = 0;
+  [[nodiscard]] virtual base::Instant deadline(base::Instant now) const = 0;
+  virtual Answer refuse(ApiContext& shard, const RequestContext& context,
+                        wire::ErrorCode error) const = 0;
+  virtual Answer respond(ApiContext& shard, const RequestContext& context, base::SharedBytes frame,
+                         base::Milliseconds32 throttle) const = 0;
+};
+
+template <class RequestType>
+class ForwardedAs final : public ForwardedMessage {
+ public:
+  std::optional<Answer> read(ApiContext& shard, const Request& request) override {
+    return read_body(shard, request, message_);
+  }
+  [[nodiscard]] base::Instant deadline(base::Instant now) const override {
+    return deadline_of(message_, now);
+  }
+  Answer refuse(ApiContext& shard, const RequestContext& context,
+                wire::ErrorCode error) const override {
+    return refuse_forwarded(shard, context, message_, error);
+  }
+  Answer respond(ApiContext& shard, const RequestContext& context, base::SharedBytes frame,
+                 base::Milliseconds32 throttle) const override {
+    return throttled_frame<ResponseOf<RequestType>>(shard, context, std::move(frame), throttle);
+  }
+
+ private:
+  RequestType message_;
+};
+
+rt::Task<Answer> forward_message(ApiContext* shard, Request request,
+                                 std::unique_ptr<ForwardedMessage> message);
+
 // The `serve` of a row whose requests the controller executes.
 template <class RequestType>
-rt::Task<Answer> forward(ApiContext& shard, Request request) {
-  RequestType message;
-  if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
-  auto frame = co_await ask_controller(shard, request.context, request.frame,
-                                       deadline_of(message, shard.loop().now()));
-  if (!frame) co_return refuse_forwarded(shard, request.context, message, frame.error());
-  base::Milliseconds32 throttle(0);
-  if (has_quotas(shard)) throttle = co_await pause_after_request(shard, request.context);
-  co_return throttled_frame<ResponseOf<RequestType>>(shard, request.context, std::move(*frame),
-                                                     throttle);
+[[clang::coro_wrapper]] rt::Task<Answer> forward(ApiContext* shard, Request request) {
+  return forward_message(shard, std::move(request), std::make_unique<ForwardedAs<RequestType>>());
 }
 
 }  // namespace moldau::broker

@@ -62,8 +62,12 @@ rt::Task<wire::ErrorCode> append_audit_here(Located at, base::SharedBytes record
 
 }  // namespace
 
-AuditCollector::AuditCollector(BrokerServices& broker)
-    : broker_(&broker), loop_(&broker.loop0()), log_(*loop_, "audit", 1), scope_(*loop_) {
+AuditCollector::AuditCollector(BrokerServices& broker, AuditTrail& trail)
+    : broker_(&broker),
+      trail_(&trail),
+      loop_(&broker.loop0()),
+      log_(*loop_, "audit", 1),
+      scope_(*loop_) {
   scope_.spawn(run());
 }
 
@@ -146,7 +150,7 @@ rt::Task<> AuditCollector::collect(Source source) {
 
 rt::Task<std::optional<AuditBatch>> AuditCollector::fetch(PeerChannel* channel, Source source,
                                                           base::Offset stored) {
-  if (source.node == broker_->config().node_id) co_return broker_->audit_trail().next_batch(stored);
+  if (source.node == broker_->config().node_id) co_return trail_->next_batch(stored);
   const auto open = co_await channel->open(scope_.token());
   if (!open) co_return std::nullopt;
   wire::FetchRequest request;

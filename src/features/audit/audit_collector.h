@@ -16,7 +16,7 @@ namespace moldau::broker {
 class AuditCollector {
  public:
   // Begins at once.
-  explicit AuditCollector(BrokerServices& broker);
+  AuditCollector(BrokerServices& broker, AuditTrail& trail);
 
   // Nothing new begins. An append that is under way ends when its partition stops.
   void stop() { scope_.stop(); }
@@ -41,6 +41,7 @@ class AuditCollector {
   rt::Task<bool> append(base::SharedBytes records);
 
   BrokerServices* broker_;
+  AuditTrail* trail_;
   rt::Loop* loop_;
   std::set<Source> sources_;  // each has a task
   base::Instant next_creation_;

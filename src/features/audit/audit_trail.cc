@@ -200,7 +200,7 @@ AuditCounts AuditTrail::counts() const {
   return counts;
 }
 
-rt::Task<Answer> serve_audit_fetch(ApiContext* shard, Request request) {
+rt::Task<Answer> serve_audit_fetch(AuditTrail* trail, ApiContext* shard, Request request) {
   wire::FetchRequest message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   if (request.context.api_version != kAuditFetchVersion)
@@ -213,9 +213,9 @@ rt::Task<Answer> serve_audit_fetch(ApiContext* shard, Request request) {
     response.error_code = wire::ErrorCode::kInvalidRequest;
   } else {
     BrokerServices& broker = shard->broker();
-    AuditBatch batch = co_await rt::call(
-        shard->loop(), broker.loop0(),
-        next_audit_batch(&broker.audit_trail(), message.topics[0].partitions[0].fetch_offset));
+    AuditBatch batch =
+        co_await rt::call(shard->loop(), broker.loop0(),
+                          next_audit_batch(trail, message.topics[0].partitions[0].fetch_offset));
     auto& topic = response.responses.emplace_back();
     topic.topic = message.topics[0].topic;
     auto& partition = topic.partitions.emplace_back();

@@ -83,9 +83,6 @@ class AuditTrail {
 // A Fetch with the audit topic's name as its client id is a collector's, on any listener.
 // Its offset is AuditBatch::end of the batch before, and the response has that as high watermark.
 inline constexpr std::int16_t kAuditFetchVersion = 12;
-[[nodiscard]] inline bool is_audit_fetch(const RequestContext& context) {
-  return context.api_key == wire::ApiKey::kFetch && context.client_id == kAuditTopic;
-}
-rt::Task<Answer> serve_audit_fetch(ApiContext* shard, Request request);
+rt::Task<Answer> serve_audit_fetch(AuditTrail* trail, ApiContext* shard, Request request);
 
 }  // namespace moldau::broker

@@ -31,8 +31,8 @@ struct ForkStagings::Job {
   rt::StopSource ended;  // it is cancelled, or the node stops
 };
 
-ForkStagings::ForkStagings(ApiContext& shard, rt::Loop& loop)
-    : shard_(&shard), working_(loop, kStagedAtOnceMax), scope_(loop) {}
+ForkStagings::ForkStagings(ApiContext& shard)
+    : shard_(&shard), working_(shard.loop(), kStagedAtOnceMax), scope_(shard.loop()) {}
 ForkStagings::~ForkStagings() = default;
 
 void ForkStagings::forget(const JobRef& job) {

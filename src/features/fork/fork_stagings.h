@@ -33,7 +33,7 @@ class ForkStagings {
     std::optional<storage::Error> error = std::nullopt;
   };
 
-  ForkStagings(ApiContext& shard, rt::Loop& loop);
+  explicit ForkStagings(ApiContext& shard);
   ~ForkStagings();
 
   // Begins it unless that has happened, and waits for its end until the deadline. An error is told

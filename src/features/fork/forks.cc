@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "apis/ask_partitions.h"
-#include "fork/fork_stagings.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
 #include "controller/topic_name.h"
+#include "fork/fork_stagings.h"
 #include "replication/topic_lookup.h"
 #include "security/fork_ticket.h"
 #include "wire/plan_fork_request.h"
@@ -65,12 +65,6 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
   co_return plan;
 }
 
-[[clang::coro_wrapper]] rt::Task<PlannedFork> ask_fork_plan(ApiContext& shard,
-                                                            base::TopicIdPartition id,
-                                                            base::Timestamp at) {
-  return plan_fork_here(&shard, id, at);
-}
-
 rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext context,
                                            wire::PlanForkRequest request) {
   const ImagePtr image = shard->image();
@@ -92,7 +86,7 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
            .error_code = located ? wire::ErrorCode::kInvalidRequest : located.error()});
     }
   }
-  questions = co_await ask_partitions(*shard, std::move(questions), &ask_fork_plan);
+  questions = co_await ask_partitions(*shard, std::move(questions), &plan_fork_here);
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
   if (topic == nullptr) co_return response;
   for (const auto& [name, value] :
@@ -103,6 +97,7 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
 }
 
 struct StageTerms {
+  PerLoop<ForkStagings>* stagings = nullptr;
   storage::ForkTerms fork;
   bool cancel = false;
   base::Instant deadline;
@@ -111,7 +106,7 @@ struct StageTerms {
 rt::Task<StagedPart> stage_fork_here(ApiContext* shard, base::TopicIdPartition source,
                                      StageTerms terms) {
   StagedPart part{.partition_index = source.partition};
-  ForkStagings& stagings = shard->fork_stagings();
+  ForkStagings& stagings = terms.stagings->of(*shard);
   ForkStagings::Status status;
   if (terms.cancel) {
     status = co_await stagings.cancel(source, std::move(terms.fork));
@@ -129,12 +124,6 @@ rt::Task<StagedPart> stage_fork_here(ApiContext* shard, base::TopicIdPartition s
     part.error_message = status.error->message;
   }
   co_return part;
-}
-
-[[clang::coro_wrapper]] rt::Task<StagedPart> ask_fork_staging(ApiContext& shard,
-                                                              base::TopicIdPartition source,
-                                                              StageTerms terms) {
-  return stage_fork_here(&shard, source, std::move(terms));
 }
 
 // The error for all partitions, if there is one.
@@ -173,7 +162,8 @@ wire::ErrorCode check_staging(const ApiContext& shard, const RequestContext& con
   return kNone;
 }
 
-rt::Task<wire::StageForkResponse> stage_fork(ApiContext* shard, RequestContext context,
+rt::Task<wire::StageForkResponse> stage_fork(PerLoop<ForkStagings>* stagings, ApiContext* shard,
+                                             RequestContext context,
                                              wire::StageForkRequest request) {
   const ImagePtr image = shard->image();
   const base::TopicId id = security::fork_topic_id(request.secret, request.name);
@@ -194,7 +184,8 @@ rt::Task<wire::StageForkResponse> stage_fork(ApiContext* shard, RequestContext c
       continue;
     }
     questions.push_back({.at = *located,
-                         .terms = {.fork = {.name = request.name,
+                         .terms = {.stagings = stagings,
+                                   .fork = {.name = request.name,
                                             .id = id,
                                             .start = partition.start_offset,
                                             .end = partition.end_offset,
@@ -204,31 +195,31 @@ rt::Task<wire::StageForkResponse> stage_fork(ApiContext* shard, RequestContext c
                                    .cancel = request.cancel,
                                    .deadline = shard->loop().now() + kStageForkWait}});
   }
-  questions = co_await ask_partitions(*shard, std::move(questions), &ask_fork_staging);
+  questions = co_await ask_partitions(*shard, std::move(questions), &stage_fork_here);
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
   co_return response;
 }
 
-[[clang::coro_wrapper]] rt::Task<wire::PlanForkResponse> handle_plan_fork(
-    ApiContext& shard, RequestContext context, wire::PlanForkRequest request) {
-  return plan_fork(&shard, std::move(context), std::move(request));
-}
+class Forks final : public Feature {
+ public:
+  explicit Forks(BrokerServices& broker) : broker_(&broker), stagings_(broker) {}
 
-[[clang::coro_wrapper]] rt::Task<wire::StageForkResponse> handle_stage_fork(
-    ApiContext& shard, RequestContext context, wire::StageForkRequest request) {
-  return stage_fork(&shard, std::move(context), std::move(request));
-}
+  void add_apis(ApiTable& table) override {
+    table.add(routed(Routing::kLeader, by_broker<&plan_fork>()));
+    table.add(routed(Routing::kNamedNode, by_broker<&stage_fork>(&stagings_)));
+  }
+  void caught_up() override { stagings_.of(broker_->shard(0)).watch_those_of_last_run(); }
+  rt::Task<> stop_on_loop(ApiContext* shard) override { co_await stagings_.of(*shard).stop(); }
+
+ private:
+  BrokerServices* broker_;
+  PerLoop<ForkStagings> stagings_;
+};
 
 }  // namespace
 
-[[clang::coro_wrapper]] rt::Task<Answer> serve_plan_fork(ApiContext& shard, Request request) {
-  return serve<wire::PlanForkRequest, wire::PlanForkResponse, &handle_plan_fork>(
-      shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_stage_fork(ApiContext& shard, Request request) {
-  return serve<wire::StageForkRequest, wire::StageForkResponse, &handle_stage_fork>(
-      shard, std::move(request));
+std::unique_ptr<Feature> make_forks(BrokerServices& broker) {
+  return std::make_unique<Forks>(broker);
 }
 
 }  // namespace moldau::broker

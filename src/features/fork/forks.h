@@ -3,11 +3,12 @@
 // decides, all at once, that the fork exists.
 #pragma once
 
-#include "apis/api.h"
+#include <memory>
+
+#include "apis/feature.h"
 
 namespace moldau::broker {
 
-rt::Task<Answer> serve_plan_fork(ApiContext& shard, Request request);
-rt::Task<Answer> serve_stage_fork(ApiContext& shard, Request request);
+[[nodiscard]] std::unique_ptr<Feature> make_forks(BrokerServices& broker);
 
 }  // namespace moldau::broker

@@ -108,12 +108,6 @@ rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, Lo
   co_return result;
 }
 
-[[clang::coro_wrapper]] rt::Task<LookedUp> ask_key_index(ApiContext& shard,
-                                                         base::TopicIdPartition id,
-                                                         LookupTerms terms) {
-  return look_up_here(&shard, id, terms);
-}
-
 void fill_lookup(const ApiContext& shard, const RequestContext& context,
                  wire::LookUpKeysRequest& request, SharedLookup& shared) {
   const std::size_t count = std::min(request.keys.size(), kLookupKeysMax);
@@ -161,7 +155,7 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
       if (abroad) response.partitions.back().error_message = rule;
     }
   }
-  questions = co_await ask_partitions(*shard, std::move(questions), &ask_key_index);
+  questions = co_await ask_partitions(*shard, std::move(questions), &look_up_here);
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
   base::Milliseconds32 pause(0);
   if (has_quotas(*shard)) {
@@ -176,10 +170,15 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
   co_return throttled_answer(*shard, context, response, pause);
 }
 
+class KeyLookups final : public Feature {
+ public:
+  void add_apis(ApiTable& table) override {
+    table.add(routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {})));
+  }
+};
+
 }  // namespace
 
-[[clang::coro_wrapper]] rt::Task<Answer> serve_look_up_keys(ApiContext& shard, Request request) {
-  return look_up_keys(&shard, std::move(request));
-}
+std::unique_ptr<Feature> make_key_lookups() { return std::make_unique<KeyLookups>(); }
 
 }  // namespace moldau::broker

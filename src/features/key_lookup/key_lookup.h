@@ -1,10 +1,12 @@
 // LookUpKeys: the newest committed records of keys, from the leaders of a topic's partitions.
 #pragma once
 
-#include "apis/api.h"
+#include <memory>
+
+#include "apis/feature.h"
 
 namespace moldau::broker {
 
-rt::Task<Answer> serve_look_up_keys(ApiContext& shard, Request request);
+[[nodiscard]] std::unique_ptr<Feature> make_key_lookups();
 
 }  // namespace moldau::broker

@@ -2,8 +2,8 @@
 // 0.
 #pragma once
 
-#include "linker/link_requests.h"
 #include "linker/home.h"
+#include "linker/link_requests.h"
 
 namespace moldau::linker {
 

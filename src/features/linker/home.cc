@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "apis/forward.h"
-#include "linker/link_requests.h"
+#include "linker/link_node.h"
 #include "rt/call_all.h"
 
 namespace moldau::linker {
@@ -17,7 +17,8 @@ constexpr base::Duration kStorePause = std::chrono::milliseconds(50);
 
 }  // namespace
 
-Home::Home(broker::BrokerServices& broker) : broker_(&broker), own_(broker.shard(0).replicas()) {}
+Home::Home(broker::BrokerServices& broker, LinkNode& node)
+    : broker_(&broker), node_(&node), own_(broker.shard(0).replicas()) {}
 
 bool Home::is_compacted(const links::LocalTopic& topic) const {
   return broker_->publisher().topic_config(topic.topic())->cleanup_compact;
@@ -38,7 +39,7 @@ config::LinkCaller Home::caller(const links::LinkSpec& link) const {
 
 rt::Task<wire::ReportLinksResponse> Home::report_of(base::BrokerId id,
                                                     wire::ReportLinksRequest request) {
-  if (id == broker_->node_id()) co_return co_await broker_->links().report(std::move(request));
+  if (id == broker_->node_id()) co_return co_await node_->report(std::move(request));
   auto response = co_await broker_->shard(0).replicas().brokers().call<wire::ReportLinksResponse>(
       id, std::move(request));
   co_return std::move(response).value_or(wire::ReportLinksResponse());

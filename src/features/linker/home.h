@@ -14,11 +14,13 @@
 
 namespace moldau::linker {
 
+class LinkNode;
+
 class Home {
  public:
   using Result = wire::ChangeLinksResponse::Result;
 
-  explicit Home(broker::BrokerServices& broker);
+  Home(broker::BrokerServices& broker, LinkNode& node);
 
   [[nodiscard]] broker::BrokerServices& broker() const { return *broker_; }
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
@@ -38,6 +40,7 @@ class Home {
                                                 wire::ReportLinksRequest request);
 
   broker::BrokerServices* broker_;
+  LinkNode* node_;
   OwnCluster own_;
 };
 

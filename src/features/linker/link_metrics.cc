@@ -1,18 +1,26 @@
 // Sums up the reports of this broker's pullers and link managers.
-#include "node/read_links.h"
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "linker/link_requests.h"
+#include "linker/link_node.h"
 #include "links/link_spec.h"
 #include "links/linked_topic.h"
-#include "node/broker.h"
 #include "wire/link_commands.h"
 
-namespace moldau::broker {
+namespace moldau::linker {
 namespace {
+
+// A link from another cluster, in the partitions that this node leads.
+struct LinkSnapshot {
+  std::string name;
+  std::size_t partitions_copying = 0;
+  std::size_t partitions_retrying = 0;
+  std::size_t partitions_stopped = 0;
+  std::size_t topics_halted = 0;  // refused or stopped; only the link's manager counts them
+  std::int64_t lag_records = 0;
+  base::Duration lag{0};  // since the partition that is furthest behind had all of its source
+};
 
 void add_pull(LinkSnapshot& link, const links::PullReport& pull) {
   if (pull.stopped) {
@@ -35,18 +43,38 @@ void add_note(LinkSnapshot& link, const links::LinkNote& note) {
       }));
 }
 
+broker::MetricFamilies families_of(const std::vector<LinkSnapshot>& snapshots) {
+  using broker::MetricFamily;
+  MetricFamily records{"moldau_link_lag_records",
+                       "Records that the source has told of and that are not here."};
+  MetricFamily seconds{"moldau_link_lag_seconds", "Time since the link last had everything."};
+  MetricFamily halted{"moldau_link_topics_halted",
+                      "Topics that the link's manager has refused or stopped."};
+  MetricFamily partitions{"moldau_link_partitions", "Partitions of the link that this node leads."};
+  for (const LinkSnapshot& link : snapshots) {
+    records.add({{"link", link.name}}, link.lag_records);
+    seconds.add({{"link", link.name}}, std::chrono::duration<double>(link.lag).count());
+    halted.add({{"link", link.name}}, link.topics_halted);
+    partitions.add({{"link", link.name}, {"state", "copying"}}, link.partitions_copying);
+    partitions.add({{"link", link.name}, {"state", "retrying"}}, link.partitions_retrying);
+    partitions.add({{"link", link.name}, {"state", "stopped"}}, link.partitions_stopped);
+  }
+  return {records, seconds, halted, partitions};
+}
+
 }  // namespace
 
-rt::Task<std::vector<LinkSnapshot>> read_links(Broker* broker) {
+rt::Task<broker::MetricFamilies> LinkNode::metrics() {
+  const broker::BrokerServices* broker = &home_.broker();
   std::vector<LinkSnapshot> found;
-  if (!broker->serving() || !broker->config().is_broker) co_return found;
+  if (!broker->serving() || !broker->config().is_broker) co_return {};
   for (links::LinkSpec& link : links::links_in(*broker->image())) {
     found.push_back({.name = std::move(link.name)});
   }
-  if (found.empty()) co_return found;
+  if (found.empty()) co_return {};
   wire::ReportLinksRequest request;
   request.with_notes = true;
-  const wire::ReportLinksResponse reports = co_await broker->links().report(std::move(request));
+  const wire::ReportLinksResponse reports = co_await report(std::move(request));
   for (const links::PartitionReport& partition : reports.partitions) {
     for (const links::PullReport& pull : partition.pulls) {
       const auto link = std::ranges::find(found, pull.link, &LinkSnapshot::name);
@@ -57,7 +85,7 @@ rt::Task<std::vector<LinkSnapshot>> read_links(Broker* broker) {
     const auto link = std::ranges::find(found, note.link, &LinkSnapshot::name);
     if (link != found.end()) add_note(*link, note);
   }
-  co_return found;
+  co_return families_of(found);
 }
 
-}  // namespace moldau::broker
+}  // namespace moldau::linker

@@ -61,7 +61,7 @@ links::EndsByTopic rewound_by(const metadata::Image& image,
 
 }  // namespace
 
-LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker), scope_(broker.loop0()) {}
+LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker, *this), scope_(broker.loop0()) {}
 
 void LinkNode::image_applied() {
   const broker::ImagePtr image = home_.broker().image();

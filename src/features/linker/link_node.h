@@ -8,31 +8,32 @@
 #include <string>
 #include <vector>
 
-#include "linker/link_requests.h"
+#include "apis/feature.h"
 #include "linker/link_manager.h"
+#include "linker/link_requests.h"
 #include "linker/loop_links.h"
 #include "rt/sync.h"
 
 namespace moldau::linker {
 
-class LinkNode final : public broker::LinkServices {
+class LinkNode final : public broker::Feature {
  public:
-  // Once storage is open.
   explicit LinkNode(broker::BrokerServices& broker);
 
-  // The loops have done what the newest image asks of them. The first call comes when the broker
-  // serves.
-  void image_applied();
-  // Nothing new begins, and the connections to other clusters end.
-  void stop();
-  // After the partitions have stopped, and the channels to the controller are shut.
-  rt::Task<> join();
+  void add_apis(broker::ApiTable& table) override { broker::add_link_apis(table, this); }
+  void began_serving() override { image_applied(); }
+  void image_applied() override;
+  // Also ends the connections to other clusters.
+  void stop() override;
+  rt::Task<> join() override;
+  // Of every link, also one of which this broker leads no partition. In link_metrics.cc.
+  rt::Task<broker::MetricFamilies> metrics() override;
 
-  rt::Task<wire::ManageLinkResponse> manage(wire::ManageLinkRequest request) override;
-  rt::Task<wire::DescribeLinksResponse> describe(wire::DescribeLinksRequest request) override;
-  rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics) override;
-  rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request) override;
-  rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit) override;
+  rt::Task<wire::ManageLinkResponse> manage(wire::ManageLinkRequest request);
+  rt::Task<wire::DescribeLinksResponse> describe(wire::DescribeLinksRequest request);
+  rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics);
+  rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
+  rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
 
  private:
   void make_loops();

@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "linker/link_node.h"
 #include "rt/call.h"
 #include "wire/link_commands.h"
 
@@ -55,17 +56,19 @@ std::string link_change_text(const wire::ManageLinkRequest& request) {
   return text;
 }
 
-rt::Task<wire::ManageLinkResponse> manage_and_tell(ApiContext* shard, RequestContext context,
+rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiContext* shard,
+                                                   RequestContext context,
                                                    wire::ManageLinkRequest request) {
   AdminChanges changes;
   changes.add(link_change_text(request));
   auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
-                                              shard->broker().links().manage(std::move(request)));
+                                              links->manage(std::move(request)));
   if (response.error_code == wire::ErrorCode::kNone) tell(shard->admin_log(), context, changes);
   co_return response;
 }
 
-rt::Task<wire::VisitSourceResponse> admit_visit(ApiContext* shard, RequestContext context,
+rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiContext* shard,
+                                                RequestContext context,
                                                 wire::VisitSourceRequest request) {
   const ImagePtr image = shard->image();
   const ResidencyGate gate(*shard, context, *image);
@@ -99,46 +102,48 @@ rt::Task<wire::VisitSourceResponse> admit_visit(ApiContext* shard, RequestContex
     }
   }
   BrokerServices& broker = shard->broker();
-  auto response =
-      co_await rt::call(shard->loop(), broker.loop0(), broker.links().visit(std::move(visit)));
+  auto response = co_await rt::call(shard->loop(), broker.loop0(), links->visit(std::move(visit)));
   for (auto& topic : refused) response.topics.push_back(std::move(topic));
   co_return response;
 }
 
+rt::Task<wire::ChangeLinksResponse> handle_change_links(ApiContext* shard, RequestContext context,
+                                                        wire::ChangeLinksRequest request) {
+  co_return co_await with_cluster_right(shard, std::move(context), Operation::kClusterAction,
+                                        decide_link_changes(&shard->broker(), std::move(request)));
+}
+
+rt::Task<wire::DescribeLinksResponse> handle_describe_links(linker::LinkNode* links,
+                                                            ApiContext* shard,
+                                                            RequestContext context,
+                                                            wire::DescribeLinksRequest request) {
+  co_return co_await with_cluster_right(shard, std::move(context), Operation::kDescribe,
+                                        links->describe(std::move(request)));
+}
+
+rt::Task<wire::ReportLinksResponse> handle_report_links(linker::LinkNode* links, ApiContext* shard,
+                                                        RequestContext context,
+                                                        wire::ReportLinksRequest request) {
+  co_return co_await with_cluster_right(shard, std::move(context), Operation::kClusterAction,
+                                        links->report(std::move(request)));
+}
+
+rt::Task<wire::DescribeResidencyResponse> handle_describe_residency(
+    linker::LinkNode* links, ApiContext* shard, RequestContext context,
+    wire::DescribeResidencyRequest request) {
+  co_return co_await with_cluster_right(shard, std::move(context), Operation::kDescribe,
+                                        links->describe_residency(request.all_topics));
+}
+
 }  // namespace
 
-[[clang::coro_wrapper]] rt::Task<wire::ChangeLinksResponse> handle_change_links(
-    ApiContext& shard, RequestContext context, wire::ChangeLinksRequest request) {
-  return with_cluster_right(&shard, std::move(context), Operation::kClusterAction,
-                            decide_link_changes(&shard.broker(), std::move(request)));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::ManageLinkResponse> handle_manage_link(
-    ApiContext& shard, RequestContext context, wire::ManageLinkRequest request) {
-  return manage_and_tell(&shard, std::move(context), std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::DescribeLinksResponse> handle_describe_links(
-    ApiContext& shard, RequestContext context, wire::DescribeLinksRequest request) {
-  return with_cluster_right(&shard, std::move(context), Operation::kDescribe,
-                            shard.broker().links().describe(std::move(request)));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::ReportLinksResponse> handle_report_links(
-    ApiContext& shard, RequestContext context, wire::ReportLinksRequest request) {
-  return with_cluster_right(&shard, std::move(context), Operation::kClusterAction,
-                            shard.broker().links().report(std::move(request)));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::VisitSourceResponse> handle_visit_source(
-    ApiContext& shard, RequestContext context, wire::VisitSourceRequest request) {
-  return admit_visit(&shard, std::move(context), std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::DescribeResidencyResponse> handle_describe_residency(
-    ApiContext& shard, RequestContext context, wire::DescribeResidencyRequest request) {
-  return with_cluster_right(&shard, std::move(context), Operation::kDescribe,
-                            shard.broker().links().describe_residency(request.all_topics));
+void add_link_apis(ApiTable& table, linker::LinkNode* links) {
+  table.add(controller_only<wire::ChangeLinksRequest>(serve<&handle_change_links>()));
+  table.add(routed(Routing::kEntry, by_broker<&manage_and_tell>(links)));
+  table.add(routed(Routing::kEntry, by_broker<&handle_describe_links>(links)));
+  table.add(routed(Routing::kEntry, by_broker<&handle_report_links>(links)));
+  table.add(routed(Routing::kEntry, by_broker<&admit_visit>(links)));
+  table.add(routed(Routing::kEntry, by_broker<&handle_describe_residency>(links)));
 }
 
 }  // namespace moldau::broker

@@ -3,6 +3,7 @@
 #include "audit/audit_trail.h"
 #include "node/api_tests/acl_requests_test.h"
 #include "node/cluster_test.h"
+#include "node/node_admin.h"
 
 namespace moldau::broker::testing {
 namespace {
@@ -15,6 +16,16 @@ std::string audit_text_of(const wire::FetchResponse& response) {
 std::string audit_topic_of(TestNode& node) {
   node.world.run_for(2s);
   return audit_text_of(node.fetch(TestNode::fetch_request(std::string(kAuditTopic), {{0, 0}})));
+}
+
+double denials_in(TestNode& node, std::string_view metric) {
+  NodeAdmin admin(*node.broker);
+  for (const MetricFamily& family : node.run(admin.feature_metrics())) {
+    for (const auto& sample : family.samples) {
+      if (family.name == metric && sample.labels.at(0).second == "denial") return sample.value;
+    }
+  }
+  return -1;
 }
 
 void deny_a_write(TestNode& node, const std::string& user, const std::string& topic) {
@@ -32,8 +43,7 @@ TEST(AuditTopic, SaysWhoWasDeniedWhatAndWhy) {
       R"(","address":"10.0.0.1","listener":"PLAINTEXT","client":"test","request":"Produce",)"
       R"("operation":"write","resource":"topic:t","detail":"the resource has no ACL, and )"))
       << trail;
-  const auto denials = static_cast<std::size_t>(AuditKind::kDenial);
-  EXPECT_EQ(node.broker->audit_trail().counts().noted[denials], 1U);
+  EXPECT_EQ(denials_in(node, "moldau_audit_entries_total"), 1);
 }
 
 TEST(AuditTopic, CountsWhatAFloodDropsAndKeepsTheChanges) {
@@ -46,10 +56,9 @@ TEST(AuditTopic, CountsWhatAFloodDropsAndKeepsTheChanges) {
   EXPECT_TRUE(trail.contains("topic:t99"));
   EXPECT_FALSE(trail.contains("topic:t149"));
   EXPECT_TRUE(trail.contains(R"("event":"dropped")"));
-  const AuditCounts counts = node.broker->audit_trail().counts();
-  const auto denials = static_cast<std::size_t>(AuditKind::kDenial);
-  EXPECT_GT(counts.dropped[denials], 40U);
-  EXPECT_EQ(counts.noted[denials] + counts.dropped[denials], 150U);
+  const double dropped = denials_in(node, "moldau_audit_dropped_total");
+  EXPECT_GT(dropped, 40);
+  EXPECT_EQ(denials_in(node, "moldau_audit_entries_total") + dropped, 150);
 }
 
 TEST(AuditTopic, TakesNoRecordOfAClientAndGivesNoneToAFalseCollector) {

@@ -59,9 +59,9 @@ TEST(HttpAccess, TakesTheUsersAndTheAclsOfTheListeners) {
     EXPECT_EQ(admitted_as(node, http_caller(header)), "401") << header;
   }
   EXPECT_EQ(admitted_as(node, http_caller()), "401");
-  const AuditCounts counts = node.broker->audit_trail().counts();
-  EXPECT_EQ(counts.noted[static_cast<std::size_t>(AuditKind::kFailedLogin)], wrong.size());
-  EXPECT_EQ(counts.noted[static_cast<std::size_t>(AuditKind::kDenial)], 1U);
+  const AuditLog& audit = node.broker->shard(0).audit();
+  EXPECT_EQ(audit.noted(AuditKind::kFailedLogin), wrong.size());
+  EXPECT_EQ(audit.noted(AuditKind::kDenial), 1U);
 }
 
 TEST(HttpAccess, TakesAPasswordOnlyOverTlsAndNotFromAnotherSite) {

@@ -205,7 +205,8 @@ class TestNode {
     wire::Reader in(frame);
     wire::RequestHeader header;
     EXPECT_TRUE(wire::decode_request_header(header, in).has_value());
-    const Api* api = find_api(static_cast<std::int16_t>(Request::kApiKey), ListenerKind::kBroker);
+    const Api* api =
+        broker->apis().find(static_cast<std::int16_t>(Request::kApiKey), ListenerKind::kBroker);
     const Answer answer = run(api->on_broker(
         broker->shard(0), {.context = from, .frame = frame, .body_from = in.position()}));
     Response response;

@@ -157,10 +157,10 @@ class OneAddress : public ::testing::Test {
 };
 
 TEST(OneAddressTable, EveryApiHasARoutingThatTheGatewayKnows) {
-  for (const Api& api : apis()) {
+  for (const Api& api : core_apis()) {
     EXPECT_TRUE(can_route(api.key, api.routing))
         << "api key " << static_cast<int>(api.key) << ": see docs/internals/extending.md";
-    EXPECT_EQ(api.routing == Routing::kRefused, api.on_broker == nullptr);
+    EXPECT_EQ(api.routing == Routing::kRefused, !api.on_broker);
   }
   EXPECT_FALSE(can_route(wire::ApiKey::kDescribeAcls, Routing::kUndecided));
   EXPECT_FALSE(can_route(wire::ApiKey::kDescribeAcls, Routing::kGroup));

@@ -14,21 +14,6 @@ rt::Task<> pass_heartbeat_connection(BrokerServices* node, base::BrokerId broker
   co_return;
 }
 
-rt::Task<wire::BrokerHeartbeatResponse> serve_broker_heartbeat(
-    ApiContext* shard, RequestContext context, wire::BrokerHeartbeatRequest request) {
-  const base::BrokerId broker = request.broker_id;
-  const rt::StopToken peer_gone = context.peer_gone;
-  auto response =
-      co_await handle_by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>(
-          *shard, std::move(context), std::move(request));
-  if (response.error_code != wire::ErrorCode::kNone || peer_gone.stop_requested())
-    co_return response;
-  auto open = shard->heartbeat_connections().watch(broker, peer_gone);
-  co_await rt::call(shard->loop(), shard->broker().loop0(),
-                    pass_heartbeat_connection(&shard->broker(), broker, std::move(open)));
-  co_return response;
-}
-
 }  // namespace
 
 std::shared_ptr<const std::atomic<bool>> HeartbeatConnections::watch(base::BrokerId broker,
@@ -42,8 +27,18 @@ std::shared_ptr<const std::atomic<bool>> HeartbeatConnections::watch(base::Broke
 }
 
 rt::Task<wire::BrokerHeartbeatResponse> handle_broker_heartbeat(
-    ApiContext& shard, RequestContext context, wire::BrokerHeartbeatRequest request) {
-  return serve_broker_heartbeat(&shard, std::move(context), std::move(request));
+    ApiContext* shard, RequestContext context, wire::BrokerHeartbeatRequest request) {
+  const base::BrokerId broker = request.broker_id;
+  const rt::StopToken peer_gone = context.peer_gone;
+  auto response =
+      co_await handle_by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>(
+          *shard, std::move(context), std::move(request));
+  if (response.error_code != wire::ErrorCode::kNone || peer_gone.stop_requested())
+    co_return response;
+  auto open = shard->heartbeat_connections().watch(broker, peer_gone);
+  co_await rt::call(shard->loop(), shard->broker().loop0(),
+                    pass_heartbeat_connection(&shard->broker(), broker, std::move(open)));
+  co_return response;
 }
 
 }  // namespace moldau::broker

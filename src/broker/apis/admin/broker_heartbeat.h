@@ -37,7 +37,7 @@ class HeartbeatConnections {
   std::map<base::BrokerId, Watched> watched_;
 };
 
-[[clang::coro_wrapper]] rt::Task<wire::BrokerHeartbeatResponse> handle_broker_heartbeat(
-    ApiContext& shard, RequestContext context, wire::BrokerHeartbeatRequest request);
+rt::Task<wire::BrokerHeartbeatResponse> handle_broker_heartbeat(
+    ApiContext* shard, RequestContext context, wire::BrokerHeartbeatRequest request);
 
 }  // namespace moldau::broker

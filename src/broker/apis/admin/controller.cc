@@ -6,6 +6,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/served_apis.h"
 #include "base/endian.h"
 #include "controller_server/admin_changes.h"
 #include "rt/call.h"
@@ -29,8 +30,8 @@ std::optional<Principal> decode_principal(const std::optional<base::SharedBytes>
 }
 
 // What may travel in an Envelope: the forwardable APIs that a controller serves.
-const Api* find_forwardable(std::int16_t key, std::int16_t version) {
-  const Api* api = find_api(key, ListenerKind::kController);
+const Api* find_forwardable(const ApiTable& apis, std::int16_t key, std::int16_t version) {
+  const Api* api = apis.find(key, ListenerKind::kController);
   const wire::ApiInfo* info = wire::find_api(key);
   if (api == nullptr || info == nullptr || !info->forwardable) return nullptr;
   return version >= api->min_version && version <= api->max_version ? api : nullptr;
@@ -121,7 +122,7 @@ rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   const auto key = readable ? base::load_be<std::int16_t>(frame.data()) : std::int16_t{-1};
   const auto version = readable ? base::load_be<std::int16_t>(frame.data() + sizeof(std::int16_t))
                                 : std::int16_t{-1};
-  const Api* api = readable ? find_forwardable(key, version) : nullptr;
+  const Api* api = readable ? find_forwardable(shard.apis(), key, version) : nullptr;
   if (api == nullptr) {
     co_return envelope_answer(shard, outer, wire::ErrorCode::kInvalidRequest, std::nullopt);
   }

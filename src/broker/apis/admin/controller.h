@@ -5,6 +5,7 @@
 #include "apis/api.h"
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/serve.h"
 #include "controller_server/controller_answers.h"
 #include "rt/call.h"
 #include "server/request_context.h"
@@ -54,17 +55,22 @@ rt::Task<Response> handle_by_raft(ApiContext& shard, RequestContext context, Req
       (shard.broker().raft().*kMethod)(std::move(request), raft_info(context)));
 }
 
+template <auto kHandle>
+class ControllerCall final : public TypedCall<kHandle> {
+ public:
+  [[nodiscard]] bool obeys_quotas() const override { return false; }
+  Answer respond(ApiContext& shard, const RequestContext& context, base::Milliseconds32) override {
+    Answer answered = answer(shard, context, this->response());
+    answered.not_controller = says_not_controller(this->response());
+    return answered;
+  }
+};
+
 // serve(), for what may come in an Envelope: the answer is marked when it says that this node is
 // not the active controller.
-template <class RequestType, class Response,
-          rt::Task<Response> (*kHandle)(ApiContext&, RequestContext, RequestType)>
-rt::Task<Answer> serve_forwarded(ApiContext& shard, Request request) {
-  RequestType message;
-  if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
-  const Response response = co_await kHandle(shard, request.context, std::move(message));
-  Answer answered = answer(shard, request.context, response);
-  answered.not_controller = says_not_controller(response);
-  co_return answered;
+template <auto kHandle>
+constexpr Serve serve_forwarded() {
+  return {&serve_by<ControllerCall<kHandle>>, nullptr};
 }
 
 }  // namespace moldau::broker

@@ -1,6 +1,7 @@
 #include "apis/admin/voter_changes.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "apis/admin/controller.h"
@@ -34,8 +35,13 @@ rt::Task<raft::VoterChangeResponse> ask_quorum(ApiContext* shard, raft::VoterCha
                               shard->broker().raft().change_voters(std::move(change)));
 }
 
-template <class Message, class Response>
-rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request, Operation operation) {
+}  // namespace
+
+template <class Message>
+rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request) {
+  const Operation operation = std::is_same_v<Message, wire::UpdateRaftVoterRequest>
+                                  ? Operation::kClusterAction
+                                  : Operation::kAlter;
   const RequestContext& context = request.context;
   Message message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
@@ -62,14 +68,20 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request, Operatio
                             (adds ? "added voter " : "removed voter ") + voter);
     }
   }
-  Answer answered = answer(*shard, context,
-                           raft::voter_change_response<Response>(outcome, context.listener->name));
+  Answer answered =
+      answer(*shard, context,
+             raft::voter_change_response<ResponseOf<Message>>(outcome, context.listener->name));
   answered.not_controller = outcome.error == wire::ErrorCode::kNotLeaderOrFollower;
   co_return answered;
 }
 
-rt::Task<wire::UpdateFeaturesResponse> update_features_and_quorum(
-    ApiContext* shard, RequestContext context, wire::UpdateFeaturesRequest request) {
+template rt::Task<Answer> serve_voter_change<wire::AddRaftVoterRequest>(ApiContext*, Request);
+template rt::Task<Answer> serve_voter_change<wire::RemoveRaftVoterRequest>(ApiContext*, Request);
+template rt::Task<Answer> serve_voter_change<wire::UpdateRaftVoterRequest>(ApiContext*, Request);
+
+rt::Task<wire::UpdateFeaturesResponse> handle_update_features(ApiContext* shard,
+                                                              RequestContext context,
+                                                              wire::UpdateFeaturesRequest request) {
   using Features = wire::UpdateFeaturesRequest;
   const bool raises = std::ranges::any_of(request.feature_updates, [shard](const auto& update) {
     return update.feature == metadata::kKraftVersionFeature &&
@@ -96,39 +108,6 @@ rt::Task<wire::UpdateFeaturesResponse> update_features_and_quorum(
   }
   co_return co_await handle_by_controller<Features, Operation::kAlter>(*shard, std::move(context),
                                                                        std::move(request));
-}
-
-rt::Task<Answer> serve_features(ApiContext* shard, Request request) {
-  wire::UpdateFeaturesRequest message;
-  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
-  const auto response =
-      co_await update_features_and_quorum(shard, request.context, std::move(message));
-  Answer answered = answer(*shard, request.context, response);
-  answered.not_controller = says_not_controller(response);
-  co_return answered;
-}
-
-}  // namespace
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_add_raft_voter(ApiContext& shard, Request request) {
-  return serve_voter_change<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>(
-      &shard, std::move(request), Operation::kAlter);
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_remove_raft_voter(ApiContext& shard,
-                                                                 Request request) {
-  return serve_voter_change<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(
-      &shard, std::move(request), Operation::kAlter);
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_update_raft_voter(ApiContext& shard,
-                                                                 Request request) {
-  return serve_voter_change<wire::UpdateRaftVoterRequest, wire::UpdateRaftVoterResponse>(
-      &shard, std::move(request), Operation::kClusterAction);
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_update_features(ApiContext& shard, Request request) {
-  return serve_features(&shard, std::move(request));
 }
 
 }  // namespace moldau::broker

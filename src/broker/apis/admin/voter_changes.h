@@ -17,11 +17,17 @@ template <>
 struct ResponseFor<wire::RemoveRaftVoterRequest> {
   using Type = wire::RemoveRaftVoterResponse;
 };
+template <>
+struct ResponseFor<wire::UpdateRaftVoterRequest> {
+  using Type = wire::UpdateRaftVoterResponse;
+};
 
-rt::Task<Answer> serve_add_raft_voter(ApiContext& shard, Request request);
-rt::Task<Answer> serve_remove_raft_voter(ApiContext& shard, Request request);
-rt::Task<Answer> serve_update_raft_voter(ApiContext& shard, Request request);
+// For the three requests above.
+template <class Message>
+rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request);
 // As the controller decides it; kraft.version is raised by the quorum, before the other features.
-rt::Task<Answer> serve_update_features(ApiContext& shard, Request request);
+rt::Task<wire::UpdateFeaturesResponse> handle_update_features(ApiContext* shard,
+                                                              RequestContext context,
+                                                              wire::UpdateFeaturesRequest request);
 
 }  // namespace moldau::broker

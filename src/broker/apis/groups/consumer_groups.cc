@@ -48,8 +48,22 @@ wire::ErrorCode check_beat_rights(const ApiContext& shard, const RequestContext&
   return hidden ? wire::ErrorCode::kTopicAuthorizationFailed : wire::ErrorCode::kNone;
 }
 
-rt::Task<MemberBeatResponse> pass_beat_on(ApiContext* shard, RequestContext context,
-                                          MemberBeat request) {
+}  // namespace
+
+std::string_view why_no_consumer_protocol(const ApiContext& shard) {
+  if (!shard.broker().config().consumer_groups.enabled) {
+    return "The consumer protocol is turned off. Add consumer to "
+           "group.coordinator.rebalance.protocols and restart the node.";
+  }
+  if (shard.image()->feature_level(metadata::kGroupFeature) < 1) {
+    return "The consumer protocol is turned off. Raise the cluster's feature group.version to 1.";
+  }
+  return {};
+}
+
+rt::Task<MemberBeatResponse> handle_consumer_group_heartbeat(ApiContext* shard,
+                                                             RequestContext context,
+                                                             MemberBeat request) {
   const std::int16_t version = context.api_version;
   if (const std::string_view why = why_no_consumer_protocol(*shard); !why.empty()) {
     // Clients replace the message by one of their own.
@@ -67,25 +81,6 @@ rt::Task<MemberBeatResponse> pass_beat_on(ApiContext* shard, RequestContext cont
   co_return co_await rt::call(
       shard->loop(), place->shard->loop(),
       beat_here(place->shard, place->id, std::move(context), std::move(request)));
-}
-
-}  // namespace
-
-std::string_view why_no_consumer_protocol(const ApiContext& shard) {
-  if (!shard.broker().config().consumer_groups.enabled) {
-    return "The consumer protocol is turned off. Add consumer to "
-           "group.coordinator.rebalance.protocols and restart the node.";
-  }
-  if (shard.image()->feature_level(metadata::kGroupFeature) < 1) {
-    return "The consumer protocol is turned off. Raise the cluster's feature group.version to 1.";
-  }
-  return {};
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::ConsumerGroupHeartbeatResponse>
-handle_consumer_group_heartbeat(ApiContext& shard, RequestContext context,
-                                wire::ConsumerGroupHeartbeatRequest request) {
-  return pass_beat_on(&shard, std::move(context), std::move(request));
 }
 
 }  // namespace moldau::broker

@@ -21,7 +21,7 @@ class ApiContext;
 [[nodiscard]] std::string_view why_no_consumer_protocol(const ApiContext& shard);
 
 rt::Task<wire::ConsumerGroupHeartbeatResponse> handle_consumer_group_heartbeat(
-    ApiContext& shard, RequestContext context, wire::ConsumerGroupHeartbeatRequest request);
+    ApiContext* shard, RequestContext context, wire::ConsumerGroupHeartbeatRequest request);
 // In group_admin.cc.
 rt::Task<wire::ConsumerGroupDescribeResponse> handle_consumer_group_describe(
     ApiContext& shard, RequestContext context, wire::ConsumerGroupDescribeRequest request);

@@ -41,7 +41,12 @@ wire::DescribeAclsResponse described_acls(const ApiContext& shard, const Request
   return response;
 }
 
-rt::Task<Answer> describe_acls(ApiContext* shard, Request request) {
+auto& acl_results(wire::CreateAclsResponse& response) { return response.results; }
+auto& acl_results(wire::DeleteAclsResponse& response) { return response.filter_results; }
+
+}  // namespace
+
+rt::Task<Answer> serve_describe_acls(ApiContext* shard, Request request) {
   wire::DescribeAclsRequest message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   base::Milliseconds32 throttle(0);
@@ -56,11 +61,8 @@ rt::Task<Answer> describe_acls(ApiContext* shard, Request request) {
   co_return throttled_answer(*shard, request.context, response, throttle);
 }
 
-auto& acl_results(wire::CreateAclsResponse& response) { return response.results; }
-auto& acl_results(wire::DeleteAclsResponse& response) { return response.filter_results; }
-
 template <class Message>
-rt::Task<Answer> change_acls(ApiContext* shard, Request request) {
+rt::Task<Answer> serve_acl_change(ApiContext* shard, Request request) {
   Message message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   ResponseOf<Message> response;
@@ -81,18 +83,7 @@ rt::Task<Answer> change_acls(ApiContext* shard, Request request) {
   co_return answered;
 }
 
-}  // namespace
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_describe_acls(ApiContext& shard, Request request) {
-  return describe_acls(&shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_create_acls(ApiContext& shard, Request request) {
-  return change_acls<wire::CreateAclsRequest>(&shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_delete_acls(ApiContext& shard, Request request) {
-  return change_acls<wire::DeleteAclsRequest>(&shard, std::move(request));
-}
+template rt::Task<Answer> serve_acl_change<wire::CreateAclsRequest>(ApiContext*, Request);
+template rt::Task<Answer> serve_acl_change<wire::DeleteAclsRequest>(ApiContext*, Request);
 
 }  // namespace moldau::broker

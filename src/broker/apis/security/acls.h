@@ -6,9 +6,9 @@
 
 namespace moldau::broker {
 
-rt::Task<Answer> serve_describe_acls(ApiContext& shard, Request request);
-// On the controller's listener.
-rt::Task<Answer> serve_create_acls(ApiContext& shard, Request request);
-rt::Task<Answer> serve_delete_acls(ApiContext& shard, Request request);
+rt::Task<Answer> serve_describe_acls(ApiContext* shard, Request request);
+// CreateAcls or DeleteAcls, on the controller's listener.
+template <class Message>
+rt::Task<Answer> serve_acl_change(ApiContext* shard, Request request);
 
 }  // namespace moldau::broker

@@ -23,26 +23,6 @@ namespace {
 // The messages of tokens name the requester from this version on.
 constexpr std::int16_t kTokenRequesterSince = 3;
 
-// A login never gets here: the connection serves it.
-template <class Message, class Response>
-rt::Task<Answer> refuse_outside_login(ApiContext* shard, Request request) {
-  Message message;
-  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
-  const RequestContext& context = request.context;
-  Response response;
-  response.error_code = wire::ErrorCode::kIllegalSaslState;
-  if constexpr (requires { response.error_message; }) {
-    response.error_message = "SaslAuthenticate request received after successful authentication";
-  } else if (!has_sasl(context.listener->protocol)) {
-    shard->peer_log().write(
-        base::LogLevel::kInfo,
-        "the client at {} wants to log in with SASL, and listener {} has none: it needs "
-        "security.protocol={}",
-        {context.peer.to_string(), context.listener->name, to_string(context.listener->protocol)});
-  }
-  co_return answer(*shard, context, response);
-}
-
 // Nobody gets a token without a login, or for a token.
 bool may_handle_tokens(const RequestContext& context) {
   if (context.principal.by_token) return false;
@@ -73,43 +53,6 @@ wire::ErrorCode token_refusal(const ApiContext& shard, const RequestContext& con
     }
   }
   return wire::ErrorCode::kNone;
-}
-
-template <class Message>
-rt::Task<Answer> change_token(ApiContext* shard, Request request) {
-  constexpr bool kCreates = std::is_same_v<Message, wire::CreateDelegationTokenRequest>;
-  const RequestContext& context = request.context;
-  controller::SentBy<Message> sent;
-  Message& message = sent;
-  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
-  ResponseOf<Message> response;
-  response.error_code = token_refusal(*shard, context, message);
-  if (response.error_code != wire::ErrorCode::kNone) {
-    response.expiry_timestamp_ms = base::kNoTimestamp;
-    if constexpr (kCreates) {
-      response.issue_timestamp_ms = base::kNoTimestamp;
-      response.max_timestamp_ms = base::kNoTimestamp;
-    }
-  } else if (context.listener->kind == ListenerKind::kBroker) {
-    co_return co_await forward<Message>(*shard, std::move(request));
-  } else {
-    sent.principal = context.principal.to_string();
-    response =
-        co_await rt::call(shard->loop(), shard->broker().loop0(),
-                          decide<controller::SentBy<Message>>(shard->broker(), context, sent));
-  }
-  if constexpr (kCreates) {
-    const Principal owner = token_owner(context, message);
-    response.principal_type = owner.type;
-    response.principal_name = owner.name;
-    if (context.api_version >= kTokenRequesterSince) {
-      response.token_requester_principal_type = context.principal.type;
-      response.token_requester_principal_name = context.principal.name;
-    }
-  }
-  Answer answered = answer(*shard, context, response);
-  answered.not_controller = says_not_controller(response);
-  co_return answered;
 }
 
 std::pair<std::string, std::string> type_and_name(const std::string& principal) {
@@ -165,7 +108,79 @@ wire::DescribeDelegationTokenResponse visible_tokens(
   return response;
 }
 
-rt::Task<Answer> describe_tokens(ApiContext* shard, Request request) {
+}  // namespace
+
+// A login never gets here: the connection serves it.
+template <class Message, class Response>
+rt::Task<Answer> refuse_outside_login(ApiContext* shard, Request request) {
+  Message message;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  const RequestContext& context = request.context;
+  Response response;
+  response.error_code = wire::ErrorCode::kIllegalSaslState;
+  if constexpr (requires { response.error_message; }) {
+    response.error_message = "SaslAuthenticate request received after successful authentication";
+  } else if (!has_sasl(context.listener->protocol)) {
+    shard->peer_log().write(
+        base::LogLevel::kInfo,
+        "the client at {} wants to log in with SASL, and listener {} has none: it needs "
+        "security.protocol={}",
+        {context.peer.to_string(), context.listener->name, to_string(context.listener->protocol)});
+  }
+  co_return answer(*shard, context, response);
+}
+
+template rt::Task<Answer>
+refuse_outside_login<wire::SaslHandshakeRequest, wire::SaslHandshakeResponse>(ApiContext*, Request);
+template rt::Task<Answer>
+refuse_outside_login<wire::SaslAuthenticateRequest, wire::SaslAuthenticateResponse>(ApiContext*,
+                                                                                    Request);
+
+template <class Message>
+rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
+  constexpr bool kCreates = std::is_same_v<Message, wire::CreateDelegationTokenRequest>;
+  const RequestContext& context = request.context;
+  controller::SentBy<Message> sent;
+  Message& message = sent;
+  if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  ResponseOf<Message> response;
+  response.error_code = token_refusal(*shard, context, message);
+  if (response.error_code != wire::ErrorCode::kNone) {
+    response.expiry_timestamp_ms = base::kNoTimestamp;
+    if constexpr (kCreates) {
+      response.issue_timestamp_ms = base::kNoTimestamp;
+      response.max_timestamp_ms = base::kNoTimestamp;
+    }
+  } else if (context.listener->kind == ListenerKind::kBroker) {
+    co_return co_await forward<Message>(shard, std::move(request));
+  } else {
+    sent.principal = context.principal.to_string();
+    response =
+        co_await rt::call(shard->loop(), shard->broker().loop0(),
+                          decide<controller::SentBy<Message>>(shard->broker(), context, sent));
+  }
+  if constexpr (kCreates) {
+    const Principal owner = token_owner(context, message);
+    response.principal_type = owner.type;
+    response.principal_name = owner.name;
+    if (context.api_version >= kTokenRequesterSince) {
+      response.token_requester_principal_type = context.principal.type;
+      response.token_requester_principal_name = context.principal.name;
+    }
+  }
+  Answer answered = answer(*shard, context, response);
+  answered.not_controller = says_not_controller(response);
+  co_return answered;
+}
+
+template rt::Task<Answer> serve_token_change<wire::CreateDelegationTokenRequest>(ApiContext*,
+                                                                                 Request);
+template rt::Task<Answer> serve_token_change<wire::RenewDelegationTokenRequest>(ApiContext*,
+                                                                                Request);
+template rt::Task<Answer> serve_token_change<wire::ExpireDelegationTokenRequest>(ApiContext*,
+                                                                                 Request);
+
+rt::Task<Answer> serve_describe_tokens(ApiContext* shard, Request request) {
   const RequestContext& context = request.context;
   wire::DescribeDelegationTokenRequest message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
@@ -198,46 +213,6 @@ rt::Task<Answer> describe_tokens(ApiContext* shard, Request request) {
     response.tokens[i].hmac = base::SharedBytes::copy_of(hmacs[i]);
   }
   co_return throttled_answer(*shard, context, response, throttle);
-}
-
-}  // namespace
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_sasl_handshake(ApiContext& shard, Request request) {
-  return refuse_outside_login<wire::SaslHandshakeRequest, wire::SaslHandshakeResponse>(
-      &shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_sasl_authenticate(ApiContext& shard,
-                                                                 Request request) {
-  return refuse_outside_login<wire::SaslAuthenticateRequest, wire::SaslAuthenticateResponse>(
-      &shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_alter_scram_credentials(ApiContext& shard,
-                                                                       Request request) {
-  using Message = wire::AlterUserScramCredentialsRequest;
-  if (request.context.listener->kind == ListenerKind::kBroker) {
-    return forward<Message>(shard, std::move(request));
-  }
-  return serve_forwarded<Message, ResponseOf<Message>,
-                         &handle_by_controller<Message, Operation::kAlter>>(shard,
-                                                                            std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_create_token(ApiContext& shard, Request request) {
-  return change_token<wire::CreateDelegationTokenRequest>(&shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_renew_token(ApiContext& shard, Request request) {
-  return change_token<wire::RenewDelegationTokenRequest>(&shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_expire_token(ApiContext& shard, Request request) {
-  return change_token<wire::ExpireDelegationTokenRequest>(&shard, std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<Answer> serve_describe_tokens(ApiContext& shard, Request request) {
-  return describe_tokens(&shard, std::move(request));
 }
 
 }  // namespace moldau::broker

@@ -53,39 +53,6 @@ rt::Task<DescribedTransaction> describe_transaction_here(Located place, base::Tr
   co_return described;
 }
 
-rt::Task<wire::DescribeTransactionsResponse> describe_transactions(
-    ApiContext* shard, RequestContext context, wire::DescribeTransactionsRequest request) {
-  wire::DescribeTransactionsResponse response;
-  std::set<std::string_view> seen;
-  std::size_t repeated_bytes = 0;
-  for (const base::TransactionalId& id : request.transactional_ids) {
-    const bool repeated = !seen.insert(id.view()).second;
-    const auto place = locate_transaction_coordinator(*shard, id);
-    DescribedTransaction described;
-    if (!may(*shard, context, Operation::kDescribe, id)) {
-      described = transaction_refused(id, ErrorCode::kTransactionalIdAuthorizationFailed);
-    } else if (id.view().empty() || (repeated && repeated_bytes > kRepeatedBytesMax)) {
-      described = transaction_refused(id, ErrorCode::kInvalidRequest);
-    } else if (!place) {
-      described = transaction_refused(id, place.error());
-    } else {
-      described = co_await rt::call(shard->loop(), place->shard->loop(),
-                                    describe_transaction_here(*place, id));
-    }
-    for (const auto& topic : described.topics) {
-      const std::size_t size =
-          topic.topic.view().size() + topic.partitions.size() * sizeof(std::int32_t);
-      if (repeated) repeated_bytes += sizeof(topic) + size;
-    }
-    std::erase_if(described.topics, [&](const auto& topic) {
-      return !shard->authorizer().allows(context, Operation::kDescribe, ResourceType::kTopic,
-                                         topic.topic.view());
-    });
-    response.transaction_states.push_back(std::move(described));
-  }
-  co_return response;
-}
-
 // Read by all loops while the request waits.
 struct TransactionFilter {
   std::bitset<txn::kStateNames.size()> states;
@@ -139,9 +106,43 @@ rt::Task<bool> list_transactions_here(ApiContext* shard, const TransactionFilter
       [&](const txn::TransactionCoordinator& coordinator) { coordinator.for_each(list); });
 }
 
-rt::Task<wire::ListTransactionsResponse> list_transactions(ApiContext* shard,
-                                                           RequestContext context,
-                                                           wire::ListTransactionsRequest request) {
+}  // namespace
+
+rt::Task<wire::DescribeTransactionsResponse> handle_describe_transactions(
+    ApiContext* shard, RequestContext context, wire::DescribeTransactionsRequest request) {
+  wire::DescribeTransactionsResponse response;
+  std::set<std::string_view> seen;
+  std::size_t repeated_bytes = 0;
+  for (const base::TransactionalId& id : request.transactional_ids) {
+    const bool repeated = !seen.insert(id.view()).second;
+    const auto place = locate_transaction_coordinator(*shard, id);
+    DescribedTransaction described;
+    if (!may(*shard, context, Operation::kDescribe, id)) {
+      described = transaction_refused(id, ErrorCode::kTransactionalIdAuthorizationFailed);
+    } else if (id.view().empty() || (repeated && repeated_bytes > kRepeatedBytesMax)) {
+      described = transaction_refused(id, ErrorCode::kInvalidRequest);
+    } else if (!place) {
+      described = transaction_refused(id, place.error());
+    } else {
+      described = co_await rt::call(shard->loop(), place->shard->loop(),
+                                    describe_transaction_here(*place, id));
+    }
+    for (const auto& topic : described.topics) {
+      const std::size_t size =
+          topic.topic.view().size() + topic.partitions.size() * sizeof(std::int32_t);
+      if (repeated) repeated_bytes += sizeof(topic) + size;
+    }
+    std::erase_if(described.topics, [&](const auto& topic) {
+      return !shard->authorizer().allows(context, Operation::kDescribe, ResourceType::kTopic,
+                                         topic.topic.view());
+    });
+    response.transaction_states.push_back(std::move(described));
+  }
+  co_return response;
+}
+
+rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
+    ApiContext* shard, RequestContext context, wire::ListTransactionsRequest request) {
   wire::ListTransactionsResponse response;
   TransactionFilter filter;
   if (!read_transaction_filter(request, shard->loop().wall_now(), filter,
@@ -161,18 +162,6 @@ rt::Task<wire::ListTransactionsResponse> list_transactions(ApiContext* shard,
                                        listed.transactional_id.view());
   });
   co_return response;
-}
-
-}  // namespace
-
-[[clang::coro_wrapper]] rt::Task<wire::DescribeTransactionsResponse> handle_describe_transactions(
-    ApiContext& shard, RequestContext context, wire::DescribeTransactionsRequest request) {
-  return describe_transactions(&shard, std::move(context), std::move(request));
-}
-
-[[clang::coro_wrapper]] rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
-    ApiContext& shard, RequestContext context, wire::ListTransactionsRequest request) {
-  return list_transactions(&shard, std::move(context), std::move(request));
 }
 
 }  // namespace moldau::broker

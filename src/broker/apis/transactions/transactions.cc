@@ -100,41 +100,6 @@ rt::Task<TxnAdded> add_to_transaction(ApiContext* shard, TxnToAdd asked, std::in
   });
 }
 
-rt::Task<wire::AddPartitionsToTxnResponse> add_partitions_to_txn(
-    ApiContext* shard, RequestContext context, wire::AddPartitionsToTxnRequest request) {
-  wire::AddPartitionsToTxnResponse response;
-  if (context.api_version >= kAddByBrokerVersion) {
-    if (shard->authorizer().authorize(context, Operation::kClusterAction, ResourceType::kCluster,
-                                      kClusterResource)) {
-      co_return co_await add_partitions_for_broker(shard, std::move(request));
-    }
-    response.error_code = ErrorCode::kClusterAuthorizationFailed;
-    co_return response;
-  }
-  TxnToAdd asked{.transactional_id = std::move(request.v3_and_below_transactional_id),
-                 .producer_id = request.v3_and_below_producer_id,
-                 .producer_epoch = request.v3_and_below_producer_epoch,
-                 .topics = std::move(request.v3_and_below_topics)};
-  if (!may(*shard, context, Operation::kWrite, asked.transactional_id)) {
-    response.results_by_topic_v3_and_below =
-        txn_added(asked, [](const auto&, auto) {
-          return ErrorCode::kTransactionalIdAuthorizationFailed;
-        }).topic_results;
-    co_return response;
-  }
-  std::set<base::TopicName> forbidden;
-  for (const auto& topic : asked.topics) {
-    if (is_internal_topic(topic.name.view()) ||
-        !may(*shard, context, Operation::kWrite, topic.name)) {
-      forbidden.insert(topic.name);
-    }
-  }
-  TxnAdded added = co_await add_to_transaction(shard, std::move(asked), context.api_version,
-                                               std::move(forbidden));
-  response.results_by_topic_v3_and_below = std::move(added.topic_results);
-  co_return response;
-}
-
 base::TopicPartition offsets_partition_of(const ApiContext& shard, const base::GroupId& group) {
   const ImagePtr image = shard.image();
   const metadata::Topic* topic = image->topic(kOffsetsTopic);
@@ -142,47 +107,6 @@ base::TopicPartition offsets_partition_of(const ApiContext& shard, const base::G
                                               : static_cast<std::int32_t>(topic->partitions.size());
   return {.topic = base::TopicName(std::string(kOffsetsTopic)),
           .partition = coord::partition_of_group(group, count)};
-}
-
-rt::Task<wire::AddOffsetsToTxnResponse> add_offsets_to_txn(ApiContext* shard,
-                                                           RequestContext context,
-                                                           wire::AddOffsetsToTxnRequest request) {
-  wire::AddOffsetsToTxnResponse response;
-  if (!may(*shard, context, Operation::kWrite, request.transactional_id)) {
-    response.error_code = ErrorCode::kTransactionalIdAuthorizationFailed;
-  } else if (!may(*shard, context, Operation::kRead, request.group_id)) {
-    response.error_code = ErrorCode::kGroupAuthorizationFailed;
-  } else {
-    txn::Request add{
-        .id = std::move(request.transactional_id),
-        .body = txn::Add{.producer = {.id = request.producer_id, .epoch = request.producer_epoch},
-                         .partitions = {offsets_partition_of(*shard, request.group_id)}}};
-    const txn::Reply reply = co_await ask_transactions(shard, std::move(add));
-    response.error_code =
-        fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
-  }
-  co_return response;
-}
-
-rt::Task<wire::EndTxnResponse> end_txn(ApiContext* shard, RequestContext context,
-                                       wire::EndTxnRequest request) {
-  wire::EndTxnResponse response;
-  if (!may(*shard, context, Operation::kWrite, request.transactional_id)) {
-    response.error_code = ErrorCode::kTransactionalIdAuthorizationFailed;
-    co_return response;
-  }
-  const bool bumps = context.api_version >= kEndBumpsEpochVersion;
-  txn::Request end{
-      .id = std::move(request.transactional_id),
-      .body = txn::End{.producer = {.id = request.producer_id, .epoch = request.producer_epoch},
-                       .commit = request.committed,
-                       .version = bumps ? txn::kEpochBumpVersion : std::int16_t{0}}};
-  const txn::Reply reply = co_await ask_transactions(shard, std::move(end));
-  response.error_code =
-      fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
-  response.producer_id = reply.producer.id;
-  response.producer_epoch = reply.producer.epoch;
-  co_return response;
 }
 
 }  // namespace
@@ -239,20 +163,79 @@ rt::Task<wire::AddPartitionsToTxnResponse> add_partitions_for_broker(
   co_return response;
 }
 
-[[clang::coro_wrapper]] rt::Task<wire::AddPartitionsToTxnResponse> handle_add_partitions_to_txn(
-    ApiContext& shard, RequestContext context, wire::AddPartitionsToTxnRequest request) {
-  return add_partitions_to_txn(&shard, std::move(context), std::move(request));
+rt::Task<wire::AddPartitionsToTxnResponse> handle_add_partitions_to_txn(
+    ApiContext* shard, RequestContext context, wire::AddPartitionsToTxnRequest request) {
+  wire::AddPartitionsToTxnResponse response;
+  if (context.api_version >= kAddByBrokerVersion) {
+    if (shard->authorizer().authorize(context, Operation::kClusterAction, ResourceType::kCluster,
+                                      kClusterResource)) {
+      co_return co_await add_partitions_for_broker(shard, std::move(request));
+    }
+    response.error_code = ErrorCode::kClusterAuthorizationFailed;
+    co_return response;
+  }
+  TxnToAdd asked{.transactional_id = std::move(request.v3_and_below_transactional_id),
+                 .producer_id = request.v3_and_below_producer_id,
+                 .producer_epoch = request.v3_and_below_producer_epoch,
+                 .topics = std::move(request.v3_and_below_topics)};
+  if (!may(*shard, context, Operation::kWrite, asked.transactional_id)) {
+    response.results_by_topic_v3_and_below =
+        txn_added(asked, [](const auto&, auto) {
+          return ErrorCode::kTransactionalIdAuthorizationFailed;
+        }).topic_results;
+    co_return response;
+  }
+  std::set<base::TopicName> forbidden;
+  for (const auto& topic : asked.topics) {
+    if (is_internal_topic(topic.name.view()) ||
+        !may(*shard, context, Operation::kWrite, topic.name)) {
+      forbidden.insert(topic.name);
+    }
+  }
+  TxnAdded added = co_await add_to_transaction(shard, std::move(asked), context.api_version,
+                                               std::move(forbidden));
+  response.results_by_topic_v3_and_below = std::move(added.topic_results);
+  co_return response;
 }
 
-[[clang::coro_wrapper]] rt::Task<wire::AddOffsetsToTxnResponse> handle_add_offsets_to_txn(
-    ApiContext& shard, RequestContext context, wire::AddOffsetsToTxnRequest request) {
-  return add_offsets_to_txn(&shard, std::move(context), std::move(request));
+rt::Task<wire::AddOffsetsToTxnResponse> handle_add_offsets_to_txn(
+    ApiContext* shard, RequestContext context, wire::AddOffsetsToTxnRequest request) {
+  wire::AddOffsetsToTxnResponse response;
+  if (!may(*shard, context, Operation::kWrite, request.transactional_id)) {
+    response.error_code = ErrorCode::kTransactionalIdAuthorizationFailed;
+  } else if (!may(*shard, context, Operation::kRead, request.group_id)) {
+    response.error_code = ErrorCode::kGroupAuthorizationFailed;
+  } else {
+    txn::Request add{
+        .id = std::move(request.transactional_id),
+        .body = txn::Add{.producer = {.id = request.producer_id, .epoch = request.producer_epoch},
+                         .partitions = {offsets_partition_of(*shard, request.group_id)}}};
+    const txn::Reply reply = co_await ask_transactions(shard, std::move(add));
+    response.error_code =
+        fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
+  }
+  co_return response;
 }
 
-[[clang::coro_wrapper]] rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext& shard,
-                                                                      RequestContext context,
-                                                                      wire::EndTxnRequest request) {
-  return end_txn(&shard, std::move(context), std::move(request));
+rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext* shard, RequestContext context,
+                                              wire::EndTxnRequest request) {
+  wire::EndTxnResponse response;
+  if (!may(*shard, context, Operation::kWrite, request.transactional_id)) {
+    response.error_code = ErrorCode::kTransactionalIdAuthorizationFailed;
+    co_return response;
+  }
+  const bool bumps = context.api_version >= kEndBumpsEpochVersion;
+  txn::Request end{
+      .id = std::move(request.transactional_id),
+      .body = txn::End{.producer = {.id = request.producer_id, .epoch = request.producer_epoch},
+                       .commit = request.committed,
+                       .version = bumps ? txn::kEpochBumpVersion : std::int16_t{0}}};
+  const txn::Reply reply = co_await ask_transactions(shard, std::move(end));
+  response.error_code =
+      fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
+  response.producer_id = reply.producer.id;
+  response.producer_epoch = reply.producer.epoch;
+  co_return response;
 }
 
 }  // namespace moldau::broker

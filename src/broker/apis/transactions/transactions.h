@@ -39,15 +39,15 @@ rt::Task<wire::AddPartitionsToTxnResponse> add_partitions_for_broker(
     ApiContext* shard, wire::AddPartitionsToTxnRequest request);
 
 rt::Task<wire::AddPartitionsToTxnResponse> handle_add_partitions_to_txn(
-    ApiContext& shard, RequestContext context, wire::AddPartitionsToTxnRequest request);
+    ApiContext* shard, RequestContext context, wire::AddPartitionsToTxnRequest request);
 rt::Task<wire::AddOffsetsToTxnResponse> handle_add_offsets_to_txn(
-    ApiContext& shard, RequestContext context, wire::AddOffsetsToTxnRequest request);
-rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext& shard, RequestContext context,
+    ApiContext* shard, RequestContext context, wire::AddOffsetsToTxnRequest request);
+rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext* shard, RequestContext context,
                                               wire::EndTxnRequest request);
 // transaction_admin.cc
 rt::Task<wire::DescribeTransactionsResponse> handle_describe_transactions(
-    ApiContext& shard, RequestContext context, wire::DescribeTransactionsRequest request);
+    ApiContext* shard, RequestContext context, wire::DescribeTransactionsRequest request);
 rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
-    ApiContext& shard, RequestContext context, wire::ListTransactionsRequest request);
+    ApiContext* shard, RequestContext context, wire::ListTransactionsRequest request);
 
 }  // namespace moldau::broker

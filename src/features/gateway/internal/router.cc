@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/served_apis.h"
 #include "gateway/gateway.h"
 #include "gateway/internal/rewrite.h"
 #include "wire/api_versions_request.h"
@@ -65,7 +66,8 @@ View Router::view(const RequestContext& context) const {
   const wire::ApiKey key = request.context.api_key;
   if (key == wire::ApiKey::kProduce) return relay_produce(this, std::move(request));
   if (key == wire::ApiKey::kFetch) return relay_fetch(this, std::move(request));
-  const Routing routing = find_api(static_cast<std::int16_t>(key), ListenerKind::kBroker)->routing;
+  const Routing routing =
+      shard_->apis().find(static_cast<std::int16_t>(key), ListenerKind::kBroker)->routing;
   if (routing == Routing::kView) return serve_through_view(std::move(request));
   if (routing == Routing::kRefused) return respond_with(refuse_of_nodes(*shard_, request.context));
   if (splitter_of(key, routing) != nullptr) return serve_parts(std::move(request), routing);

@@ -1,0 +1,85 @@
+// Feature is how a module of the layer above plugs into a node. The node calls the hooks in the
+// order of their declaration, on loop 0 unless a hook says otherwise. Every node has every feature,
+// and features do not depend on each other.
+//
+// A feature is constructed before storage is open, when the shards exist and no task runs. The
+// hooks of a stop also follow a start that has failed, even before start() was called.
+//
+// A simulated crash calls no hook. It destroys the listeners with their requests, then the
+// features, then the shards with their partitions, the controller channels and storage. So a
+// feature's tasks may hold on to those. The destructors of partitions, and of requests from clients
+// inside the node (which a shard owns), must not use a feature.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "apis/broker_services.h"
+#include "apis/health.h"
+#include "apis/metric_family.h"
+#include "apis/served_apis.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+class Feature {
+ public:
+  Feature() = default;
+  Feature(const Feature&) = delete;
+  Feature& operator=(const Feature&) = delete;
+  virtual ~Feature();
+
+  virtual void add_apis(ApiTable& /*table*/) {}
+  // The data directories are open, and no listener is. An error ends the node's start.
+  virtual rt::Task<std::expected<void, std::string>> start();
+
+  // These three are called only on brokers.
+  // The metadata has caught up, and the partitions are about to open.
+  virtual void caught_up() {}
+  // The broker is unfenced, and its listeners serve clients.
+  virtual void began_serving() {}
+  // All loops have applied a new metadata image. Only while the broker serves.
+  virtual void image_applied() {}
+
+  // The last chance to use the cluster, for a few seconds. A node that has failed skips it.
+  virtual rt::Task<> flush();
+  // The feature begins no new work. The broker hands its partitions over next.
+  virtual void stop() {}
+  // On each loop, before its partitions stop.
+  virtual rt::Task<> stop_on_loop(ApiContext* shard);
+  // The partitions have stopped and the controller channels are shut, so no task waits for them.
+  virtual rt::Task<> join();
+  // No request runs any more. Storage closes next.
+  virtual rt::Task<> close();
+
+  // For /readyz and `moldau check`, while the node serves.
+  virtual void check_health(Health& /*health*/) const {}
+  // At any time, also before start(). Must not wait for another node.
+  virtual rt::Task<MetricFamilies> metrics();
+};
+
+using FeatureList = std::vector<std::unique_ptr<Feature>>;
+
+// One T(shard) for each loop. Each is used only on its own loop.
+template <class T>
+class PerLoop {
+ public:
+  explicit PerLoop(const BrokerServices& broker) {
+    for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+      states_.push_back(std::make_unique<T>(broker.shard(i)));
+    }
+  }
+
+  [[nodiscard]] T& of(const ApiContext& shard) const {
+    ASSERT(shard.loop().is_current());
+    return *states_[shard.loop().index()];
+  }
+
+ private:
+  std::vector<std::unique_ptr<T>> states_;
+};
+
+}  // namespace moldau::broker

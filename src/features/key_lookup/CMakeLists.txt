@@ -1,0 +1,1 @@
+add_module(key_lookup DEPS base rt wire metadata storage lookup server replication apis)

@@ -1,0 +1,26 @@
+// The features of a node. No other file of the node or the broker includes their headers.
+#include <memory>
+#include <utility>
+
+#include "audit/audit.h"
+#include "fork/forks.h"
+#include "key_lookup/key_lookup.h"
+#include "linker/link_node.h"
+#include "node/broker.h"
+
+namespace moldau::broker {
+
+void Broker::add_built_in_features() {
+  add_feature(make_key_lookups());
+  add_feature(make_forks(*this));
+  add_feature(std::make_unique<linker::LinkNode>(*this));
+  add_feature(make_audit(*this));
+}
+
+void Broker::add_feature(std::unique_ptr<Feature> feature) {
+  ASSERT(!has_storage());
+  feature->add_apis(apis_);
+  features_.push_back(std::move(feature));
+}
+
+}  // namespace moldau::broker
