@@ -52,7 +52,7 @@ constexpr Api admin() {
 }
 template <class Request>
 constexpr Api on_both(Routing routing, Serve handler) {
-  return on_both<Request>(routing, handler);
+  return routed(routing, row<Request>(handler, handler));
 }
 
 constexpr Serve kDescribeCluster = serve<&handle_describe_cluster>();
