@@ -13,6 +13,7 @@
 #include "node/load_acls.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
+#include "node/storage_options.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -24,10 +25,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kShutdownPatience = 30s;
-constexpr base::Duration kQuorumPatience = 2s;
-// Longer than an election takes.
-constexpr base::Duration kLeaderlessPatience = 3s;
 constexpr base::Duration kFailureLook = 200ms;
 constexpr base::Duration kControllerRetry = 50ms;
 
@@ -47,27 +44,10 @@ std::vector<Feature> wire_features() {
   return features;
 }
 
-storage::CleanerOptions cleaner_options(const config::Layers& layers) {
-  const config::CleanerSettings cleaner = config::resolve_cleaner(layers);
-  return {.threads = static_cast<std::size_t>(cleaner.threads),
-          .dedupe_bytes = static_cast<std::size_t>(std::max<std::int64_t>(cleaner.dedupe_bytes, 0)),
-          .dedupe_load_factor = cleaner.dedupe_load_factor,
-          .io_buffer_bytes = static_cast<std::size_t>(cleaner.io_buffer_bytes),
-          .io_bytes_per_second = cleaner.io_bytes_per_second,
-          .backoff = cleaner.backoff};
-}
-
 rt::Task<> warm_gateway(Gateway* gateway) {
   gateway->warm();
   co_return;
 }
-
-rt::Task<> leave_gateway(Gateway* gateway) {
-  gateway->begin_leaving();
-  co_return;
-}
-
-rt::Task<> stop_gateway(Gateway* gateway) { co_await gateway->stop(); }
 
 }  // namespace
 
@@ -193,36 +173,7 @@ rt::Task<StartResult<void>> Broker::load_security() {
 }
 
 rt::Task<StartResult<void>> Broker::open_storage() {
-  storage::StorageOptions options;
-  options.log_dirs = config_.log.dirs;
-  options.metadata_log_dir = config_.metadata_log.dir;
-  options.node_id = config_.node_id;
-  options.sync =
-      config_.log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck;
-  options.store = store_options_;
-  options.store.tail_cache_bytes_max = static_cast<std::size_t>(config_.log.tail_cache_bytes);
-  if (config_.log.unsynced_bytes > 0) {
-    options.store.pending_bytes_max = static_cast<std::size_t>(config_.log.unsynced_bytes);
-  }
-  options.store.producer_bytes_max =
-      static_cast<std::size_t>(config_.log.producer_bytes) / loops_.size();
-  if (config_.log.page_cache_bytes >= 0) {
-    options.store.page_cache_bytes_max =
-        static_cast<std::size_t>(config_.log.page_cache_bytes) / loops_.size();
-  }
-  options.journal_bytes_max = static_cast<std::size_t>(config_.log.journal_bytes);
-  options.reserve_bytes = static_cast<std::size_t>(config_.log.disk_reserve_bytes);
-  options.recovery_point_interval = config_.log.recovery_checkpoint_interval;
-  options.log_start_interval = config_.log.start_offset_checkpoint_interval;
-  options.high_watermark_interval = config_.log.high_watermark_checkpoint_interval;
-  options.retention_interval = config_.log.retention_check_interval;
-  // One pass removes idle producers and old segments.
-  if (config_.layers.is_set("producer.id.expiration.check.interval.ms")) {
-    options.retention_interval = std::min(config_.log.retention_check_interval,
-                                          config_.log.producer_id_expiration_check_interval);
-  }
-  options.cleaner.reset();
-  if (config_.log.cleaner_enabled) options.cleaner = cleaner_options(config_.layers);
+  storage::StorageOptions options = storage_options(config_, store_options_, loops_.size());
   auto opened = co_await storage::Storage::open(loops_, std::move(options));
   if (!opened) co_return sentence(opened.error());
   storage_ = std::move(*opened);
@@ -499,30 +450,6 @@ rt::Task<> Broker::tell_recovery() {
   }
 }
 
-namespace {
-
-rt::Task<> stop_without_leader(const RaftDriver* raft, rt::Scope* scope) {
-  base::Instant last = scope->loop().now();
-  while (co_await rt::sleep_for(scope->loop(), kFailureLook, scope->token())) {
-    if (raft->in_touch()) last = scope->loop().now();
-    if (scope->loop().now() - last < kLeaderlessPatience) continue;
-    LOG_WARN(scope->loop().log(), "server",
-             "the metadata quorum has no leader, so this node stops without handing over");
-    scope->stop();
-  }
-}
-
-}  // namespace
-
-// The last nodes of a cluster that stops have nobody to hand over to.
-rt::Task<> Broker::hand_over() {
-  if (cut_off()) co_return;
-  rt::Scope watching(loop0());
-  watching.spawn(stop_without_leader(raft_.get(), &watching));
-  co_await lifecycle_->controlled_shutdown(kShutdownPatience, watching.token());
-  co_await watching.stop_and_join();
-}
-
 rt::Task<> Broker::on_gateways(rt::Task<> (*step)(Gateway*)) {
   for (const auto& shard : shards_) {
     co_await rt::call(loop0(), shard->loop(), step(&shard->gateway()));
@@ -533,113 +460,6 @@ std::string_view Broker::unready() const {
   if (!serving()) return stage_;
   if (!fenced_for_disk_.empty()) return fenced_for_disk_;
   return listeners_.has_routed() ? unfit_as_entry(*this) : std::string_view();
-}
-
-rt::Task<> Broker::stop() {
-  scope_.stop();
-  serving_.store(false, std::memory_order_release);
-  co_await activity_->stop();
-  if (!failed()) {
-    for (const auto& feature : features_) co_await feature->flush();
-  }
-  for (const auto& feature : features_) feature->stop();
-  stage_ = "stopping";
-  // Clients of one address find another node, while this one can still serve what they have sent.
-  co_await listeners_.close_routed_ports();
-  co_await on_gateways(&leave_gateway);
-  // Without its metadata log or its records a node has nothing to hand over.
-  if (lifecycle_ != nullptr && config_.replication.controlled_shutdown && !failed()) {
-    co_await hand_over();
-  }
-  if (channels_ != nullptr && !raft_->in_touch()) channels_->shut();
-  if (follower_monitor_ != nullptr) co_await follower_monitor_->stop();
-  co_await on_gateways(&stop_gateway);
-  co_await publisher_->stop();
-  for (const auto& shard : shards_) {
-    co_await rt::call(loop0(), shard->loop(), shard->stop(&features_));
-  }
-  for (const auto& shard : shards_) co_await rt::call(loop0(), shard->loop(), shard->join());
-  co_await listeners_.stop(ListenerKind::kBroker);
-  if (replica_directories_ != nullptr) co_await replica_directories_->stop();
-  if (channels_ != nullptr) channels_->shut();
-  for (const auto& feature : features_) co_await feature->join();
-  if (lifecycle_ != nullptr) co_await lifecycle_->stop();
-  if (channels_ != nullptr) co_await channels_->close();
-  // First the quorum: a leader names its successors before they find its port closed.
-  if (raft_ != nullptr) co_await raft_->shut_down(kQuorumPatience);
-  if (quorum_connections_ != nullptr) co_await quorum_connections_->close();
-  co_await listeners_.stop(ListenerKind::kController);
-  if (controller_ != nullptr) co_await controller_->stop();
-  for (const auto& feature : features_) co_await feature->close();
-  if (storage_ != nullptr && storage_usable_) {
-    const auto closed = co_await storage_->close(
-        lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());
-    left_unclean_ = !closed;
-    if (!closed) {
-      LOG_ERROR(loop0().log(), "server",
-                "the data directories are not left clean: {error}; the next start recovers them",
-                closed.error().message);
-    }
-  }
-  co_await logins_.stop();
-  co_await scope_.join();
-}
-
-void Broker::follow_configs(const config::Layers& layers) {
-  admissions_.set_limits(config::resolve_connections(layers));
-  security_.follow(layers);
-  throttles_.leader.set_rate(config::resolve_leader_throttle(layers));
-  throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
-  const auto slow = config::resolve_slow_request_time(layers);
-  for (const auto& shard : shards_) shard->slow_requests().set_threshold(slow);
-  const bool verifies = config::resolve_txn_verification(layers);
-  for (const auto& shard : shards_) shard->txn_verifier().set_enabled(verifies);
-  if (storage_ != nullptr) {
-    storage_->set_cleaner(cleaner_options(layers));
-    storage_->set_move_rate(config::resolve_move_rate(layers));
-  }
-  if (!config_.is_broker) return;
-  config::LoadedConfig anew = config::load_anew(layers);
-  if (anew.ok()) {
-    logins_.follow(layers, anew.config.network);
-    follow_cordons(anew.config.log.cordoned_dirs);
-    wanted_network_ = std::move(anew.config.network);
-    follow_listeners();
-  } else {
-    LOG_WARN(loop0().log(), "network",
-             "listeners and cordoned directories stay as they are: with what the cluster stores "
-             "for it this node could "
-             "not start: {error}",
-             anew.problems.front().message);
-  }
-}
-
-void Broker::follow_cordons(const std::vector<std::string>& paths) {
-  if (storage_ == nullptr) return;
-  const auto before = cordoned_directories();
-  storage_->set_cordoned(paths);
-  if (lifecycle_ != nullptr && cordoned_directories() != before) lifecycle_->cordons_changed();
-}
-
-void Broker::follow_listeners() {
-  if (!serving() || changing_listeners_ || !wanted_network_) return;
-  if (listeners_.are(wanted_network_->broker_listeners)) {
-    wanted_network_.reset();
-    return;
-  }
-  changing_listeners_ = true;
-  scope_.spawn(change_listeners());
-}
-
-rt::Task<> Broker::change_listeners() {
-  while (wanted_network_ && !scope_.stop_requested()) {
-    config::NetworkConfig network = *std::exchange(wanted_network_, std::nullopt);
-    co_await listeners_.follow(std::move(network.broker_listeners),
-                               std::move(network.advertised_broker_listeners));
-    lifecycle_->amend(
-        listeners_.registered<wire::BrokerRegistrationRequest::Listener>(ListenerKind::kBroker));
-  }
-  changing_listeners_ = false;
 }
 
 std::optional<std::string> Broker::failed() const {
