@@ -98,11 +98,10 @@ wire::CreatePartitionsResponse::CreatePartitionsTopicResult result_of(const base
 }
 
 // Nothing is committed below the minimum ISR, so replicas on fenced brokers lack nothing. Without
-// them, the loss of one disk would leave the partition to an unclean election. A fork begins in a
-// later epoch, with records that they do lack.
+// them, the loss of one disk would leave the partition to an unclean election. A partition that
+// begins with records, in a fork, never begins below the minimum (fork_isr.h).
 metadata::Replicas first_eligible(const Assignment& assignment, std::int32_t min_isr) {
   if (std::cmp_greater_equal(assignment.isr.size(), min_isr)) return {};
-  if (assignment.leader_epoch != base::LeaderEpoch(0)) return {};
   std::vector<BrokerId> eligible = assignment.replicas;
   for (const BrokerId broker : assignment.isr) std::erase(eligible, broker);
   std::ranges::sort(eligible);

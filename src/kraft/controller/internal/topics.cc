@@ -8,6 +8,7 @@
 #include "config/topic_config.h"
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/fork_isr.h"
 #include "controller/internal/own_state.h"
 #include "controller/topic_name.h"
 #include "security/fork_ticket.h"
@@ -216,8 +217,8 @@ void add_records(const View& view, const config::Layers& layers, const base::Top
 }
 
 // A fork has the id under which its replicas have staged their files.
-ApiError plan_fork(const View& view, const config::Layers& layers, const Creatable& topic,
-                   Plan& plan) {
+ApiError plan_fork(const View& view, const Context& context, const config::Layers& layers,
+                   const Creatable& topic, Plan& plan) {
   if (plan.configs.contains("moldau.fork.epoch")) {
     const base::LeaderEpoch first(config::resolve_topic(layers, plan.configs).fork_epoch);
     for (Assignment& assignment : plan.assignments) assignment.leader_epoch = first;
@@ -231,16 +232,9 @@ ApiError plan_fork(const View& view, const config::Layers& layers, const Creatab
     return {.code = ErrorCode::kInvalidConfig,
             .message = "Only `moldau topic fork` can set moldau.fork.ticket."};
   }
-  for (const auto& [partition, broker] : ticket->lacking) {
-    const auto index = static_cast<std::size_t>(partition.value());
-    if (index >= plan.assignments.size()) continue;
-    std::erase(plan.assignments[index].isr, broker);
-    if (!plan.assignments[index].isr.empty()) continue;
-    return {.code = ErrorCode::kInvalidReplicaAssignment,
-            .message = "No broker that has the records of partition " + std::to_string(index) +
-                       " is running."};
-  }
-  return {};
+  return narrow_fork_isr(
+      view, context, {.ticket = *ticket, .receipts = wire::fork_receipts_in(topic.unknown_tags)},
+      config::resolve_topic(layers, plan.configs).min_insync_replicas, plan.assignments);
 }
 
 std::expected<Plan, ApiError> plan_topic(const View& view, const Context& context,
@@ -268,7 +262,7 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
   raise_min_isr_of_transactions(layers, topic, plan);
-  if (auto error = plan_fork(view, layers, topic, plan); error.failed()) {
+  if (auto error = plan_fork(view, context, layers, topic, plan); error.failed()) {
     return std::unexpected(std::move(error));
   }
   return plan;
