@@ -13,6 +13,7 @@
 #include "security/fork_ticket.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
+#include "wire/fork_receipts.h"
 #include "wire/plan_fork_request.h"
 #include "wire/plan_fork_response.h"
 #include "wire/stage_fork_request.h"
@@ -56,7 +57,8 @@ class TopicFork {
   // One broker's part of the staging.
   struct Stager {
     std::map<base::PartitionIndex, Staging> partitions;
-    int failures = 0;  // of calls, in a row
+    int failures = 0;                         // of calls, in a row
+    std::vector<wire::ForkReceipt> receipts;  // of its last response
   };
 
   rt::Task<ClientResult<void>> plan();
@@ -95,6 +97,7 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
   const auto described = CO_TRY(co_await admin.describe_topics(std::vector(1, options_.source)));
   const TopicInfo source = CO_TRY(described.front().info);
   source_id_ = source.id;
+  configs_.clear();
   plans_.assign(source.partitions.size(), {.error_code = wire::ErrorCode::kLeaderNotAvailable});
   std::map<base::BrokerId, wire::PlanForkRequest> requests;
   for (std::size_t i = 0; i < plans_.size(); ++i) {
@@ -132,7 +135,12 @@ rt::Task<ClientResult<void>> TopicFork::plan() {
   const base::Instant deadline = cluster_->default_deadline();
   for (Backoff delays = cluster_->backoff();;) {
     auto planned = co_await plan_once();
-    if (planned) co_return settle_plan();
+    if (planned) {
+      CO_TRY(settle_plan());
+      planned = co_await create(true);
+      // A later plan may find more replicas in sync.
+      if (planned || planned.error().code != wire::ErrorCode::kNotEnoughReplicas) co_return planned;
+    }
     if (plans_.empty() || !Cluster::worth_retrying(planned.error()) ||
         options_.token.stop_requested() ||
         !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
@@ -142,6 +150,9 @@ rt::Task<ClientResult<void>> TopicFork::plan() {
 }
 
 ClientResult<void> TopicFork::settle_plan() {
+  result_.partitions.clear();
+  stagers_.clear();
+  ticket_.lacking.clear();
   for (const auto& [key, value] : options_.configs) {
     if (!is_inherited(key) || (key == "moldau.residency" && configs_.contains(key))) {
       return fail(ClientErrorKind::kUsage, "a fork cannot be given its own " + key);
@@ -172,8 +183,12 @@ ClientResult<void> TopicFork::settle_plan() {
                                   .compacted = plan.compacted,
                                   .lacking = {}});
     for (const base::BrokerId broker : plan.replicas) {
-      if (plan.end_offset == base::Offset(0) || rank(broker).second) continue;
-      stagers_[broker].partitions[plan.partition_index].partition_index = plan.partition_index;
+      if (plan.end_offset == base::Offset(0)) continue;
+      if (rank(broker).second) {
+        ticket_.lacking.emplace_back(plan.partition_index, broker);
+      } else {
+        stagers_[broker].partitions[plan.partition_index].partition_index = plan.partition_index;
+      }
     }
   }
   configs_["moldau.fork.epoch"] = std::to_string(epoch.value() + 1);
@@ -217,6 +232,7 @@ rt::Task<> TopicFork::ask_stager(base::BrokerId broker) {
   auto response = co_await call_stager(broker, wanted, false);
   if (response) {
     stager.failures = 0;
+    stager.receipts = wire::fork_receipts_in(response->unknown_tags);
     for (Staging& said : response->partitions) {
       const auto asked = stager.partitions.find(said.partition_index);
       if (asked != stager.partitions.end()) asked->second = std::move(said);
@@ -267,6 +283,7 @@ rt::Task<ClientResult<void>> TopicFork::stage() {
 // A replica may have staged other markers than the leader, when compaction has passed an open
 // transaction there. It would never notice, so what it has must go.
 rt::Task<ClientResult<void>> TopicFork::leave_out_lacking() {
+  ticket_.lacking.clear();
   for (const ForkPlan& plan : plans_) {
     if (plan.end_offset == base::Offset(0)) continue;
     const base::PartitionIndex index = plan.partition_index;
@@ -314,6 +331,11 @@ wire::CreateTopicsRequest TopicFork::creation(bool validate_only) const {
   for (const auto& [key, value] : configs_) topic.configs.push_back({.name = key, .value = value});
   topic.configs.push_back(
       {.name = std::string(security::kForkTicketKey), .value = security::to_text(ticket_)});
+  std::vector<wire::ForkReceipt> receipts;
+  for (const auto& [broker, stager] : stagers_) {
+    receipts.insert(receipts.end(), stager.receipts.begin(), stager.receipts.end());
+  }
+  if (!receipts.empty()) topic.unknown_tags.push_back(wire::fork_receipts_tag(receipts));
   return request;
 }
 
@@ -337,6 +359,9 @@ rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
       error =
           internal::refusal("topic " + options_.name.value(), said.error_code, said.error_message);
     }
+    // Only a new plan, or new receipts, would change that.
+    if (error.code == wire::ErrorCode::kNotEnoughReplicas)
+      co_return std::unexpected(std::move(error));
     const bool unclear = error.kind != ClientErrorKind::kBroker || Cluster::worth_retrying(error);
     may_exist_ = may_exist_ || (unclear && !validate_only);
     if (!Cluster::worth_retrying(error) ||
@@ -394,7 +419,6 @@ rt::Task<ClientResult<std::vector<ForkedGroup>>> TopicFork::copy_offsets() {
 
 rt::Task<ClientResult<ForkResult>> TopicFork::run() {
   CO_TRY(co_await plan());
-  CO_TRY(co_await create(true));
   if (options_.dry_run) co_return std::move(result_);
   ClientResult<void> made = co_await stage();
   if (made) made = co_await create(false);
