@@ -11,7 +11,9 @@
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
 #include "replication/topic_lookup.h"
+#include "rt/call.h"
 #include "security/fork_ticket.h"
+#include "wire/fork_receipts.h"
 #include "wire/plan_fork_request.h"
 #include "wire/plan_fork_response.h"
 #include "wire/stage_fork_request.h"
@@ -25,6 +27,16 @@ using StagedPart = wire::StageForkResponse::Partition;
 
 // A response to StageFork waits so long for the work to end.
 constexpr base::Duration kStageForkWait = std::chrono::milliseconds(250);
+// The rest of the lease is for the new topic to reach this broker, and for clocks that differ.
+constexpr base::Duration kForkReceiptLife = kStagedForkLease - std::chrono::minutes(2);
+
+// On loop 0. The epoch is this process's own: the image may have that of a successor.
+rt::Task<wire::ForkReceipt> issue_fork_receipt(ReplicationServices* node) {
+  co_return wire::ForkReceipt{
+      .broker = node->node_id(),
+      .epoch = node->broker_epoch(),
+      .expires = node->loop0().wall_now() + kForkReceiptLife / std::chrono::milliseconds(1)};
+}
 
 rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition id,
                                      base::Timestamp at) {
@@ -194,6 +206,13 @@ rt::Task<wire::StageForkResponse> stage_fork(PerLoop<ForkStagings>* stagings, Ap
                                             .forced = request.forced},
                                    .cancel = request.cancel,
                                    .deadline = shard->loop().now() + kStageForkWait}});
+  }
+  if (!questions.empty()) {
+    // Before the leases are renewed, so that the receipt expires first.
+    ReplicationServices* node = &shard->replicas().node();
+    const wire::ForkReceipt receipt =
+        co_await rt::call(shard->loop(), node->loop0(), issue_fork_receipt(node));
+    response.unknown_tags.push_back(wire::fork_receipts_tag({receipt}));
   }
   questions = co_await ask_partitions(*shard, std::move(questions), &stage_fork_here);
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
