@@ -39,6 +39,7 @@ constexpr std::size_t kTableWriters = 3;
 constexpr std::size_t kKeysOfTableWriter = 12;
 constexpr std::size_t kTableKeys = kTableWriters * kKeysOfTableWriter;
 constexpr std::size_t kTableForksMax = 4;
+constexpr base::Duration kTableFillingMax = 5s;
 
 class TableLoad {
  public:
@@ -47,6 +48,7 @@ class TableLoad {
         node_(&trial_->world().add_node({.name = "table clients", .loops = 1})),
         rng_(world.rng().fork()),
         compacted_(rng_.chance(1, 2)),
+        filling_(!compacted_ && rng_.chance(2, 3)),
         scope_(std::make_unique<rt::Scope>(loop())) {}
   TableLoad(const TableLoad&) = delete;
   TableLoad& operator=(const TableLoad&) = delete;
@@ -56,6 +58,15 @@ class TableLoad {
   }
 
   void start();
+  // Amid faults the writers seldom fill enough runs for a merge, so some worlds begin with one.
+  [[nodiscard]] bool fill() {
+    const base::Instant end = trial_->world().now() + kTableFillingMax;
+    while (filling_) {
+      if (!trial_->run_for(50ms)) return false;
+      filling_ = trial_->marked("key runs merged") == 0 && trial_->world().now() < end;
+    }
+    return true;
+  }
   [[nodiscard]] bool finish() {
     closing_ = true;
     return trial_->run_until([this] { return scope_->size() == 0; }, kProgressLimit,
@@ -107,6 +118,7 @@ class TableLoad {
   Node* node_;
   base::Rng rng_;
   bool compacted_;
+  bool filling_;  // the plain writers hurry; those that begin so do not compress
   LookupLedger ledger_{kTableKeys};
   base::Timestamp first_time_{0};
   base::Timestamp last_time_{0};
@@ -195,14 +207,16 @@ client::ProducerOptions table_producer(base::Rng& rng) {
 
 rt::Task<> TableLoad::write_plain(std::size_t writer, base::Rng rng) {
   client::Cluster cluster(loop(), options("table writer"));
-  client::Producer producer(cluster, table_producer(rng), [this](const auto& one) { take(one); });
+  client::ProducerOptions settings = table_producer(rng);
+  if (filling_) settings.compression.codec = record::Codec::kNone;
+  client::Producer producer(cluster, settings, [this](const auto& one) { take(one); });
   while (!closing_) {
     std::vector<Written> written;
     for (std::uint64_t left = 1 + rng.below(5); left > 0; --left) {
       co_await write(&producer, writer, &rng, &written);
     }
     std::ignore = co_await producer.flush();  // What failed stays unknown.
-    co_await rt::sleep_for(loop(), up_to(rng, 150ms));
+    co_await rt::sleep_for(loop(), up_to(rng, filling_ ? 10ms : 150ms));
   }
   co_await producer.close();
   co_await cluster.close();
@@ -359,7 +373,7 @@ template <ClusterWorld::Script faults>
 bool lookups_script(ClusterWorld& world) {
   TableLoad load(world);
   load.start();
-  if (!world.run_up_to(3s) || !faults(world) || !world.heal()) return false;
+  if (!load.fill() || !world.run_up_to(3s) || !faults(world) || !world.heal()) return false;
   if (!load.finish() || !load.verify()) return false;
   for (std::size_t i = 0; i < world.servers().size(); ++i) world.crash(i, CrashKind::kPower);
   return world.heal() && load.verify();
