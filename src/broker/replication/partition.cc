@@ -117,7 +117,7 @@ rt::Task<> Partition::idle() {
 
 void Partition::opened(storage::Log& log) {
   log_ = &log;
-  failed_ = false;
+  state_.step(Event::kLogOpened);
   failure_.reset();
   replica_.emplace(
       replica::ReplicaOptions{.self = replicas_->node_id(),
@@ -136,26 +136,26 @@ replica::LogOffsets Partition::log_offsets() const {
 
 void Partition::failed_to_open(std::string why) {
   failure_ = std::make_unique<std::string>(std::move(why));
-  failed_ = true;
-  opening_done();
+  state_.step(Event::kOpenFailed);
+  turn_.notify_all();
 }
 
 void Partition::opening_done() {
-  opening_ = false;
+  state_.step(Event::kLoaded);
   turn_.notify_all();
 }
 
 rt::Task<> Partition::wait_open() {
-  while (opening_) co_await turn_.wait();
+  while (state_.opening()) co_await turn_.wait();
 }
 
 void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
   follows_in_sync_ = registration.isr.contains(replicas_->node_id());
   isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
-  if (!replica_ || failed_ || stopped_ || withdrawn_) return;
+  if (!state_.live() || state_.withdrawn()) return;
   if (withdraws_for_loss(registration)) return;
-  if (truncating_) {
+  if (state_.truncating()) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
     return;
   }
@@ -188,9 +188,9 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
 }
 
 void Partition::stop(wire::ErrorCode error) {
-  stopped_ = true;
+  state_.step(Event::kStop);
   start_or_stop_key_index();
-  opening_done();
+  turn_.notify_all();
   if (replica_) apply(replica_->stop(error));
   wake_watches();
 }
@@ -277,12 +277,12 @@ void Partition::wake_watches() {
 }
 
 void Partition::durable_end_moved(storage::Log&, base::Offset durable_end) {
-  if (truncating_ || withdrawn_) return;  // The core hears of all offsets afterwards.
+  if (state_.held()) return;  // The core hears of all offsets afterwards.
   apply(replica_->step(replica::Synced{durable_end}, now()));
 }
 
 void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
-  if (!replica_ || truncating_ || withdrawn_) return;
+  if (!replica_ || state_.held()) return;
   apply(replica_->step(replica::LogStartAdvanced{log_start}, now()));
   notify_followers(true);
 }
@@ -303,7 +303,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
               "is well",
               topic_, id_.partition, error.message);
   }
-  failed_ = true;
+  state_.step(Event::kLogFailed);
   failure_ = std::make_unique<std::string>(error.message);
   stop(wire::ErrorCode::kKafkaStorageError);
 }
@@ -314,8 +314,8 @@ void Partition::directory_changed(storage::Log& log) {
 }
 
 wire::ErrorCode Partition::unavailable() const {
-  if (failed_) return wire::ErrorCode::kKafkaStorageError;
-  const bool serves = replica_ && !opening_ && !withdrawn_ && !truncating_;
+  if (state_.failed()) return wire::ErrorCode::kKafkaStorageError;
+  const bool serves = replica_ && !state_.opening() && !state_.held();
   return serves ? wire::ErrorCode::kNone : wire::ErrorCode::kNotLeaderOrFollower;
 }
 
@@ -325,7 +325,7 @@ bool Partition::serves_as_follower() const {
 
 wire::ErrorCode Partition::check_read(base::LeaderEpoch current_leader_epoch,
                                       bool leader_only) const {
-  if (failed_) return wire::ErrorCode::kKafkaStorageError;
+  if (state_.failed()) return wire::ErrorCode::kKafkaStorageError;
   if (!replica_) return wire::ErrorCode::kLeaderNotAvailable;
   return replica_->check_read(current_leader_epoch, leader_only);
 }
@@ -389,9 +389,9 @@ rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms
 }
 
 bool Partition::may_append(const ProduceTerms& terms, ProduceOutcome& outcome) const {
-  if (failed_ || !replica_) {
-    outcome.error =
-        failed_ ? wire::ErrorCode::kKafkaStorageError : wire::ErrorCode::kNotLeaderOrFollower;
+  if (state_.failed() || !replica_) {
+    outcome.error = state_.failed() ? wire::ErrorCode::kKafkaStorageError
+                                    : wire::ErrorCode::kNotLeaderOrFollower;
     return false;
   }
   outcome.leader = replica_->leader();
@@ -422,7 +422,7 @@ rt::Task<bool> Partition::ready_to_append(const ProduceTerms& terms, ProduceOutc
 
 bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& records,
                             const ProduceTerms& terms, ParkedProduce& parked) {
-  if (serving_ticket_ != ticket || opening_ || validates_off_loop(records)) return false;
+  if (serving_ticket_ != ticket || state_.opening() || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
     if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor())
       return false;
@@ -573,7 +573,8 @@ void Partition::count(const ReadTerms& terms, const ReadOutcome& outcome) {
 std::optional<ReadOutcome> Partition::try_read(const ReadTerms& terms) {
   const bool committed = terms.position.isolation == replica::Isolation::kCommitted;
   const bool needs_state = committed || terms.position.last_fetched_epoch != base::kNoLeaderEpoch;
-  if (opening_ || failed_ || !replica_ || (needs_state && !log_->prepared())) return std::nullopt;
+  if (state_.opening() || state_.failed() || !replica_ || (needs_state && !log_->prepared()))
+    return std::nullopt;
   ReadOutcome outcome;
   const auto request = check_read_terms(terms, outcome);
   if (request) {
@@ -592,9 +593,9 @@ rt::Task<ReadOutcome> Partition::read(ReadTerms terms) {
   ReadOutcome outcome;
   const bool committed = terms.position.isolation == replica::Isolation::kCommitted;
   const bool needs_state = committed || terms.position.last_fetched_epoch != base::kNoLeaderEpoch;
-  if (failed_ || !replica_) {
-    outcome.error =
-        failed_ ? wire::ErrorCode::kKafkaStorageError : wire::ErrorCode::kNotLeaderOrFollower;
+  if (state_.failed() || !replica_) {
+    outcome.error = state_.failed() ? wire::ErrorCode::kKafkaStorageError
+                                    : wire::ErrorCode::kNotLeaderOrFollower;
   } else if (needs_state && !log_->prepared()) {
     const auto prepared = co_await log_->prepare();
     if (!prepared) outcome.error = to_wire(prepared.error().code);
@@ -604,7 +605,7 @@ rt::Task<ReadOutcome> Partition::read(ReadTerms terms) {
       take(committed ? co_await log_->read_committed(*request) : co_await log_->read(*request),
            outcome);
       // Meanwhile the log may have been truncated for a new leader, or found damaged.
-      if (replicated_ && (withdrawn_ || replica_->leader_epoch() != outcome.leader_epoch)) {
+      if (replicated_ && (state_.withdrawn() || replica_->leader_epoch() != outcome.leader_epoch)) {
         outcome = {.error = wire::ErrorCode::kNotLeaderOrFollower};
       }
     }

@@ -21,6 +21,7 @@
 #include "metadata/image.h"
 #include "record/compression.h"
 #include "record/validate.h"
+#include "replica/partition_state.h"
 #include "replica/reachability.h"
 #include "replica/replica.h"
 #include "rt/sync.h"
@@ -213,7 +214,7 @@ class Partition final : public storage::LogListener {
   // Requests that came while the log was being opened go on.
   void opening_done();
   rt::Task<> wait_open();
-  [[nodiscard]] bool opening() const { return opening_; }
+  [[nodiscard]] bool opening() const { return state_.opening(); }
   // What the metadata says of it; before opened() without effect (the host says it again).
   void set_registration(const metadata::Partition& registration);
   void set_config(std::shared_ptr<const config::TopicConfig> config);
@@ -328,7 +329,7 @@ class Partition final : public storage::LogListener {
   // Before the first registration: trouble with the log makes the replica withdraw.
   void expect_other_replicas() { replicated_ = true; }
   // The replica has told the controller that it is offline, and takes no role until it is well.
-  [[nodiscard]] bool withdrawn() const { return withdrawn_; }
+  [[nodiscard]] bool withdrawn() const { return state_.withdrawn(); }
   // Drops silent followers from the ISR, hands the leadership over, or ends a handover.
   void apply_reachability(const metadata::Image& image,
                           const replica::ReachabilityVerdict& verdict);
@@ -365,6 +366,7 @@ class Partition final : public storage::LogListener {
  private:
   friend class FetchWatch;
   friend class FollowerWatch;
+  using Event = replica::PartitionState::Event;
   struct Ticker;
   struct Transactions {
     struct Line {
@@ -450,17 +452,13 @@ class Partition final : public storage::LogListener {
   base::TopicName topic_;
   std::shared_ptr<const config::TopicConfig> config_;
   storage::Log* log_ = nullptr;
-  std::uint16_t isr_size_ = 0;  // for the metrics; 0 on a follower
-  bool opening_ = true;
-  bool failed_ = false;  // it does not serve; a log that refuses appends only says so itself
+  std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
+  replica::PartitionState state_;  // a log that only refuses appends says so itself
   std::unique_ptr<std::string> failure_;
-  bool stopped_ = false;
   bool replicated_ = false;       // other brokers have replicas
   bool follows_in_sync_ = false;  // the metadata has it in the ISR
   bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica
   bool loading_ = false;          // for a follower's fetch
-  bool truncating_ = false;
-  bool withdrawn_ = false;
   bool handed_over_ = false;
   // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.
   std::optional<base::DirectoryId> fence_directory_;

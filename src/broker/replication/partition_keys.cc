@@ -13,7 +13,7 @@ lookup::KeyIndex* Partition::key_index() const {
 }
 
 void Partition::start_or_stop_key_index() {
-  const bool wanted = config_->lookup && log_ != nullptr && !stopped_;
+  const bool wanted = config_->lookup && log_ != nullptr && !state_.stopped();
   if (key_index_ != nullptr) {
     if (!wanted) key_index_->stop();
   } else if (wanted) {

@@ -118,10 +118,10 @@ ProduceOutcome Partition::append_copied(std::vector<record::StoredBatch> batches
 rt::Task<> Partition::rewind(base::Offset end) {
   const Use use(*this);
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
-  truncating_ = true;
+  state_.step(Event::kTruncate);
   // After a failure the log is as long as before, and the link tries again.
   static_cast<void>(co_await truncate_log({.end = end}));
-  truncating_ = false;
+  state_.step(Event::kTruncated);
   deferred_.reset();
   apply(core().step(replica::LogChanged{log_offsets()}, now()));
   const ImagePtr image = replicas_->image();

@@ -33,7 +33,7 @@ bool has_better_leader(const metadata::Image& image, const metadata::Partition& 
 
 void Partition::apply_reachability(const metadata::Image& image,
                                    const replica::ReachabilityVerdict& verdict) {
-  if (!replicated_ || stopped_ || unavailable() != wire::ErrorCode::kNone) return;
+  if (!replicated_ || state_.stopped() || unavailable() != wire::ErrorCode::kNone) return;
   const metadata::Partition* registration = image.partition(id_);
   if (registration == nullptr || registration->partition_epoch != core().partition_epoch()) return;
   if (handed_over_ && verdict.yields_to.empty() &&

@@ -100,8 +100,8 @@ rt::Task<> Partition::settle_loss_of(ReplicaManager* replicas, base::TopicIdPart
 }
 
 void Partition::withdraw(std::string_view cause) {
-  if (withdrawn_ || stopped_) return;
-  withdrawn_ = true;
+  if (state_.withdrawn() || state_.stopped()) return;
+  state_.step(Event::kWithdraw);
   leads_with_loss_ = false;
   deferred_.reset();
   fence_directory_.reset();
@@ -123,14 +123,14 @@ void Partition::withdraw(std::string_view cause) {
 
 rt::Task<> Partition::repair_of(ReplicaManager* replicas, base::TopicIdPartition id) {
   Partition* partition = replicas->partitions().find_awake(id);
-  if (partition != nullptr && partition->withdrawn_) co_await partition->repair();
+  if (partition != nullptr && partition->state_.withdrawn()) co_await partition->repair();
 }
 
 rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
-  while (!stopped_) {
+  while (!state_.stopped()) {
     const ImagePtr image = replicas_->image();
     const metadata::Partition* registration = image->partition(id_);
-    if (registration != nullptr && !truncating_ && log_->failure() == nullptr &&
+    if (registration != nullptr && !state_.truncating() && log_->failure() == nullptr &&
         replicas_->is_offline(*registration)) {
       co_return *registration;
     }
@@ -190,12 +190,12 @@ rt::Task<> Partition::repair() {
                           !registration->has_leader() && now() - since > std::chrono::minutes(1);
     if (gives_up) leads_with_loss_ = true;
     if (gives_up || co_await repair_loss(*registration, &wait_logged)) {
-      withdrawn_ = false;
+      state_.step(Event::kRepaired);
       apply(core().step(replica::LogChanged{log_offsets()}, now()));
       replicas_->partitions().follow(*this, *registration);
       co_return;
     }
-    if (!stopped_) co_await wait_before_next_look(&replicas_->loop(), this);
+    if (!state_.stopped()) co_await wait_before_next_look(&replicas_->loop(), this);
   }
 }
 

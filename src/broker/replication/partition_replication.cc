@@ -171,6 +171,11 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
 
 // The replica must not begin to lead in the middle of this, so a registration waits for its end.
 rt::Task<storage::Result<void>> Partition::truncate(Truncation truncation) {
+  // A leader's responses start truncations, and must not reach an assertion.
+  if (state_.truncating()) {
+    co_return storage::error(storage::ErrorCode::kKafkaStorageError,
+                             "the log is being truncated already");
+  }
   const Use use(*this);
   if (!truncation.everything && truncation.end < core().high_watermark() &&
       core().log_start() < core().high_watermark()) {
@@ -179,9 +184,9 @@ rt::Task<storage::Result<void>> Partition::truncate(Truncation truncation) {
              "{high_watermark}, as after an unclean election; this replica drops them too",
              topic_, id_.partition, truncation.end, core().high_watermark());
   }
-  truncating_ = true;
+  state_.step(Event::kTruncate);
   const storage::Result<void> truncated = co_await truncate_log(truncation);
-  truncating_ = false;
+  state_.step(Event::kTruncated);
   apply(core().step(replica::LogChanged{log_offsets()}, now()));
   if (const auto registration = std::exchange(deferred_, nullptr)) set_registration(*registration);
   co_return truncated;
