@@ -18,7 +18,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/broker/replication/replica_fetcher_partitions.cc ${src}/log/storage/log.cc
           ${src}/broker/txn/internal/transitions.cc ${src}/broker/txn/transaction_coordinator.cc
           ${src}/broker/coordinator/marker_sender.cc ${src}/broker/replication/partition_data.cc
-          ${src}/broker/replication/partition_links.cc ${src}/kraft/controller/internal/residency_rules.cc
+          ${src}/features/linker/append_rules.cc ${src}/kraft/controller/internal/residency_rules.cc
           ${src}/features/links/promotion_plan.cc ${src}/features/links/versions.cc ${src}/broker/apis/security/residency_gate.cc
           ${src}/features/linker/puller_merge.cc ${src}/features/linker/puller_mirror.cc
           ${src}/log/lookup/key_index.cc ${src}/log/lookup/key_index_find.cc

@@ -93,8 +93,11 @@ Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::
       id_(id),
       topic_(std::move(topic)),
       config_(std::move(config)),
+      policy_(&replicas.default_append_policy()),
       turn_(replicas.loop()),
-      unused_(replicas.loop()) {}
+      unused_(replicas.loop()) {
+  for (const auto& feature : replicas.features()) feature->configure(*this);
+}
 
 Partition::~Partition() {
   while (watches_ != nullptr) watches_->leave();
@@ -125,6 +128,12 @@ void Partition::opened(storage::Log& log) {
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
       log_offsets());
   start_or_stop_key_index();
+}
+
+storage::LogOptions Partition::log_options() const {
+  storage::LogOptions options = replicas_->log_options(*config_);
+  for (const auto& feature : replicas_->features()) feature->adjust_log_options(*this, options);
+  return options;
 }
 
 replica::LogOffsets Partition::log_offsets() const {
@@ -181,6 +190,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
+  for (const auto& feature : replicas_->features()) feature->configure(*this);
   if (log_ != nullptr) log_->set_options(log_options());
   start_or_stop_key_index();
   if (!replica_) return;
@@ -213,7 +223,7 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
-  if (output.role_changed) version_floor_ = base::kNoTimestamp;
+  if (output.role_changed) notify(&PartitionObserver::role_changed);
   if (output.role_changed && transactions_ != nullptr) {
     transactions_->verifications.clear();
     if (!is_leader()) transactions_->open_since.clear();
@@ -226,8 +236,8 @@ void Partition::apply(const replica::Output& output) {
   }
   if (output.role_changed) change_fetcher();
   if (output.alter_partition) replicas_->alter_partition(id_, *output.alter_partition);
-  if (observer_ != nullptr && (output.high_watermark_moved || output.role_changed)) {
-    observer_->partition_changed();
+  if (output.high_watermark_moved || output.role_changed) {
+    notify(&PartitionObserver::partition_changed);
   }
   if (key_index_ != nullptr) key_index_->log_changed();
   rearm();
@@ -292,7 +302,7 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
   if (!error.offline && log.prepared() && replica_ && replica_->is_sole() && !replicated_) {
     ++tails_lost_;
     apply(replica_->step(replica::AppendsLost{}, now()));
-    if (observer_ != nullptr) observer_->records_lost();
+    notify(&PartitionObserver::records_lost);
     return;
   }
   // Nothing can be read; or followers have what is lost here, and they cut it off with a new leader
@@ -424,7 +434,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || state_.opening() || validates_off_loop(records)) return false;
   if (may_append(terms, *parked.outcome)) {
-    if (!log_->prepared() || !replicas_->log_store().has_room() || lacks_version_floor())
+    if (!log_->prepared() || !replicas_->log_store().has_room() || !policy_->prepared())
       return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
@@ -454,7 +464,7 @@ void Partition::next_turn() {
 rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
                                       ParkedProduce& parked) {
   if (!co_await ready_to_append(terms, *parked.outcome)) co_return;
-  if (lacks_version_floor()) co_await load_version_floor();
+  if (!policy_->prepared()) co_await policy_->prepare();
   if (input.ahead == nullptr) {
     auto validation = co_await validate(std::move(input.records), terms);
     append(std::move(validation), terms, parked);
@@ -475,7 +485,12 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
     return;
   }
-  if (!may_append(terms, outcome) || !admits_client(*validation, terms, outcome)) return;
+  if (!may_append(terms, outcome)) return;
+  if (auto admitted = policy_->admit(*this, *validation, terms.arrived); !admitted) {
+    outcome.error = admitted.error().error;
+    outcome.message = std::move(admitted.error().message);
+    return;
+  }
   const bool verified = is_verified(validation->batch.header, terms.guard);
   if (verified && overtakes_unverified(validation->batch.header)) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;

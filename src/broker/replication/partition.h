@@ -24,6 +24,7 @@
 #include "replica/partition_state.h"
 #include "replica/reachability.h"
 #include "replica/replica.h"
+#include "replication/partition_feature.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
 #include "server/request_stats.h"
@@ -169,19 +170,6 @@ void fill_partition_data(wire::FetchResponse::PartitionData& data, ReadOutcome& 
 
 class ReplicaManager;
 
-// A coordinator whose state lives in a partition. It is called in the middle of the partition's
-// step, so it only takes note.
-class PartitionObserver {
- public:
-  // Role, leader epoch or high watermark have changed.
-  virtual void partition_changed() = 0;
-  // The log has lost records that were not committed.
-  virtual void records_lost() = 0;
-
- protected:
-  ~PartitionObserver() = default;
-};
-
 class Partition final : public storage::LogListener {
  public:
   Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
@@ -287,7 +275,23 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] PartitionObserver* observer() const { return observer_; }
   void set_observer(PartitionObserver* observer) { observer_ = observer; }
 
-  // --- As the leader, for links between clusters
+  // --- For a PartitionFeature
+  // The partition owns the observer from now on.
+  void attach(std::unique_ptr<PartitionObserver> observer) {
+    attached_.push_back(std::move(observer));
+  }
+  // Null when no observer of that class is attached.
+  template <class Observer>
+  [[nodiscard]] Observer* attached() const {
+    for (const auto& observer : attached_) {
+      if (auto* found = dynamic_cast<Observer*>(observer.get())) return found;
+    }
+    return nullptr;
+  }
+  // The policy must live as long as the partition.
+  void set_append_policy(AppendPolicy& policy) { policy_ = &policy; }
+
+  // --- As the leader, for batches that are copied from another log
 
   // Whoever holds the turn of a ticket knows that no client appends, until it ends the turn.
   rt::Task<> wait_for_turn(std::uint64_t ticket);
@@ -299,10 +303,6 @@ class Partition final : public storage::LogListener {
   rt::Task<> rewind(base::Offset end);
   // Counts the times that it went on without appends for which its disk had no space.
   [[nodiscard]] std::uint32_t tails_lost() const { return tails_lost_; }
-  // Whether it is a merged table: the time of a batch decides between the writes of the regions.
-  [[nodiscard]] bool gives_versions() const {
-    return config_->link.merged && config_->cleanup_compact;
-  }
 
   // --- As the leader of other replicas
   void brokers_changed(const metadata::Image& image);
@@ -396,15 +396,6 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 
-  // partition_links.cc
-  // False, with the outcome filled in, when the batch is refused. It may get a new time.
-  [[nodiscard]] bool admits_client(record::Validated& validated, const ProduceTerms& terms,
-                                   ProduceOutcome& outcome);
-  [[nodiscard]] bool lacks_version_floor() const {
-    return gives_versions() && version_floor_ < base::Timestamp(0);
-  }
-  rt::Task<> load_version_floor();
-
   // partition_keys.cc
   void start_or_stop_key_index();
   rt::Task<> run_key_index(std::unique_ptr<Use> use);
@@ -430,6 +421,10 @@ class Partition final : public storage::LogListener {
 
   [[nodiscard]] base::Instant now() const;
   void apply(const replica::Output& output);
+  void notify(void (PartitionObserver::*event)()) {
+    if (observer_ != nullptr) (observer_->*event)();
+    for (const auto& observer : attached_) (*observer.*event)();
+  }
   void rearm();
   void wake_watches();
   [[nodiscard]] record::ValidateOptions validate_options(const ProduceTerms& terms) const;
@@ -451,6 +446,7 @@ class Partition final : public storage::LogListener {
   base::TopicIdPartition id_;
   base::TopicName topic_;
   std::shared_ptr<const config::TopicConfig> config_;
+  AppendPolicy* policy_;
   storage::Log* log_ = nullptr;
   std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
   replica::PartitionState state_;  // a log that only refuses appends says so itself
@@ -465,7 +461,6 @@ class Partition final : public storage::LogListener {
   bool leads_with_loss_ = false;                   // no other replica can have what it has lost
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
-  base::Timestamp version_floor_{-1};  // of the next write to a merged table; -1: not known
   std::uint32_t tails_lost_ = 0;
   ReplicaFetcher* fetcher_ = nullptr;
   std::vector<FollowerWatch*> followers_;
@@ -477,6 +472,7 @@ class Partition final : public storage::LogListener {
   rt::Signal unused_;
   FetchWatch* watches_ = nullptr;
   PartitionObserver* observer_ = nullptr;
+  std::vector<std::unique_ptr<PartitionObserver>> attached_;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
   std::unique_ptr<lookup::KeyIndex> key_index_;

@@ -106,9 +106,7 @@ rt::Task<> Partition::write_marker(record::EndTxnMarker marker, std::int16_t tra
   const Use use(*this);
   const ProduceTerms terms{.acks = -1, .deadline = deadline};
   if (!co_await ready_to_append(terms, *parked->outcome)) co_return;
-  // A mirror has no transaction of this cluster, and no offset to spare for a marker.
-  const config::LinkState state = config_->link.state;
-  if (state != config::LinkState::kOpen && state != config::LinkState::kFenced) co_return;
+  if (!policy_->takes_markers(*this)) co_return;
   marker.timestamp = replicas_->loop().wall_now();
   const auto info = append_for_coordinator(record::end_txn_batch(marker),
                                            {.transaction_version = transaction_version});

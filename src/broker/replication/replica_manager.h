@@ -3,6 +3,8 @@
 #pragma once
 
 #include <map>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -62,6 +64,15 @@ class ReplicaManager {
   [[nodiscard]] record::CodecContexts take_work_contexts();
   void give_back_work_contexts(record::CodecContexts contexts);
 
+  // Before the first partition comes.
+  void add_feature(std::unique_ptr<PartitionFeature> feature) {
+    features_.push_back(std::move(feature));
+  }
+  [[nodiscard]] const std::vector<std::unique_ptr<PartitionFeature>>& features() const {
+    return features_;
+  }
+  [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
+
   // The loop's logs. Valid once storage is open.
   [[nodiscard]] storage::LogStore& log_store() const;
   [[nodiscard]] storage::LogOptions log_options(const config::TopicConfig& config) const;
@@ -109,6 +120,8 @@ class ReplicaManager {
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   BrokerChannels brokers_;
   lookup::IndexShare index_share_{*loop_};
+  AppendPolicy default_append_policy_;
+  std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "linker/append_rules.h"
 #include "rt/sleep.h"
 #include "rt/timed_event.h"
 #include "wire/link_commands.h"
@@ -396,7 +397,7 @@ broker::Partition* Puller::writable(const Pull& pull) const {
   const config::TopicLink& link = partition->config().link;
   if (kind_ != PullKind::kMirror) {
     const bool fits = link.state == config::LinkState::kOpen && link.merged &&
-                      partition->gives_versions() == (kind_ == PullKind::kTable);
+                      is_merged_table(partition->config()) == (kind_ == PullKind::kTable);
     return fits ? partition : nullptr;
   }
   // A partition that has just been opened may lead by newer metadata than its settings are of.

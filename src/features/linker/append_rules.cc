@@ -1,0 +1,149 @@
+// All partitions of a loop share one policy without state. Only a merged table has its own.
+#include "linker/append_rules.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/planted.h"
+#include "base/result.h"
+#include "record/linked.h"
+#include "replication/partition.h"
+
+namespace moldau::linker {
+namespace {
+
+base::Timestamp next_millisecond(base::Timestamp time) {
+  return time.value() == std::numeric_limits<std::int64_t>::max() ? time : time + 1;
+}
+
+std::string closed_text(const base::TopicName& topic, config::LinkState state) {
+  const std::string subject = "The topic " + topic.value();
+  if (state == config::LinkState::kFenced) {
+    return subject + " is fenced by a switchover: write to the cluster that has taken it over.";
+  }
+  return subject + " is a read-only mirror (" + std::string(to_string(state)) +
+         "): write to its source, or make it writable with moldau link switchover or failover.";
+}
+
+class LinkPolicy : public broker::AppendPolicy {
+ public:
+  std::expected<void, Rejection> admit(const broker::Partition& partition,
+                                       record::Validated& validated,
+                                       base::Timestamp /*arrived*/) override {
+    const config::LinkState state = partition.config().link.state;
+    const bool ignored =
+        state == config::LinkState::kFenced && base::planted(base::PlantedBug::kFenceIgnored);
+    if (state != config::LinkState::kOpen && !ignored) {
+      return reject(wire::ErrorCode::kPolicyViolation, closed_text(partition.topic(), state));
+    }
+    if (record::is_reserved(validated.batch.header.producer_id)) {
+      return reject(wire::ErrorCode::kInvalidRecord,
+                    "The producer id of the batch is reserved for links between clusters.");
+    }
+    return {};
+  }
+
+  // A mirror has no transaction of this cluster, and no offset to spare for a marker.
+  [[nodiscard]] bool takes_markers(const broker::Partition& partition) const override {
+    const config::LinkState state = partition.config().link.state;
+    return state == config::LinkState::kOpen || state == config::LinkState::kFenced;
+  }
+
+ protected:
+  static std::unexpected<Rejection> reject(wire::ErrorCode error, std::string message) {
+    return std::unexpected(Rejection{.error = error, .message = std::move(message)});
+  }
+};
+
+// It stays with a partition that is no longer a merged table, and then adds no rule.
+class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObserver {
+ public:
+  explicit MergedTablePolicy(broker::Partition& partition) : partition_(&partition) {}
+
+  [[nodiscard]] bool prepared() const override {
+    return knows_floor() || !is_merged_table(partition_->config());
+  }
+
+  rt::Task<> prepare() override {
+    storage::Log* log = partition_->log();
+    const base::LeaderEpoch epoch = partition_->replica()->leader_epoch();
+    const auto newest = co_await log->offset_for_max_timestamp();
+    if (!newest || !partition_->is_leader() || partition_->replica()->leader_epoch() != epoch) {
+      co_return;
+    }
+    base::Timestamp latest = newest->value_or(storage::FoundOffset{}).timestamp;
+    // Compaction may have taken the newest import, which was a tombstone then.
+    const auto& producers = log->producers().producers();
+    for (auto at = producers.lower_bound(record::kResetProducerId);
+         at != producers.end() && record::is_reserved(at->first); ++at) {
+      latest = std::max(latest, at->second.last_timestamp);
+    }
+    floor_ = std::max(next_millisecond(latest), base::Timestamp(0));
+  }
+
+  std::expected<void, Rejection> admit(const broker::Partition& partition,
+                                       record::Validated& validated,
+                                       base::Timestamp arrived) override {
+    ASSERT(&partition == partition_);
+    TRY(LinkPolicy::admit(partition, validated, arrived));
+    if (!is_merged_table(partition.config())) return {};
+    record::BatchHeader& header = validated.batch.header;
+    if (header.attributes.transactional()) {
+      return reject(wire::ErrorCode::kPolicyViolation,
+                    "The topic " + partition.topic().value() +
+                        " is compacted and merged with other regions, so it takes no transactions: "
+                        "a write that is aborted here could have defeated one from there.");
+    }
+    // The topic became a merged one while the batch was validated; the producer sends it again.
+    if (!knows_floor()) return reject(wire::ErrorCode::kNotEnoughReplicas, "");
+    floor_ = std::max(floor_, arrived);
+    header.attributes.set_timestamp_type(record::TimestampType::kLogAppendTime);
+    header.max_timestamp = base::planted(base::PlantedBug::kVersionByClockAlone) ? arrived : floor_;
+    header.crc = record::checksum(header, validated.batch.body.span());
+    validated.log_append_time = header.max_timestamp;
+    return {};
+  }
+
+  void copied(base::Timestamp latest) override {
+    if (knows_floor()) floor_ = std::max(floor_, next_millisecond(latest));
+  }
+  void role_changed() override { floor_ = base::kNoTimestamp; }
+
+ private:
+  [[nodiscard]] bool knows_floor() const { return floor_ >= base::Timestamp(0); }
+
+  broker::Partition* partition_;
+  base::Timestamp floor_ = base::kNoTimestamp;  // the lowest version of the next write
+};
+
+class AppendRules final : public broker::PartitionFeature {
+ public:
+  void configure(broker::Partition& partition) override {
+    if (partition.attached<MergedTablePolicy>() != nullptr) return;
+    if (!is_merged_table(partition.config())) return partition.set_append_policy(shared_);
+    auto policy = std::make_unique<MergedTablePolicy>(partition);
+    partition.set_append_policy(*policy);
+    partition.attach(std::move(policy));
+  }
+
+  void adjust_log_options(const broker::Partition& partition,
+                          storage::LogOptions& options) const override {
+    options.tombstones_kept_from =
+        partition.config().link.tombstones_kept_from(partition.id().partition);
+  }
+
+ private:
+  LinkPolicy shared_;
+};
+
+}  // namespace
+
+std::unique_ptr<broker::PartitionFeature> make_append_rules() {
+  return std::make_unique<AppendRules>();
+}
+
+}  // namespace moldau::linker
