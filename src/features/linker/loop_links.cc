@@ -187,6 +187,8 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
 
 // Their coordinator is in the other cluster, so readers of committed records would wait for ever.
 void LoopLinks::end_transactions(broker::Partition& partition) {
+  ASSERT(partition.is_leader());
+  ASSERT(partition.log()->prepared());
   const logstate::ProducerState& producers = partition.log()->producers();
   if (producers.producers().empty()) return;
   const base::Timestamp now = loop().wall_now();

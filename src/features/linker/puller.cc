@@ -49,6 +49,7 @@ void Puller::follow(links::LinkSpec link, std::vector<PullTarget> targets) {
   link_ = std::move(link);
   std::map<base::TopicIdPartition, PullRef> before = std::exchange(pulls_, {});
   for (PullTarget& target : targets) {
+    ASSERT((target.table != nullptr) == (kind_ == PullKind::kTable));
     PullRef& pull = pulls_[target.id];
     const auto known = before.find(target.id);
     if (known != before.end() && known->second->target.epoch == target.epoch &&
@@ -411,6 +412,10 @@ broker::Partition* Puller::writable(const Pull& pull) const {
 
 bool Puller::append(Pull& pull, broker::Partition& partition,
                     std::vector<record::StoredBatch> batches) {
+  ASSERT(!pull.dropped);
+  ASSERT(partition.id() == pull.target.id);
+  ASSERT(partition.is_leader());
+  ASSERT(partition.replica()->leader_epoch() == pull.target.epoch);
   if (batches.empty()) return true;
   for (const record::StoredBatch& batch : batches) pull.bytes_since_mark += batch.size();
   const broker::ProduceOutcome outcome = partition.append_copied(std::move(batches));

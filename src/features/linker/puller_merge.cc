@@ -116,6 +116,7 @@ rt::Task<bool> Puller::take_merged(PullRef pull, links::Batches batches,
 }
 
 bool Puller::import_all(Pull& pull, const links::Batches& batches) {
+  ASSERT(kind_ == PullKind::kUnion);
   broker::Partition& partition = *writable(pull);
   const links::ImportTerms terms = terms_for(pull, partition);
   auto judged = links::take_all(batches, terms, imported_of(*partition.log(), terms.peer_origin),
@@ -126,6 +127,8 @@ bool Puller::import_all(Pull& pull, const links::Batches& batches) {
 
 rt::Task<bool> Puller::import_winners(PullRef pull, links::Batches batches) {
   const std::shared_ptr<Table> table = pull->target.table;
+  ASSERT(table != nullptr);
+  ASSERT(table->epoch == pull->target.epoch);
   std::expected<links::Judged, std::string> judged = std::unexpected(std::string(kLeaderChanged));
   {
     const auto turn = co_await table->turn.lock();

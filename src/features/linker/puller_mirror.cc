@@ -64,6 +64,7 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
 }
 
 bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end) {
+  ASSERT(kind_ == PullKind::kMirror);
   broker::Partition* partition = writable(pull);
   if (partition == nullptr) {
     retry(pull);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
 #include "lookup/internal/key_run.h"
@@ -46,6 +47,7 @@ rt::Task<> KeyIndex::run() {
   co_await follow();
   co_await tasks.join();
   while (finders_ > 0) co_await changed_.wait();
+  ASSERT(writers_ == 0);
 }
 
 void KeyIndex::stop() {
@@ -54,6 +56,7 @@ void KeyIndex::stop() {
 }
 
 rt::Task<> KeyIndex::remove_files() {
+  ASSERT(stopped());
   forget();
   const auto paths = co_await internal::list_runs(share_, log_->path());
   for (const std::string& path : paths.value_or(std::vector<std::string>())) {
@@ -196,6 +199,9 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::load() {
   if (!chain.empty()) CO_TRY(co_await learn_aborts(log_->log_start_offset(), upto));
   if (is_outdated(generation)) co_return Result<void>();
   if (!chain.empty()) share_->loop->mark("key runs loaded");
+  ASSERT(!loaded_);
+  ASSERT(runs_.empty());
+  ASSERT(sealed_.empty());
   runs_ = std::move(chain);
   indexed_ = upto;
   loaded_ = true;
@@ -250,6 +256,9 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
   if (!scanned) co_return std::unexpected(scanned.error());
   if (scanned->has_abort) CO_TRY(co_await learn_aborts(from, scanned->upto));
   if (is_outdated(generation)) co_return Result<void>();
+  ASSERT(loaded_);
+  ASSERT(indexed_ == from);
+  ASSERT(sealed_.size() < kSealedTablesMax);
   internal::Coverage coverage = coverage_of(from, scanned->upto);
   coverage.cleaned_upto = cleaned;
   table_->add(coverage, scanned->entries, scanned->bytes);

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/result.h"
 #include "lookup/internal/key_run.h"
 #include "lookup/internal/key_scan.h"
@@ -30,7 +31,9 @@ RunList runs_to_merge(const RunList& runs) {
 }
 
 void replace_runs(RunList& runs, const RunList& old, const RunList& made) {
-  const auto first = std::ranges::find(runs, old.front());
+  ASSERT(!old.empty());
+  const auto first = std::ranges::search(runs, old).begin();
+  ASSERT(first != runs.end());
   runs.insert(runs.erase(first, first + std::ssize(old)), made.begin(), made.end());
 }
 
@@ -68,6 +71,8 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::flush_one() {
   --writers_;
   runs_changed_.notify_all();
   if (is_outdated(generation)) co_return Result<void>();
+  ASSERT(!sealed_.empty());
+  ASSERT(sealed_.front() == table);
   runs_.push_back(CO_TRY(run));
   sealed_.pop_front();
   last_failure_.clear();
