@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "lookup/key_index.h"
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
 #include "rt/work.h"
@@ -127,7 +126,7 @@ void Partition::opened(storage::Log& log) {
                               .min_insync_replicas = config_->min_insync_replicas,
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
       log_offsets());
-  start_or_stop_key_index();
+  notify(&PartitionObserver::setup_changed);
 }
 
 storage::LogOptions Partition::log_options() const {
@@ -192,14 +191,14 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
   for (const auto& feature : replicas_->features()) feature->configure(*this);
   if (log_ != nullptr) log_->set_options(log_options());
-  start_or_stop_key_index();
+  notify(&PartitionObserver::setup_changed);
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
 
 void Partition::stop(wire::ErrorCode error) {
   state_.step(Event::kStop);
-  start_or_stop_key_index();
+  notify(&PartitionObserver::setup_changed);
   turn_.notify_all();
   if (replica_) apply(replica_->stop(error));
   wake_watches();
@@ -239,7 +238,7 @@ void Partition::apply(const replica::Output& output) {
   if (output.high_watermark_moved || output.role_changed) {
     notify(&PartitionObserver::partition_changed);
   }
-  if (key_index_ != nullptr) key_index_->log_changed();
+  notify(&PartitionObserver::log_changed);
   rearm();
 }
 
@@ -320,8 +319,10 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
 
 void Partition::directory_changed(storage::Log& log) {
   replicas_->tell_directory(id_, log.directory_id());
-  if (key_index_ != nullptr) key_index_->log_changed();
+  notify(&PartitionObserver::log_changed);
 }
+
+void Partition::log_cleaned(storage::Log& /*log*/) { notify(&PartitionObserver::log_changed); }
 
 wire::ErrorCode Partition::unavailable() const {
   if (state_.failed()) return wire::ErrorCode::kKafkaStorageError;

@@ -32,10 +32,6 @@
 #include "wire/error_code.h"
 #include "wire/fetch_response.h"
 
-namespace moldau::lookup {
-class KeyIndex;
-}
-
 namespace moldau::broker {
 
 class Partition;
@@ -185,9 +181,6 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] const config::TopicConfig& config() const { return *config_; }
   [[nodiscard]] storage::LogOptions log_options() const;
 
-  // Null unless the topic has moldau.lookup=true and the log is open.
-  [[nodiscard]] lookup::KeyIndex* key_index() const;
-
   // The log is open; from now on the partition serves.
   void opened(storage::Log& log);
   // The log cannot be opened: requests get kKafkaStorageError, unless opened() follows all the
@@ -203,6 +196,8 @@ class Partition final : public storage::LogListener {
   void opening_done();
   rt::Task<> wait_open();
   [[nodiscard]] bool opening() const { return state_.opening(); }
+  // The log is open, and the partition has neither stopped nor failed.
+  [[nodiscard]] bool live() const { return state_.live(); }
   // What the metadata says of it; before opened() without effect (the host says it again).
   void set_registration(const metadata::Partition& registration);
   void set_config(std::shared_ptr<const config::TopicConfig> config);
@@ -396,10 +391,6 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 
-  // partition_keys.cc
-  void start_or_stop_key_index();
-  rt::Task<> run_key_index(std::unique_ptr<Use> use);
-
   // partition_repair.cc
   // Whether the controller can be told that this one replica is offline.
   [[nodiscard]] bool may_withdraw() const;
@@ -475,7 +466,6 @@ class Partition final : public storage::LogListener {
   std::vector<std::unique_ptr<PartitionObserver>> attached_;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
-  std::unique_ptr<lookup::KeyIndex> key_index_;
   std::unique_ptr<Transactions> transactions_;  // null until a transaction comes
 };
 

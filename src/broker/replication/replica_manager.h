@@ -10,7 +10,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
-#include "lookup/index_share.h"
 #include "peers/broker_channels.h"
 #include "record/compression.h"
 #include "replica/replica.h"
@@ -59,7 +58,6 @@ class ReplicaManager {
   // Of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
-  [[nodiscard]] lookup::IndexShare& index_share() { return index_share_; }
   // Codec memory for one job off the loop; it comes back with the job, and some of it is kept.
   [[nodiscard]] record::CodecContexts take_work_contexts();
   void give_back_work_contexts(record::CodecContexts contexts);
@@ -119,7 +117,6 @@ class ReplicaManager {
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   BrokerChannels brokers_;
-  lookup::IndexShare index_share_{*loop_};
   AppendPolicy default_append_policy_;
   std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
   PartitionHost partitions_;

@@ -9,6 +9,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "key_lookup/key_indexes.h"
 #include "lookup/key_index.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
@@ -80,7 +81,7 @@ rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, Lo
                              "the leader cannot confirm its leadership, so another broker "
                              "may lead by now");
   }
-  lookup::KeyIndex* index = partition->key_index();
+  lookup::KeyIndex* index = key_index_of(*partition);
   if (index == nullptr) co_return refused_lookup(id.partition, kLeaderNotAvailable);
   LookedUp result{.partition_index = id.partition};
   if (terms.shared->bytes.load() >= terms.shared->bytes_max) co_return result;
