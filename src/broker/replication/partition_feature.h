@@ -68,6 +68,16 @@ class PartitionFeature {
   virtual void configure(Partition& /*partition*/) {}
   virtual void adjust_log_options(const Partition& /*partition*/,
                                   storage::LogOptions& /*options*/) const {}
+
+  // Whether a new partition of such a topic may begin with records. It is then opened at once.
+  [[nodiscard]] virtual bool may_stage_logs(const config::TopicConfig& /*config*/) const {
+    return false;
+  }
+  // Before each log is opened: the data directory in which staged files wait for it, or null.
+  virtual rt::Task<storage::Result<storage::DataDirectory*>> find_staged_log(
+      storage::LogSpec /*spec*/) {
+    co_return nullptr;
+  }
 };
 
 }  // namespace moldau::broker

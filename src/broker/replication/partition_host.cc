@@ -33,6 +33,11 @@ base::DirectoryId failed_directory(const storage::Storage& storage,
   return base::kDirectoryLost;
 }
 
+bool may_be_staged(const ReplicaManager& replicas, const config::TopicConfig& config) {
+  return std::ranges::any_of(replicas.features(),
+                             [&](const auto& feature) { return feature->may_stage_logs(config); });
+}
+
 }  // namespace
 
 PartitionHost::PartitionHost(ReplicaManager& replicas)
@@ -85,7 +90,7 @@ void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex in
   std::unique_ptr<Partition>& slot = at->second;
   if (slot != nullptr) {
     follow(*slot, *registration);
-  } else if (config->fork_epoch == 0 && may_rest(topic, index, *registration)) {
+  } else if (!may_be_staged(*replicas_, *config) && may_rest(topic, index, *registration)) {
     RestingTopic& resting = resting_[topic.id];
     resting.config = std::move(config);
     if (is_new) ++resting.partitions;

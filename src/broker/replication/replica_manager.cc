@@ -86,10 +86,11 @@ rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicNam
   if (const auto* registration = image()->partition(id); registration != nullptr) {
     origin.assigned = registration->directory_of(node_id());
   }
-  if (options.fork_epoch > base::LeaderEpoch(0)) {
-    if (const storage::DataDirectory* staged = CO_TRY(co_await find_staged(spec))) {
+  for (const auto& feature : features_) {
+    if (const storage::DataDirectory* staged = CO_TRY(co_await feature->find_staged_log(spec))) {
       origin = {.is_new = true, .assigned = staged->id()};
       spec.is_staged = true;
+      break;
     }
   }
   storage::DataDirectory* directory = CO_TRY(node_->storage().place(spec, origin));
@@ -103,43 +104,6 @@ rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicNam
     directory = CO_TRY(node_->storage().place(spec, origin));
   }
   co_return co_await log_store().open(*directory, spec, listener);
-}
-
-rt::Task<storage::Result<storage::DataDirectory*>> ReplicaManager::find_staged(
-    storage::LogSpec spec) {
-  const std::string name = storage::staged_fork_name(spec.partition, spec.topic_id);
-  std::vector<storage::DataDirectory*> staged;
-  const storage::Error* offline = nullptr;  // of a directory that may have the staged files
-  bool has_log = false;
-  for (const auto& directory : node_->storage().directories()) {
-    storage::Outage& outage = directory->outage();
-    const std::string path = directory->path() + "/" + name;
-    const auto info = co_await loop_->disk().info(path);
-    const bool absent = !info && info.error().code == rt::IoErrorCode::kNotFound;
-    storage::Result<bool> is_log = false;
-    if (!info && !absent) {
-      is_log = outage.checked<bool>(storage::io_error("look at", path, info.error()));
-    } else if (outage.cause() == nullptr) {
-      const std::string place = directory->partition_path(spec.partition);
-      is_log = outage.checked(co_await storage::is_log_of(loop_, place, spec.topic_id));
-    }
-    if (outage.cause() != nullptr) {
-      if (!absent) offline = outage.cause();
-      continue;
-    }
-    has_log |= CO_TRY(std::move(is_log));
-    if (!absent) staged.push_back(directory.get());
-  }
-  for (storage::DataDirectory* directory : staged) {
-    if (!has_log) co_return directory;
-    // A late repetition of StageFork must not replace a log that has lived on since.
-    CO_TRY(co_await storage::remove_staged_fork(loop_, directory->path() + "/" + name));
-  }
-  // An empty log in another directory would lead, and its followers would drop the fork's records.
-  if (offline != nullptr && !has_log && may_be_elected({spec.topic_id, spec.partition.partition})) {
-    co_return std::unexpected(*offline);
-  }
-  co_return nullptr;
 }
 
 // Whether the files of a partition of the topic are in the directory that the controller knows, and

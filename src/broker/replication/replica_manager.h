@@ -101,8 +101,6 @@ class ReplicaManager {
   rt::Task<> stop();
 
  private:
-  // The data directory in which a fork's files wait for this log; null when none has any.
-  rt::Task<storage::Result<storage::DataDirectory*>> find_staged(storage::LogSpec spec);
   [[nodiscard]] bool is_outdated(const storage::DataDirectory& directory,
                                  const base::TopicPartition& name,
                                  const metadata::Topic& topic) const;
