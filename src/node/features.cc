@@ -20,6 +20,10 @@ void Broker::add_built_in_features() {
 void Broker::add_feature(std::unique_ptr<Feature> feature) {
   ASSERT(!has_storage());
   feature->add_apis(apis_);
+  for (const auto& one : shards_) {
+    ReplicaManager& replicas = one->replicas();
+    if (auto part = feature->for_partitions(replicas)) replicas.add_feature(std::move(part));
+  }
   features_.push_back(std::move(feature));
 }
 

@@ -21,6 +21,7 @@
 #include "apis/health.h"
 #include "apis/metric_family.h"
 #include "apis/served_apis.h"
+#include "replication/replica_manager.h"
 #include "rt/task.h"
 
 namespace moldau::broker {
@@ -33,6 +34,12 @@ class Feature {
   virtual ~Feature();
 
   virtual void add_apis(ApiTable& /*table*/) {}
+  // The feature's part in the partitions of one loop, or null. The replica manager owns it, so it
+  // outlives the feature and the partitions. Called for each loop, before any task runs.
+  [[nodiscard]] virtual std::unique_ptr<PartitionFeature> for_partitions(
+      ReplicaManager& /*replicas*/) {
+    return nullptr;
+  }
   // The data directories are open, and no listener is. An error ends the node's start.
   virtual rt::Task<std::expected<void, std::string>> start();
 

@@ -10,6 +10,7 @@
 #include "apis/security/residency_gate.h"
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
+#include "fork/staged_logs.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "security/fork_ticket.h"
@@ -226,6 +227,9 @@ class Forks final : public Feature {
   void add_apis(ApiTable& table) override {
     table.add(routed(Routing::kLeader, by_broker<&plan_fork>()));
     table.add(routed(Routing::kNamedNode, by_broker<&stage_fork>(&stagings_)));
+  }
+  std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
+    return make_staged_logs(replicas);
   }
   void caught_up() override { stagings_.of(broker_->shard(0)).watch_those_of_last_run(); }
   rt::Task<> stop_on_loop(ApiContext* shard) override { co_await stagings_.of(*shard).stop(); }

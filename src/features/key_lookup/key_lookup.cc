@@ -176,6 +176,9 @@ class KeyLookups final : public Feature {
   void add_apis(ApiTable& table) override {
     table.add(routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {})));
   }
+  std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
+    return make_key_indexes(replicas);
+  }
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "apis/feature.h"
+#include "linker/append_rules.h"
 #include "linker/link_manager.h"
 #include "linker/link_requests.h"
 #include "linker/loop_links.h"
@@ -21,6 +22,10 @@ class LinkNode final : public broker::Feature {
   explicit LinkNode(broker::BrokerServices& broker);
 
   void add_apis(broker::ApiTable& table) override { broker::add_link_apis(table, this); }
+  std::unique_ptr<broker::PartitionFeature> for_partitions(
+      broker::ReplicaManager& /*replicas*/) override {
+    return make_append_rules();
+  }
   void began_serving() override { image_applied(); }
   void image_applied() override;
   // Also ends the connections to other clusters.
