@@ -244,6 +244,30 @@ rt::Task<bool> Channel::send_frame(base::ByteChain frame, std::shared_ptr<Pendin
   co_return !closed_;
 }
 
+rt::Task<ClientResult<void>> Channel::call_untyped(CallMessages messages, std::int16_t version_max,
+                                                   base::Instant deadline) {
+  const auto version = common_version(messages.key(), messages.version_min(), version_max);
+  if (!version) co_return std::unexpected(unsupported(messages.key()));
+  co_return co_await call_untyped_at(messages, *version, deadline);
+}
+
+rt::Task<ClientResult<void>> Channel::call_untyped_at(CallMessages messages, std::int16_t version,
+                                                      base::Instant deadline) {
+  const Exchange what{
+      .key = messages.key(), .version = version, .id = next_id(), .deadline = deadline};
+  wire::Writer out(wire::kHeaderBytesUsual);
+  wire::begin_request(out, what.key, version, what.id, options_.client_id);
+  messages.encode_request(version, out);
+  auto frame = wire::end_frame(out);
+  if (!frame) co_return std::unexpected(malformed(what.key, frame.error()));
+  const base::SharedBytes bytes = CO_TRY(co_await exchange(what, std::move(*frame)));
+  wire::Reader in(bytes);
+  if (auto decoded = messages.decode_response(version, in); !decoded) {
+    co_return std::unexpected(malformed(what.key, decoded.error()));
+  }
+  co_return {};
+}
+
 rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base::ByteChain frame) {
   struct Counted {
     explicit Counted(Channel& owner) : channel(&owner) { ++channel->calls_; }

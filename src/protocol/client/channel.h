@@ -19,6 +19,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "client/call_messages.h"
 #include "client/client_error.h"
 #include "rt/net.h"
 #include "rt/scope.h"
@@ -81,6 +82,9 @@ class Channel {
   template <class Response, class Request>
   rt::Task<ClientResult<Response>> call_at(Request request, std::int16_t version,
                                            base::Instant deadline = base::kNever);
+  // call() for a caller that is itself written once for all APIs.
+  rt::Task<ClientResult<void>> call_untyped(CallMessages messages, std::int16_t version_max,
+                                            base::Instant deadline = base::kNever);
   // Sends a request that has no answer (Produce with acks=0).
   template <class Request>
   rt::Task<ClientResult<void>> send_only(Request request,
@@ -129,6 +133,8 @@ class Channel {
     base::Instant deadline = base::kNever;
   };
 
+  rt::Task<ClientResult<void>> call_untyped_at(CallMessages messages, std::int16_t version,
+                                               base::Instant deadline);
   // Sends the frame and waits for the answer's bytes after the header.
   rt::Task<ClientResult<base::SharedBytes>> exchange(Exchange what, base::ByteChain frame);
   // Sends in turn and takes a place among the waiting; false when the channel is closed.
@@ -167,28 +173,16 @@ class Channel {
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> Channel::call(Request request, std::int16_t version_max,
                                                base::Instant deadline) {
-  const auto version = common_version(Request::kApiKey, Request::kMinVersion, version_max);
-  if (!version) co_return std::unexpected(unsupported(Request::kApiKey));
-  co_return co_await call_at<Response>(std::move(request), *version, deadline);
+  Response response;
+  CO_TRY(co_await call_untyped(CallMessages(&request, &response), version_max, deadline));
+  co_return response;
 }
 
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> Channel::call_at(Request request, std::int16_t version,
                                                   base::Instant deadline) {
-  const base::CorrelationId id = next_id();
-  auto frame = wire::request_frame(request, version, id, options_.client_id);
-  if (!frame) co_return std::unexpected(malformed(Request::kApiKey, frame.error()));
-  const base::SharedBytes bytes = CO_TRY(co_await exchange({.key = Request::kApiKey,
-                                                            .version = version,
-                                                            .id = id,
-                                                            .wants_answer = true,
-                                                            .deadline = deadline},
-                                                           std::move(*frame)));
-  wire::Reader in(bytes);
   Response response;
-  if (auto decoded = decode(response, version, in); !decoded) {
-    co_return std::unexpected(malformed(Request::kApiKey, decoded.error()));
-  }
+  CO_TRY(co_await call_untyped_at(CallMessages(&request, &response), version, deadline));
   co_return response;
 }
 

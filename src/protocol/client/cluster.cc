@@ -270,4 +270,30 @@ rt::Task<> Cluster::close() {
   co_await scope_.join();
 }
 
+rt::Task<ClientResult<void>> Cluster::call_any_untyped(CallMessages messages,
+                                                       std::int16_t version_max,
+                                                       base::Instant deadline) {
+  const base::Instant patience_ends = loop_->now() + options_.patience;
+  auto delays = backoff();
+  for (;;) {
+    if (closing()) co_return std::unexpected(stopped());
+    ClientResult<void> result;
+    auto open_channel = co_await any_channel();
+    if (open_channel) {
+      result = co_await (*open_channel)->call_untyped(messages, version_max, deadline);
+    } else {
+      result = std::unexpected(open_channel.error());
+    }
+    if (result || !worth_retrying(result.error())) co_return result;
+    const base::Instant end = reached_ ? deadline : std::min(deadline, patience_ends);
+    if (!co_await pause(delays.next(loop_->rng()), end)) co_return result;
+  }
+}
+
+rt::Task<ClientResult<void>> Cluster::call_broker_untyped(base::BrokerId id, CallMessages messages,
+                                                          std::int16_t version_max) {
+  const std::shared_ptr<Channel> open_channel = CO_TRY(co_await channel(id));
+  co_return co_await open_channel->call_untyped(messages, version_max);
+}
+
 }  // namespace moldau::client

@@ -132,6 +132,10 @@ class Cluster {
     bool stale = false;
   };
 
+  rt::Task<ClientResult<void>> call_any_untyped(CallMessages messages, std::int16_t version_max,
+                                                base::Instant deadline);
+  rt::Task<ClientResult<void>> call_broker_untyped(base::BrokerId id, CallMessages messages,
+                                                   std::int16_t version_max);
   rt::Task<ChannelResult> open(std::shared_ptr<Node> node);
   rt::Task<> retire(std::shared_ptr<Channel> channel);
   [[nodiscard]] std::vector<std::shared_ptr<Node>> candidates();
@@ -152,30 +156,18 @@ class Cluster {
 
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> Cluster::call_any(Request request, base::Instant deadline) {
-  const base::Instant patience_ends = loop_->now() + options_.patience;
-  Backoff delays = backoff();
-  for (;;) {
-    if (closing()) co_return std::unexpected(stopped());
-    ClientResult<Response> answer = std::unexpected(stopped());
-    auto open_channel = co_await any_channel();
-    if (open_channel) {
-      answer = co_await (*open_channel)
-                   ->template call<Response>(request, Request::kStableVersion, deadline);
-      if (answer) co_return answer;
-    } else {
-      answer = std::unexpected(open_channel.error());
-    }
-    if (!worth_retrying(answer.error())) co_return answer;
-    const base::Instant end = reached_ ? deadline : std::min(deadline, patience_ends);
-    if (!co_await pause(delays.next(loop_->rng()), end)) co_return answer;
-  }
+  Response response;
+  CO_TRY(co_await call_any_untyped(CallMessages(&request, &response), Request::kStableVersion,
+                                   deadline));
+  co_return response;
 }
 
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> Cluster::call_broker(base::BrokerId id, Request request,
                                                       std::int16_t version_max) {
-  const std::shared_ptr<Channel> open_channel = CO_TRY(co_await channel(id));
-  co_return co_await open_channel->template call<Response>(std::move(request), version_max);
+  Response response;
+  CO_TRY(co_await call_broker_untyped(id, CallMessages(&request, &response), version_max));
+  co_return response;
 }
 
 }  // namespace moldau::client

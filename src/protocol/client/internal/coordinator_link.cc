@@ -82,4 +82,12 @@ rt::Task<> CoordinatorLink::close() {
   co_await scope_.join();
 }
 
+rt::Task<ClientResult<void>> CoordinatorLink::call_untyped(CallMessages messages,
+                                                           std::int16_t version_max) {
+  const std::shared_ptr<Channel> channel = CO_TRY(co_await connected());
+  auto result = co_await channel->call_untyped(messages, version_max);
+  if (!result && channel == channel_) forget();
+  co_return result;
+}
+
 }  // namespace moldau::client::internal

@@ -26,10 +26,9 @@ class CoordinatorLink {
   template <class Response, class Request>
   rt::Task<ClientResult<Response>> call(Request request,
                                         std::int16_t version_max = Request::kStableVersion) {
-    const std::shared_ptr<Channel> channel = CO_TRY(co_await connected());
-    auto answer = co_await channel->template call<Response>(std::move(request), version_max);
-    if (!answer && channel == channel_) forget();
-    co_return answer;
+    Response response;
+    CO_TRY(co_await call_untyped(CallMessages(&request, &response), version_max));
+    co_return response;
   }
   // The coordinator that was found last.
   [[nodiscard]] base::BrokerId broker() const { return broker_; }
@@ -40,6 +39,7 @@ class CoordinatorLink {
   rt::Task<> close();
 
  private:
+  rt::Task<ClientResult<void>> call_untyped(CallMessages messages, std::int16_t version_max);
   rt::Task<Cluster::ChannelResult> connected();
   rt::Task<ClientResult<rt::Endpoint>> find();
   static rt::Task<> retire(std::shared_ptr<Channel> channel);
