@@ -1,5 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
-project(moldau VERSION 0.2.0 LANGUAGES C CXX)
+
+# CMake's own default is g++, which cmake/toolchain.cmake refuses.
+if(NOT CMAKE_CXX_COMPILER AND "$ENV{CXX}" STREQUAL "")
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 clang++-20 clang++-21 clang++ REQUIRED)
+endif()
+
+project(moldau VERSION 0.2.0 LANGUAGES CXX)
 
 include(cmake/toolchain.cmake)
 include(cmake/dependencies.cmake)
@@ -16,6 +22,7 @@ foreach(list IN LISTS module_lists)
   cmake_path(GET list PARENT_PATH folder)
   add_subdirectory(${folder})
 endforeach()
+include(cmake/optimisation.cmake)
 
 # cpack packs what is built; it does not build the tests first.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)

@@ -4,6 +4,7 @@
 # ccache makes most paths relative by itself. Left over are the paths that CMake writes into unity
 # files and gives to clang for the precompiled header, and the header itself, which is full of them:
 # what uses it is looked up by a checksum of what went into it, left beside it as NAME.pch.sum.
+# The compiler's warnings stay beside the object as NAME.o.warnings, where the tests read them.
 set -euo pipefail
 root=$1
 shift
@@ -14,17 +15,26 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
 export GLIBC_TUNABLES+=:glibc.malloc.tcache_count=4000
 
+previous=
+for argument in "$@"; do
+  case $previous in
+    -o) output=$argument ;;
+    -MF) headers=$argument ;;
+  esac
+  previous=$argument
+done
+
+record_warnings() {
+  local status=0
+  "$@" 2>"$output.warnings" || status=$?
+  cat "$output.warnings" >&2
+  return "$status"
+}
+
 if [[ " $* " == *" -emit-pch "* ]]; then
-  "$@"
-  while [ $# -gt 0 ]; do
-    case $1 in
-      -o) pch=$2 ;;
-      -MF) headers=$2 ;;
-    esac
-    shift
-  done
+  record_warnings "$@"
   # The first line of the dependencies names the header itself.
-  sed -e 1d -e 's/ \\$//' "$headers" | xargs cat | sed "s|$root/||g" | sha256sum >"$pch.sum"
+  sed -e 1d -e 's/ \\$//' "$headers" | xargs cat | sed "s|$root/||g" | sha256sum >"$output.sum"
   exit
 fi
 
@@ -42,4 +52,4 @@ for argument in "$@"; do
   esac
   arguments+=("$argument")
 done
-exec ccache "${arguments[@]}"
+record_warnings ccache "${arguments[@]}"

@@ -1,9 +1,15 @@
-# Compiler, language, warnings, sanitizers and link mode of every target.
+# Compiler, language, warnings, sanitizers and linker of every target.
 
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
   message(FATAL_ERROR "Moldau needs clang 19 or newer, found ${CMAKE_CXX_COMPILER_ID} "
                       "${CMAKE_CXX_COMPILER_VERSION}. g++-12 miscompiles common coroutine code. "
-                      "Use a preset (cmake --preset dev) after tools/setup.sh.")
+                      "Run tools/setup.sh, and unset CXX or set it to such a clang++.")
+endif()
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=lld MOLDAU_HAS_LLD)
+if(NOT MOLDAU_HAS_LLD)
+  unset(MOLDAU_HAS_LLD CACHE)
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} cannot link with lld: install the lld of its version.")
 endif()
 
 option(MOLDAU_PCH "Precompile the standard library headers" ON)
@@ -21,7 +27,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
 set(CMAKE_UNITY_BUILD ${MOLDAU_UNITY})
 # One unit a module: each further one instantiates and optimises the same templates again.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 128)
 
 # Inline small debug info: objects stay small, and a stack trace still has file and line.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g -gz=zlib")
@@ -33,10 +39,12 @@ if(MOLDAU_SANITIZE STREQUAL "thread")
   set(sanitized_level -O0)
 endif()
 set(CMAKE_CXX_FLAGS_SANITIZED "${sanitized_level} -g1")
-set(CMAKE_C_FLAGS_SANITIZED "${sanitized_level} -g1")
 
+# A new compiler's warning must not stop ./run. Only tests build the sanitizers' trees; in the
+# release tree, which they share with ./run, they fail on the warnings that ccache.sh records.
 add_compile_options(
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wthread-safety -Werror
+  -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wthread-safety
+  $<$<CONFIG:Sanitized>:-Werror>
   # TRY and CO_TRY (base/result.h) are GNU statement expressions.
   -Wno-gnu-statement-expression -Wno-gnu-statement-expression-from-macro-expansion
   # Designated initialisers leave the members they do not name at their defaults, on purpose.
@@ -68,9 +76,8 @@ if(MOLDAU_SANITIZE)
   endif()
   add_link_options(${sanitize})
 else()
-  # Everything but glibc is linked statically: the binary runs where our packages are not installed.
   add_compile_options(-ffunction-sections -fdata-sections)
-  add_link_options(-static-libstdc++ -static-libgcc -Wl,--gc-sections)
+  add_link_options(-Wl,--gc-sections)
 endif()
 
 find_program(CCACHE ccache)

@@ -21,14 +21,43 @@ show_tenths() {
   done
 }
 
+# pch_checksum FOLDER PCH: of the compiler and the headers that a precompiled header is made of.
+pch_checksum() (
+  cd "$1" || exit
+  {
+    "$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' CMakeCache.txt)" --version || true
+    ninja -t deps "$2" | sed -n 's/^    //p' | xargs -rd '\n' cat || true
+  } 2>/dev/null | cksum
+)
+
 # An upgraded package dates its headers as they were built, often before the last build here: ninja
 # then sees no change, and clang refuses the precompiled header that was made of the old ones.
+# Every object depends on that header, so it goes only when the content of its inputs has changed.
+# The first call after a header was built notes that content.
 remove_outdated_pch() {
-  local packages=/var/lib/dpkg/info pch
-  [ -d "$packages" ] || return 0
-  find "$1" -name '*.pch' | while IFS= read -r pch; do
-    [ -z "$(find "$packages" -name '*-dev*.list' -newer "$pch" -print -quit)" ] || rm "$pch"
+  local pch
+  find "$1" -name '*.pch' -printf '%P\n' | while IFS= read -r pch; do
+    if [ "$1/$pch" -nt "$1/$pch.inputs" ]; then
+      pch_checksum "$1" "$pch" >"$1/$pch.inputs"
+    elif [ "$(pch_checksum "$1" "$pch")" != "$(cat "$1/$pch.inputs")" ]; then
+      rm "$1/$pch"
+    fi
   done
+}
+
+# warnings_of PRESET TARGET...: what the compiler warned of when it built them, now or earlier.
+warnings_of() (
+  cd "$MOLDAU_ROOT/build/$1" 2>/dev/null || exit 0
+  ninja -t commands "${@:2}" | sed -nE 's/.* -o ([^ ]+) -c .*/\1.warnings/p' |
+    xargs -r grep -sh 'warning: ' | sort -u || true
+)
+
+# As ninja chooses, but within the memory: a container's virtual machine has little for its cores.
+compilers_at_once() {
+  local by_cores=$(($(nproc) + 2)) by_memory
+  by_memory=$(awk '/^MemTotal:/ { print int($2 / 1500000) }' /proc/meminfo)
+  [ "${by_memory:-0}" -ge 1 ] || by_memory=1
+  echo "${CMAKE_BUILD_PARALLEL_LEVEL:-$((by_memory < by_cores ? by_memory : by_cores))}"
 }
 
 # The lock is held by descriptor 9, and so until the last compiler has ended.
@@ -57,14 +86,28 @@ build_alone() {
     echo "build: $folder was configured in $home: configured anew" >&2
     rm -rf "$folder"
   fi
+  # CMake reads CXX only once. Without CXX a folder keeps the compiler that it has.
+  if [ -n "${CXX:-}" ] && [ "$CXX" != "$(cat "$folder/CXX" 2>/dev/null)" ]; then
+    rm -f "$folder/build.ninja"
+  fi
   mkdir -p "$folder"
   if ! [ -f "$folder/build.ninja" ]; then
-    if ! (cd "$MOLDAU_ROOT" && cmake --preset "$preset") >"$log" 2>&1; then
+    if ! (cd "$MOLDAU_ROOT" && cmake --fresh --preset "$preset") >"$log" 2>&1; then
       tail -n 30 "$log" >&2
       return 1
     fi
+    echo "${CXX:-}" >"$folder/CXX"
   fi
+  local status=0
   remove_outdated_pch "$folder"
+  run_ninja "$preset" -j "$(compilers_at_once)" "$@" || status=$?
+  remove_outdated_pch "$folder"
+  return "$status"
+}
+
+run_ninja() {
+  local preset=$1 folder=$MOLDAU_ROOT/build/$1 log=$MOLDAU_ROOT/build/$1/build.log
+  shift
   if [ -t 1 ]; then
     NINJA_STATUS="[%f/%t, %es] " ninja -C "$folder" "$@"
     return

@@ -5,6 +5,7 @@ need build check
 start presets tests/tiers/presets.sh "$LOGS/presets"
 group harness tests/tiers/lib_test.sh
 group ahead tests/tiers/ahead_test.sh
+group build_test tools/build_test.py
 group tidy_test tools/tidy_test.py
 group tidy tools/tidy
 group config_keys tools/config_keys.py

@@ -174,14 +174,20 @@ run_binaries() {
   collect
 }
 
-# timed_build PRESET TARGET...: one line; a build that fails ends the tier.
+# timed_build PRESET TARGET...: one line; a build that fails ends the tier. Warnings are a failure.
 timed_build() {
-  local start=$SECONDS
+  local start=$SECONDS warnings
   if ! build "$@"; then
     FAILED=$((FAILED + 1))
     finish
   fi
   [ $((SECONDS - start)) -lt 2 ] || echo "  built $1 in $((SECONDS - start)) s"
+  warnings=$(warnings_of "$@")
+  if [ -n "$warnings" ]; then
+    echo "  FAIL the compiler warns in build/$1:"
+    sed -n '1,20s/^/        /p' <<<"$warnings"
+    FAILED=$((FAILED + 1))
+  fi
 }
 
 # finish: the closing line and status of a tier.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests ./test and lib.sh with made-up tiers: counts, failures, crashes, left-out tests must show.
 set -euo pipefail
+export MOLDAU_SYSTEM=bookworm # The packages that are expected below have its names.
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -23,6 +23,12 @@ if ! [ -x "$home/moldau" ]; then
   echo "upgrade: building ${COMMIT:0:8} in $home" >&2
   mkdir -p "$home/source"
   git archive "$COMMIT" | tar -x -C "$home/source"
+  need_commands npm=npm
+  if [ "$MOLDAU_SYSTEM" != bookworm ]; then
+    # That release finds only the libraries of Debian 12, and stops at a warning.
+    cp cmake/dependencies.cmake "$home/source/cmake/"
+    sed -i 's/ -Werror$//' "$home/source/cmake/toolchain.cmake"
+  fi
   MOLDAU_ROOT=$home/source "$home/source/tools/build.sh" release moldau >&2
   mv "$home/source/build/release/moldau" "$home/moldau"
   rm -rf "$home/source"

@@ -4,11 +4,13 @@
 usage: src/apps/web/embed.py OUTPUT.cc
        src/apps/web/embed.py --licences     prints those of the libraries
 
-The libraries are npm packages, pinned by version and checksum. `npm pack` fetches them once, into
-$MOLDAU_CACHE/web. For a build without a network, put the archives there.
+The libraries are npm packages, pinned by version and checksum. They are fetched once, into
+$MOLDAU_CACHE/web: by npm where it is installed, because it knows the user's registry, and otherwise
+from $npm_config_registry or the public one. For a build without a network, put the archives there.
 """
 
 import hashlib
+import http.client
 import os
 import pathlib
 import shutil
@@ -16,6 +18,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import urllib.request
 
 HERE = pathlib.Path(__file__).resolve().parent
 CACHE = pathlib.Path(os.environ.get("MOLDAU_CACHE") or pathlib.Path.home() / ".cache/moldau", "web")
@@ -24,6 +27,9 @@ PACKAGES = {
     "htm": ("3.1.1", "2425b9bee11409177bcabc7f32e319926fc6690c1701c0b257c88bdff2d5ba90"),
     "uplot": ("1.6.32", "4b8a8191e425658e3ea8c8c1314b0fc679c861ee3a1af2b20c7b16ba50b5133d"),
 }
+PUBLIC_REGISTRY = "https://registry.npmjs.org"
+ARCHIVE_BYTES_MAX = 16 << 20
+SILENCE_SECONDS_MAX = 60
 TYPES = {
     ".html": "text/html; charset=utf-8",
     ".js": "text/javascript; charset=utf-8",
@@ -38,27 +44,44 @@ def archive_of(package: str) -> pathlib.Path:
     return CACHE / f"{package}-{PACKAGES[package][0]}.tgz"
 
 
+def is_pinned(package: str, archive: pathlib.Path) -> bool:
+    return hashlib.sha256(archive.read_bytes()).hexdigest() == PACKAGES[package][1]
+
+
+def download(package: str, to: pathlib.Path) -> None:
+    if shutil.which("npm"):
+        subprocess.run(["npm", "pack", "--ignore-scripts", "--loglevel=error",
+                        f"{package}@{PACKAGES[package][0]}"],
+                       cwd=to.parent, stdout=subprocess.DEVNULL, check=True)
+        return
+    variables = {name.lower(): value for name, value in os.environ.items()}
+    registry = (variables.get("npm_config_registry") or PUBLIC_REGISTRY).rstrip("/")
+    with urllib.request.urlopen(f"{registry}/{package}/-/{to.name}",
+                                timeout=SILENCE_SECONDS_MAX) as response:
+        to.write_bytes(response.read(ARCHIVE_BYTES_MAX))
+
+
 def fetch(package: str) -> None:
-    archive, wanted = archive_of(package), f"{package}@{PACKAGES[package][0]}"
-    if shutil.which("npm") is None:
-        sys.exit(f"embed.py: the console needs the npm package {wanted}, and npm is not installed: "
-                 f"run tools/setup.sh build, or put the package at {archive}")
+    archive = archive_of(package)
+    remedy = f"Name another registry in npm_config_registry, or put the package at {archive}"
     CACHE.mkdir(parents=True, exist_ok=True)
     # Several build trees may do this at the same time.
     with tempfile.TemporaryDirectory(dir=CACHE) as folder:
-        done = subprocess.run(["npm", "pack", "--ignore-scripts", wanted], cwd=folder, check=False,
-                              capture_output=True, text=True)
-        if done.returncode != 0:
-            sys.exit(f"embed.py: npm cannot fetch {wanted}; without a network, put the package at "
-                     f"{archive}\n{done.stderr}")
-        pathlib.Path(folder, archive.name).replace(archive)
+        fetched = pathlib.Path(folder, archive.name)
+        try:
+            download(package, fetched)
+        except (OSError, http.client.HTTPException, subprocess.CalledProcessError) as error:
+            sys.exit(f"embed.py: cannot fetch the npm package {archive.stem}: {error}\n{remedy}")
+        if not is_pinned(package, fetched):
+            sys.exit(f"embed.py: the registry's {archive.name} fails its checksum\n{remedy}")
+        fetched.replace(archive)
 
 
 def file_of(package: str, path: str) -> bytes:
     archive = archive_of(package)
     if not archive.exists():
         fetch(package)
-    if hashlib.sha256(archive.read_bytes()).hexdigest() != PACKAGES[package][1]:
+    if not is_pinned(package, archive):
         sys.exit(f"embed.py: {archive} fails its checksum: remove it, and build again")
     with tarfile.open(archive) as files:
         file = files.extractfile(f"package/{path}")
