@@ -1,11 +1,13 @@
 # Three combined nodes on one machine:  docker compose -f packaging/compose.yaml up
 # Clients on the host use localhost:19092, :29092 or :39092; containers use moldau-1:9092.
-# Load the image first (docs/operating/install.md). No container engine has run this file: the tests check it
-# against the compose schema, and start three processes with its variables.
+# In a clone it builds the image by the Dockerfile; elsewhere, load the image first
+# (docs/operating/install.md). No container engine has run this file: the tests check it against the
+# compose schema, and start three processes with its variables.
 name: moldau
 
 x-node: &node
   image: moldau:0.2.0
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 2m
 
@@ -20,10 +22,13 @@ x-settings: &settings
   KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_MIN_INSYNC_REPLICAS: "2"
+  # The console shows records to everybody who reaches its port: keep it published on loopback only.
+  KAFKA_MOLDAU_HTTP_DATA: "true"
 
 services:
   moldau-1:
     <<: *node
+    build: ..  # For all three: several builds of one name collide.
     hostname: moldau-1
     environment:
       <<: *settings

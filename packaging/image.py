@@ -2,6 +2,7 @@
 """Writes a container image of the binary, without a daemon: an OCI layout in one tar file.
 
 usage: packaging/image.py BINARY FOLDER
+       packaging/image.py --unpacked BINARY FOLDER     only its files, for the Dockerfile; as root
 
 It holds the binary, the three libraries that it is linked to, their licences, its settings and its
 user. `podman load`, `skopeo copy oci-archive:` and `docker load` take it. The same input makes the
@@ -76,7 +77,7 @@ def layer_of(binary):
         layer.file("/usr/bin/moldau", stripped.read_bytes(), 0o755)
     for library in libraries_of(binary):
         layer.file(library, pathlib.Path(library).resolve().read_bytes(), 0o755)
-    for name, content in share.licences([*share.LINKED, "libc6"]).items():
+    for name, content in share.licences([*share.linked_packages(binary), "libc6"]).items():
         layer.file(f"/usr/share/{name}", content)
     layer.file(SETTINGS, (HERE / "image.properties").read_bytes())
     layer.file("/etc/passwd", f"moldau:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode())
@@ -123,7 +124,16 @@ def blob_of(descriptor):
     return "blobs/" + descriptor["digest"].replace(":", "/")
 
 
+def unpack(binary, folder):
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "--extract", "--numeric-owner", "--touch", "-f", "-", "-C", folder],
+                   input=layer_of(binary), check=True)
+
+
 def main():
+    if len(sys.argv) == 4 and sys.argv[1] == "--unpacked":
+        unpack(*map(pathlib.Path, sys.argv[2:]))
+        return
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     binary, folder = map(pathlib.Path, sys.argv[1:])

@@ -3,7 +3,7 @@
 
 usage: packaging/share.py BINARY FOLDER
 
-The same binary makes the same bytes.
+BINARY lies in its build folder. The same binary makes the same bytes.
 """
 
 import gzip
@@ -17,10 +17,6 @@ from collections.abc import Iterator
 from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
-# The Debian packages whose code is in the binary (cmake/dependencies.cmake).
-LINKED = ["libboost1.81-dev", "libcli11-dev", "libfmt-dev", "libgoogle-perftools-dev", "liblz4-dev",
-          "libre2-dev", "libsnappy-dev", "libssl-dev", "libstdc++-12-dev", "liburing-dev",
-          "libsqlite3-dev", "libzstd-dev", "zlib1g-dev"]
 COMMON_LICENCES = pathlib.Path("/usr/share/common-licenses")
 COMPLETIONS = {"bash": "bash-completion/completions/moldau",
                "zsh": "zsh/vendor-completions/_moldau",
@@ -43,6 +39,18 @@ runs a node. The client commands work with any Kafka cluster.
 0 on success, 1 on failure, 2 for wrong usage or a bad value in the settings.
 .SH COMMANDS
 """
+
+
+def linked_packages(binary: pathlib.Path) -> list[str]:
+    """The Debian packages whose code is in the binary, by the list of cmake/dependencies.cmake."""
+    listed = binary.with_name("third-party.list")
+    files = [pathlib.Path(line).resolve() for line in listed.read_text().splitlines()]
+    owners = subprocess.run(["dpkg-query", "--search", *files], capture_output=True, text=True,
+                            check=False)
+    if owners.returncode != 0:
+        sys.exit(f"{owners.stderr}The binary contains code of no Debian package, whose notice is "
+                 "therefore unknown. Build with the system's libraries, or copy only the binary.")
+    return sorted({line.split(":")[0] for line in owners.stdout.splitlines()})
 
 
 def licences(packages: list[str]) -> dict[str, bytes]:
@@ -98,8 +106,14 @@ def main() -> None:
     page = MAN_HEAD.format(version=version) + "".join(
         line + "\n" for command in json.loads(output_of(binary, "__commands"))
         for line in section(command))
+    linked = []
+    if shutil.which("dpkg-query"):
+        linked = linked_packages(pathlib.Path(binary))
+    else:
+        print("share.py: without dpkg, the notices of linked libraries are left out. "
+              "Add them before you pass the binary on.", file=sys.stderr)
     files = {
-        **licences(LINKED),
+        **licences(linked),
         "doc/moldau/licences/web-console": subprocess.check_output(
             [HERE.parent / "src/apps/web/embed.py", "--licences"]),
         **{path: output_of(binary, "completion", shell) for shell, path in COMPLETIONS.items()},

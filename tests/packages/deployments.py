@@ -100,6 +100,13 @@ def forms_a_cluster(folder, containers):
 
 def compose_cluster(folder):
     services = yaml.safe_load(COMPOSE.read_text())["services"]
+    built = {service["image"] for service in services.values()
+             if "build" in service and (COMPOSE.parent / service["build"] / "Dockerfile").is_file()}
+    for name, service in services.items():
+        expect(service["image"] in built, f"no Dockerfile builds the image of {name}")
+        expect(service["environment"].get("KAFKA_MOLDAU_HTTP_DATA") == "true"
+               and all(port.startswith("127.0.0.1:") for port in service["ports"]),
+               f"the console of {name} must show data, and only on loopback")
     forms_a_cluster(folder, {name: (service["image"], service["environment"])
                              for name, service in services.items()})
 

@@ -10,6 +10,7 @@ if ! "${as_root[@]}" true; then
   cannot_run 40 "chroot is for root, and sudo wants a password"
 elif packaging/build.sh "$LOGS/packages" >"$LOGS/build.log" 2>&1 &&
   cmake --install build/release --prefix "$LOGS/prefix" >>"$LOGS/build.log" 2>&1; then
+  group linked tests/packages/linked.py build/release "$LOGS"/packages/*.deb
   group packages "${as_root[@]}" tests/packages/run.py "$LOGS/packages" "$LOGS"
 else
   tail -n 20 "$LOGS/build.log"

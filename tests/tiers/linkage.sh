@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# linkage.sh BINARY: it runs on any machine with glibc 2.36 or newer, as README.md says: no shared
-# library but glibc's, no path of this machine to look for one, no newer symbol.
+# linkage.sh BINARY: it needs only glibc, as docs/operating/install.md says: no other shared
+# library, no path of this machine to look for one, and from Debian 12 no symbol newer than 2.35.
 set -euo pipefail
 binary=${1:?BINARY}
-glibc_max=2.36
+glibc_max=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)
+[ "$glibc_max" != 2.36 ] || glibc_max=2.35
 passed=0 failed=0
 
 check() {
