@@ -8,10 +8,12 @@ endif()
 set(LIGHT_OPTIONS -O1 -mllvm=-inline-threshold=10 -mllvm=-inlinehint-threshold=10)
 get_property(optimised_modules GLOBAL PROPERTY MOLDAU_MODULES)
 
-# optimise_lightly(targets...)
+# optimise_lightly(targets...): a feature whose folder was deleted is left out.
 function(optimise_lightly)
   foreach(target IN LISTS ARGN)
-    target_compile_options(${target} PRIVATE ${LIGHT_OPTIONS})
+    if(TARGET ${target})
+      target_compile_options(${target} PRIVATE ${LIGHT_OPTIONS})
+    endif()
   endforeach()
   list(REMOVE_ITEM optimised_modules ${ARGN})
   return(PROPAGATE optimised_modules)
@@ -49,12 +51,13 @@ function(optimise_only target)
   endwhile()
 endfunction()
 
-optimise_lightly(config raft quorum controller controller_server membership node metrics survey)
+optimise_lightly(config raft quorum controller controller_server membership fork audit node metrics
+                 survey)
 optimise_only(wire "(produce|fetch|metadata|offset_commit)_(request|response)"
               "(request|response)_header" "offset_commit_(key|value)" partition_record aborted_txn)
 optimise_only(client channel cluster partitioner "producer[a-z_]*" "consumer[a-z_]*")
-optimise_only(apis "records/[a-z_]+" api api_context activity metadata on_partition
-              standard_authorizer txn_verifier)
+optimise_only(apis "records/[a-z_]+" "(api|api_context|serve|served_apis)" activity metadata
+              on_partition standard_authorizer txn_verifier)
 optimise_only(web record_scan)
 optimise_only(sim "[a-z_]*ledger" "workload[a-z_]*" keyed_load replica_watch)
 optimise_only(moldau bench_load "(produce|consume)_run" "record_[a-z]+" line_input output_stream
