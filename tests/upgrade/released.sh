@@ -27,6 +27,7 @@ if ! [ -x "$home/moldau" ]; then
   if [ "$MOLDAU_SYSTEM" != bookworm ]; then
     # That release finds only the libraries of Debian 12, and stops at a warning.
     cp cmake/dependencies.cmake "$home/source/cmake/"
+    cp src/platform/base/fmt_library.cc "$(find "$home/source/src" -name fmt_library.cc)"
     sed -i 's/ -Werror$//' "$home/source/cmake/toolchain.cmake"
   fi
   MOLDAU_ROOT=$home/source "$home/source/tools/build.sh" release moldau >&2
