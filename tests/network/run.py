@@ -10,7 +10,6 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.dont_write_bytecode = True
@@ -24,7 +23,8 @@ if __name__ == "__main__" and sys.executable != os.environ.get("MOLDAU_NETWORK_P
 
 from faults import FAULTS
 from harness import MOLDAU
-from machines import HangingDisk, MemoryDisk, RealDisk, run
+from isolation import ISOLATED, why_forbidden
+from machines import run
 
 ROLES = ["follower", "controller"]
 QUICK = [("vanished-machine", "controller"), ("standalone-disk", "follower"),
@@ -32,14 +32,6 @@ QUICK = [("vanished-machine", "controller"), ("standalone-disk", "follower"),
          ("unreachable-leader", "follower"), ("proxy-restart", "all"), ("planted-loss", "all")]
 COLUMNS = {"writes": 16, "transactions": 16, "commits": 16, "whole": 7, "fenced": 8, "records": 9}
 TRIAL_SECONDS_MAX = 900
-# When this program ends, in whatever way, the kernel kills unshare, then process 1 of the
-# namespaces, then all others. The mounts and the network go with the last of them.
-ISOLATED = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork",
-            "--kill-child", "--mount-proc", *(["--map-root-user"] if os.getuid() else [])]
-PROBE = ('mount -n -t tmpfs probe "$0" && cd "$0" && mkdir a b && ip link add p0 type bridge && '
-         "ip link add p1 type veth peer name p2 && nft add table ip probe")
-DISK_PROBES = {MemoryDisk: "true", HangingDisk: "bindfs --no-allow-other a b",
-               RealDisk: "mkfs.ext4 -q image 8M && mount -n -o loop image a"}
 
 
 def parse_options():
@@ -82,16 +74,6 @@ def choose_trials(options):
     roles = [options.victim] if options.victim else ROLES
     return [(name, role) for name in options.faults or dict(QUICK)
             for role in (roles if FAULTS[name].has_victim else ["all"])]
-
-
-def why_forbidden(disk):
-    """None if the machine allows a trial with this kind of disk."""
-    done = subprocess.run(
-        [*ISOLATED, "sh", "-c", f"{PROBE} && {DISK_PROBES[disk]}", tempfile.gettempdir()],
-        capture_output=True, text=True, check=False)
-    if done.returncode == 0:
-        return None
-    return f"this machine forbids a namespace or a mount: {' '.join(done.stderr.split())}"
 
 
 def run_trial(folder, options, **more):
