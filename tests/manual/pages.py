@@ -1,0 +1,69 @@
+"""The fenced blocks of the manual, and the account of which of them the recipes have used."""
+
+import collections
+import pathlib
+import re
+import textwrap
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+CLUSTER, SECURITY, PATTERNS = "operating/cluster.md", "operating/security.md", "using/patterns.md"
+# A recipe must use each block of these pages, unless NOT_RUN names it.
+COVERED = [CLUSTER, SECURITY, PATTERNS]
+OUTPUT = "it shows output"
+JAVA = "each line starts a JVM; tests/cluster/test_admin_tools.py runs the tool"
+# (page, the start of the block): the reason.
+NOT_RUN = {
+    (CLUSTER, "NODE  ADDRESS"): OUTPUT,
+    (CLUSTER, "the metadata quorum has no leader"): OUTPUT,
+    (CLUSTER, "healthy;"): OUTPUT,
+    (CLUSTER, "kafka-leader-election.sh"): JAVA,
+    (CLUSTER, """echo '{"version": 1"""): JAVA,
+    (SECURITY, "chown -R moldau"): "it needs systemd and the package's user",
+}
+HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^ *(```|~~~)[^\n]*\n(.*?)^ *\2", re.M | re.S)
+
+
+class Block(collections.namedtuple("Block", "page heading line text")):
+    @property
+    def place(self):
+        return f"docs/{self.page}:{self.line}"
+
+    def lines(self):
+        """Each line as a block, for a list of commands that have separate results."""
+        return [self._replace(line=self.line + number, text=text)
+                for number, text in enumerate(self.text.splitlines())]
+
+    def places(self):
+        return {line.place for line in self.lines() if line.text.strip()[:1] not in ("", "#")}
+
+
+def read_blocks(page):
+    text, heading = (DOCS / page).read_text(encoding="utf-8"), None
+    for found in HEADING_OR_BLOCK.finditer(text):
+        if found[1]:
+            heading = found[1]
+        else:
+            line = text.count("\n", 0, found.start(3)) + 1
+            yield Block(page, heading, line, textwrap.dedent(found[3]))
+
+
+def section(page, heading):
+    """The blocks between this heading and the next one."""
+    blocks = [block for block in read_blocks(page) if block.heading == heading]
+    if not blocks:
+        raise LookupError(f"docs/{page} has no block under the heading '{heading}'")
+    return blocks
+
+
+def unaccounted(used):
+    """Complaints about blocks and NOT_RUN, given the places of the lines that recipes have used."""
+    left = [block for page in COVERED for block in read_blocks(page) if block.places() - used]
+    for page, start in NOT_RUN:
+        listed = [block for block in left if block.page == page and block.text.startswith(start)]
+        if listed:
+            left.remove(listed[0])
+        else:
+            yield f"NOT_RUN names '{start}' of docs/{page}, which is gone or runs: remove the entry"
+    for block in left:
+        yield (f"{block.place}: no recipe runs this block. Add it to one in tests/manual, or to "
+               "NOT_RUN in tests/manual/pages.py with the reason")
