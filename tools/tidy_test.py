@@ -34,8 +34,8 @@ TABLE = """# Modules
 | `plan` | src/high/plan | pure | | | decides |
 | `feature` | src/high/feature | shell | | | does |
 
-| [low](a) | | first |
-| [high](b) | low | second |
+| [low](../src/low) | | first |
+| [high](../src/high) | low | second |
 """
 HEADER = "// What it is.\n#pragma once\n"
 FOREIGN_PATH = "/" + "home/somebody/x"
@@ -178,6 +178,20 @@ CASES = {
     "test of a part without a name": ("unlisted", "src/shell/other/a_test.cc", "int a;\n"),
     "Python test outside the tiers": ("unlisted", "tools/a_test.py", "a = 1\n"),
     "module without README": ("readme", "sim/a.cc", "int a;\n"),
+    "link to no file": ("reference", "docs/a.md", "[a\nb](gone.md)\n"),
+    "link to no heading": ("reference", "docs/a.md", "[a](modules.md#gone)\n"),
+    "link to a comment in a block": ("reference", "docs/a.md", "```\n# b\n```\n[a](#b)\n"),
+    "defined link to no file": ("reference", "docs/a.md", "[a]: gone.md\n"),
+    "links that lead somewhere": (
+        None, "docs/a.md",
+        "# It's `a_b`\n# B\n# B\n[a](#its-a_b) [b](#b-1) [c](../src/) [d](https://x.org/a)\n"),
+    "code that looks like a link": (None, "docs/a.md", "`f[0](a)`\n```\n[&](b)\n```\n"),
+    "message names no page": ("reference", "src/core/a.cc", 'auto a = "see docs/gone.md.";\n'),
+    "message names no heading": ("reference", "src/core/a.cc", 'auto a = "docs/modules.md#a";\n'),
+    "split message names no page": ("reference", "src/core/a.cc", 'auto a = "docs/"\n "a.md";\n'),
+    "message names a page": (None, "src/core/a.cc", 'auto a = "see docs/modules.md#modules.";\n'),
+    "page missing in the index": ("reference", "docs/README.md", "# Manual\n"),
+    "complete index": (None, "docs/README.md", "[a](modules.md)\n"),
     "long README": ("readme", "src/core/README.md", "line\n" * 61),
     "README of a screen": (None, "src/core/README.md", "line\n" * 60),
     "link not in the table": ("link", "src/core/CMakeLists.txt", "add_module(core DEPS rt)\n"),
@@ -239,7 +253,7 @@ TABLES = {
     "unknown kind in the table": TABLE.replace("| contract |", "| magic |"),
     "named edge to a later layer": TABLE.replace("shell | rules |", "shell | plan |"),
     "named edge from a core to a shell": TABLE.replace("plan | pure | |", "plan | pure | rt |"),
-    "unknown layer": TABLE.replace("(b) | low |", "(b) | nothing |"),
+    "unknown layer": TABLE.replace("high) | low |", "high) | nothing |"),
     "no table": "# Modules\n",
 }
 
