@@ -37,7 +37,7 @@ inline constexpr std::string_view kFixed = "the value is fixed";
 inline constexpr std::string_view kNoUnstable = "nothing that is under development is served";
 inline constexpr std::string_view kNoSampling = "the controller's events are not sampled";
 inline constexpr std::string_view kNoDirFailure =
-    "the controller is this node, and hears of it in any case";
+    "no timer stops a broker that cannot report a failed directory";
 inline constexpr std::string_view kOneMove =
     "each core moves one replica at a time between data directories";
 inline constexpr std::string_view kEvenMoves =
