@@ -23,6 +23,7 @@ foreach(list IN LISTS module_lists)
   add_subdirectory(${folder})
 endforeach()
 include(cmake/optimisation.cmake)
+include(cmake/shared_headers.cmake)
 
 # cpack packs what is built; it does not build the tests first.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)

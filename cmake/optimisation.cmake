@@ -58,6 +58,7 @@ optimise_only(wire "(produce|fetch|metadata|offset_commit)_(request|response)"
 optimise_only(client channel cluster partitioner "producer[a-z_]*" "consumer[a-z_]*")
 optimise_only(apis "records/[a-z_]+" "(api|api_context|serve|served_apis)" activity metadata
               on_partition standard_authorizer txn_verifier)
+optimise_only(linker puller)
 optimise_only(web record_scan)
 optimise_only(sim "[a-z_]*ledger" "workload[a-z_]*" keyed_load replica_watch)
 optimise_only(moldau bench_load "(produce|consume)_run" "record_[a-z]+" line_input output_stream
