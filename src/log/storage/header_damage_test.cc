@@ -90,6 +90,18 @@ TEST_F(HeaderDamage, BatchesThatAgreeOutvoteTheCheckpointFile) {
   expect_served(epochs);
 }
 
+// One turned bit makes the 7 a 3, which displaces the entries before it.
+TEST_F(HeaderDamage, ADamagedCheckpointFileDoesNotMakeEpochsFall) {
+  const std::vector<int> epochs{2, 4, 4, 5, 6, 7, 7, 8};
+  write_and_stop(epochs);
+  ASSERT_TRUE(
+      world_.run(0, rt::write_file_atomically(
+                        world_.node->disk(), "/data/t-0/leader-epoch-checkpoint",
+                        base::SharedBytes::copy_of("0\n6\n2 0\n4 1\n5 3\n6 4\n3 5\n8 7\n"))));
+  start();
+  expect_served(epochs);
+}
+
 TEST_F(HeaderDamage, ABatchWithoutAnEpochStaysAsItIs) {
   const std::vector<int> epochs{-1, 2, -1, 2};
   write_and_stop(epochs);

@@ -23,14 +23,16 @@ base::LeaderEpoch expected_epoch(const LogState& log, const record::BatchHeader&
   return cached;
 }
 
-// Whether the batch at `offset` is another one that contradicts the cache with the same epoch.
+// Whether the batch at `offset` is another one that contradicts the cache, with an epoch in order.
 rt::Task<bool> neighbour_supports(LogState* log, record::BatchHeader doubted, base::Offset offset) {
   if (offset < log->log_start) co_return false;
   const std::optional<record::BatchHeader> neighbour =
       (co_await read_header(*log, offset)).value_or(std::nullopt);
   if (!neighbour || neighbour->base_offset == doubted.base_offset) co_return false;
   const base::LeaderEpoch epoch = neighbour->partition_leader_epoch;
-  co_return epoch == doubted.partition_leader_epoch&& epoch != expected_epoch(*log, *neighbour);
+  if (epoch == expected_epoch(*log, *neighbour)) co_return false;
+  const base::LeaderEpoch own = doubted.partition_leader_epoch;
+  co_return neighbour->base_offset < doubted.base_offset ? epoch <= own : own <= epoch;
 }
 
 void report_damaged_epoch(LogState& log, const record::BatchHeader& header,
@@ -50,15 +52,15 @@ std::vector<DoubtedBatch> find_doubted_epochs(const LogState& log,
                                               const base::SharedBytes& batches) {
   std::vector<DoubtedBatch> doubted;
   if (log.is_metadata) return doubted;
-  base::LeaderEpoch run_epoch = base::kNoLeaderEpoch;
-  std::size_t run = 0;  // batches in a row that contradict the cache with run_epoch
+  base::LeaderEpoch previous = base::kNoLeaderEpoch;
+  std::size_t run = 0;  // batches in a row that contradict the cache, and whose epochs never fall
   record::BatchIterator iterator(batches);
   for (;;) {
     const std::size_t position = iterator.position();
     const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt);
     if (!batch) return doubted;
     const base::LeaderEpoch epoch = batch->header().partition_leader_epoch;
-    if (std::exchange(run_epoch, epoch) != epoch) run = 0;
+    if (std::exchange(previous, epoch) > epoch) run = 0;
     run = epoch == expected_epoch(log, batch->header()) ? 0 : run + 1;
     if (run == 1) doubted.push_back({.position = position, .header = batch->header()});
     if (run == 2) doubted.pop_back();

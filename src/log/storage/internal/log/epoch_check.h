@@ -1,6 +1,6 @@
 // No checksum covers the leader epoch of a batch, so batches from the disk are compared with the
 // log's epoch cache. A batch that contradicts the cache alone is served with the cache's epoch. Two
-// neighbours that agree outvote the cache, whose file has no checksum either. Segments are never
+// neighbours in order outvote the cache, whose file has no checksum either. Segments are never
 // changed, so a wrong verdict costs no record. The log's loop.
 #pragma once
 
