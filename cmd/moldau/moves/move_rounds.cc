@@ -1,20 +1,78 @@
 #include "cmd/moldau/moves/move_rounds.h"
 
-#include <utility>
+#include <algorithm>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "client/settings_admin.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
 #include "cmd/moldau/moves/move_throttle.h"
+#include "cmd/moldau/moves/setting_steps.h"
+#include "replica/uncounted_tag.h"
+#include "survey/min_isr.h"
+#include "wire/api_versions_request.h"
 
 namespace moldau::cmd {
 namespace {
 
 constexpr int kMoveRoundsMax = 10;
+constexpr std::int16_t kApiVersionsWithTags = 3;
+
+// A broker that does not respond is left out: it takes no writes either.
+rt::Task<bool> any_broker_counts_added_replicas(client::Cluster* cluster) {
+  wire::ApiVersionsRequest request;
+  request.client_software_name = "moldau";
+  request.client_software_version = MOLDAU_VERSION;
+  request.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});
+  for (const client::BrokerInfo& broker : cluster->brokers()) {
+    const auto response = co_await cluster->call_broker<wire::ApiVersionsResponse>(
+        broker.id, request, kApiVersionsWithTags);
+    if (response && !replica::has_uncounted_tag(response->unknown_tags)) co_return true;
+  }
+  co_return false;
+}
+
+// A partition with fewer replicas than min.insync.replicas takes writes while all are in sync.
+// Apache Kafka and releases up to 0.2.0 count a replica that is being added too, and so would stop
+// writes until it has caught up. With such brokers the topic has, during the copy, the minimum that
+// was in effect for it.
+rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* cluster,
+                                                           const MovePlan* plan,
+                                                           const MoveRequest* request,
+                                                           rt::StopToken interrupted) {
+  std::set<base::TopicName> topics;
+  std::map<base::TopicName, std::size_t> fewest;
+  for (const PartitionMove& move : *plan) {
+    topics.insert(move.id.topic);
+    std::size_t& replicas = fewest.try_emplace(move.id.topic, move.from.size()).first->second;
+    replicas = std::min(replicas, move.from.size());
+  }
+  const auto min_isrs = CO_TRY(co_await survey::read_min_isrs(cluster, std::move(topics)));
+  SettingSteps lower;
+  SettingSteps restore;
+  for (const auto& [topic, min_isr] : min_isrs) {
+    if (min_isr.value <= fewest[topic]) continue;
+    lower.push_back(min_isr_step(topic, fewest[topic]));
+    restore.push_back(min_isr_step(topic, min_isr.value));
+    if (!min_isr.own) restore.back().change.value.reset();
+  }
+  bool lowers = !lower.empty();
+  if (lowers) lowers = co_await any_broker_counts_added_replicas(cluster);
+  if (!lowers) co_return co_await execute_plan(cluster, plan, request, interrupted);
+  auto result = co_await apply_steps(cluster, lower);
+  if (result) result = co_await execute_plan(cluster, plan, request, interrupted);
+  if (result) result = co_await apply_steps(cluster, restore);
+  if (result) co_return result;
+  for (const SettingStep& step : restore) {
+    print_error("min.insync.replicas may still be lowered for the copy; after the moves, run: " +
+                step.command());
+  }
+  co_return result;
+}
 
 }  // namespace
 
@@ -59,7 +117,7 @@ rt::Task<client::ClientResult<Placement>> move_in_rounds(client::Cluster* cluste
                                          round, planned.plan.front().id.to_string()));
     }
     if (round > 0 && !request->json) print_move_plan(planned.placement, planned.plan, 0);
-    CO_TRY(co_await execute_plan(cluster, &planned.plan, request, interrupted));
+    CO_TRY(co_await move_without_refusals(cluster, &planned.plan, request, interrupted));
     planned = CO_TRY(co_await plan_at_rest(cluster, request, interrupted));
   }
   if (interrupted.stop_requested()) co_return std::unexpected(client::Cluster::stopped());

@@ -1,4 +1,4 @@
-// Moves for commands that must leave no partition out: they plan again until
+// Moves for commands that must leave no partition out and refuse no write: they plan again until
 // nothing is left, and can be run again after an interruption.
 #pragma once
 

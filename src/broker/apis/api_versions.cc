@@ -8,6 +8,7 @@
 #include "apis/handlers.h"
 #include "apis/served_apis.h"
 #include "metadata/metadata_version.h"
+#include "replica/uncounted_tag.h"
 #include "wire/own_apis.h"
 
 namespace moldau::broker {
@@ -113,6 +114,9 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
     list_apis(response, context.listener->kind,
               ours ? shard.apis().all() : shard.apis().of_kafka());
     list_features(response, shard.broker(), context.api_version);
+    if (replica::has_uncounted_tag(message.unknown_tags)) {
+      response.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});
+    }
   }
   base::Milliseconds32 throttle(0);
   if (has_quotas(shard)) throttle = co_await pause_after_request(shard, context);
