@@ -4,7 +4,7 @@
 source "$(dirname "$0")/lib.sh"
 # The other tiers do all of this, and more. Indented, so that ahead.sh does not build for it.
 if is_named; then
-  need build check
+  need build check shells
   start tidy tools/tidy
   start format tools/format.sh --check
   start config_keys tools/config_keys.py
