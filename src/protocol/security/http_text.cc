@@ -14,11 +14,39 @@
 #include "security/sasl_text.h"
 
 namespace moldau::security {
+namespace {
+
+// The status line and the one field that frames the body. Beast rejects a whole response for slips
+// of servers and proxies that other clients accept: a status without a reason, an odd field that
+// nobody reads, a length beside chunks.
+std::string framing_head(std::string_view head) {
+  const auto lines = split_at(head, '\n');
+  std::string status(without_blanks(lines.front()));
+  if (status.find(' ') == status.rfind(' ')) status += ' ';
+  std::string length;
+  std::string chunks;
+  for (const std::string_view line : lines) {
+    const std::string field = ascii_lower(without_blanks(line));
+    if (field.starts_with("content-length:")) length = field + "\r\n";
+    if (field.starts_with("transfer-encoding:") && field.ends_with("chunked")) {
+      chunks = field + "\r\n";
+    }
+  }
+  return status + "\r\n" + (chunks.empty() ? length : chunks) + "\r\n";
+}
+
+}  // namespace
 
 std::optional<UrlAuthority> parse_url_authority(std::string_view text, std::uint16_t default_port) {
   // Boost 1.81 rejects a name that starts like an address, such as 10.0.0.1.example.com.
   const std::string prefix = text.starts_with('[') ? "" : "x";
-  const std::string prefixed = prefix + std::string(text);
+  std::string prefixed = prefix + std::string(text);
+  // It also rejects the zone in [fe80::1%eth0], which the resolver takes as written.
+  std::string zone;
+  if (const std::size_t at = text.find('%'); prefix.empty() && at < text.find(']')) {
+    zone = text.substr(at, text.find(']') - at);
+    prefixed.erase(at, zone.size());
+  }
   const auto parsed = boost::urls::parse_authority(prefixed);
   if (!parsed || parsed->has_userinfo()) return std::nullopt;
   // Its port_number() wraps around: 99999 becomes 34463.
@@ -27,7 +55,7 @@ std::optional<UrlAuthority> parse_url_authority(std::string_view text, std::uint
   const auto address = parsed->encoded_host_address();
   const auto host = std::string_view(address.data(), address.size()).substr(prefix.size());
   if (host.empty() || port < 1 || port > 65'535) return std::nullopt;
-  return UrlAuthority{.host = std::string(host), .port = static_cast<std::uint16_t>(port)};
+  return UrlAuthority{.host = std::string(host) + zone, .port = static_cast<std::uint16_t>(port)};
 }
 
 std::string form_encoded(std::string_view text) {
@@ -38,6 +66,25 @@ std::string form_encoded(std::string_view text) {
 class HttpResponseReader::Parser final : public boost::beast::http::basic_parser<false> {
  public:
   HttpResponse response;
+
+  // As put(), but Beast gets the size line of a chunk only whole, and without padding. The empty
+  // line behind it ends the response at the last chunk: nobody reads trailers, some servers omit
+  // that line, and Beast 1.81 fails an assertion when the last chunk comes in parts.
+  std::size_t put_text(std::string_view text, boost::beast::error_code& error) {
+    if (!is_header_done() || !chunked() || in_chunk_) {
+      return put(boost::asio::const_buffer(text.data(), text.size()), error);
+    }
+    const std::size_t end = text.find("\r\n", 1);  // The previous chunk's line end may come first.
+    if (end == std::string_view::npos) {
+      error = boost::beast::http::error::need_more;
+      return 0;
+    }
+    const std::string line =
+        std::string(text.substr(0, text.find_last_not_of(" \t", end - 1) + 1)) + "\r\n\r\n";
+    put(boost::asio::const_buffer(line.data(), line.size()), error);
+    if (error) error = boost::beast::http::error::bad_chunk;
+    return end + 2;
+  }
 
  private:
   using Text = boost::beast::string_view;
@@ -51,7 +98,8 @@ class HttpResponseReader::Parser final : public boost::beast::http::basic_parser
     response.body.append(part.data(), part.size());
     return part.size();
   }
-  std::size_t on_chunk_body_impl(std::uint64_t, Text part, Error& error) override {
+  std::size_t on_chunk_body_impl(std::uint64_t left, Text part, Error& error) override {
+    in_chunk_ = part.size() < left;
     return on_body_impl(part, error);
   }
   void on_request_impl(boost::beast::http::verb, Text, Text, int, Error&) override {}
@@ -61,8 +109,10 @@ class HttpResponseReader::Parser final : public boost::beast::http::basic_parser
 #endif
   void on_header_impl(Error&) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>&, Error&) override {}
-  void on_chunk_header_impl(std::uint64_t, Text, Error&) override {}
+  void on_chunk_header_impl(std::uint64_t, Text, Error&) override { in_chunk_ = true; }
   void on_finish_impl(Error&) override {}
+
+  bool in_chunk_ = false;
 };
 
 HttpResponseReader::HttpResponseReader() : parser_(std::make_unique<Parser>()) {
@@ -74,19 +124,22 @@ HttpResponseReader::~HttpResponseReader() = default;
 
 HttpResponseReader::State HttpResponseReader::read(std::string_view bytes) {
   constexpr std::string_view kVersion = "HTTP/1.";
-  constexpr std::string_view kLastChunk = "0\r\n\r\n";
+  constexpr std::string_view kHeadEnd = "\r\n\r\n";
   if (state_ != State::kIncomplete) return state_;
   unparsed_ += bytes;
-  std::string_view rest = unparsed_;
-  // Beast would wait for more after a few bytes of another protocol, such as a TLS alert.
-  if (!parser_->got_some() && !kVersion.starts_with(rest.substr(0, kVersion.size()))) {
-    return state_ = State::kMalformed;
+  if (!parser_->got_some()) {
+    // Nothing more may follow a few bytes of another protocol, such as a TLS alert.
+    if (!kVersion.starts_with(unparsed_.substr(0, kVersion.size()))) {
+      return state_ = State::kMalformed;
+    }
+    const std::size_t end = unparsed_.find(kHeadEnd);
+    if (end == std::string::npos) return state_;
+    unparsed_.replace(0, end + kHeadEnd.size(), framing_head(unparsed_.substr(0, end)));
   }
+  std::string_view rest = unparsed_;
   boost::beast::error_code error;
   while (!error && !rest.empty() && !parser_->is_done()) {
-    // Beast 1.81 fails an assertion when it is given a part of the last chunk twice.
-    if (parser_->is_header_done() && parser_->chunked() && rest.size() < kLastChunk.size()) break;
-    rest.remove_prefix(parser_->put(boost::asio::const_buffer(rest.data(), rest.size()), error));
+    rest.remove_prefix(parser_->put_text(rest, error));
   }
   unparsed_.erase(0, unparsed_.size() - rest.size());
   if (parser_->is_done()) state_ = State::kComplete;

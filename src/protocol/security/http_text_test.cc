@@ -13,8 +13,9 @@ using HttpState = HttpResponseReader::State;
 TEST(HttpText, AResponseIsCompleteOnlyAtItsEnd) {
   for (const auto& [rest, body] :
        {std::pair{"content-length: 2\r\n\r\n{}", "{}"},
-        {"Transfer-Encoding: chunked\r\n\r\n1;x\r\n{\r\n1\r\n}\r\n0\r\n\r\n", "{}"},
-        {"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n", ""}}) {
+        {"Transfer-Encoding: chunked\r\n\r\n1;x\r\n{\r\n1\r\n}\r\n0\r\n", "{}"},
+        {"Transfer-Encoding: chunked\r\n\r\n5  \r\n{ \r\n}\r\n0 \r\n", "{ \r\n}"},
+        {"Transfer-Encoding: chunked\r\n\r\n0\r\n", ""}}) {
     const std::string text = std::string("HTTP/1.1 200 OK\r\n") + rest;
     for (std::size_t step = 1; step <= text.size(); ++step) {
       HttpResponseReader reader;
@@ -41,20 +42,38 @@ TEST(HttpText, AResponseWithoutALengthEndsWithTheConnection) {
   EXPECT_TRUE(response.body == body);
 }
 
+TEST(HttpText, AcceptsSlipsInTheHead) {
+  for (const char* text :
+       {"HTTP/1.1 200\r\nContent-Length: 2\r\n\r\n{}",
+        "HTTP/1.1 200 \r\nX Served By : a\r\nConnection: close;\r\nContent-Length: 2\r\n\r\n{}",
+        "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n"
+        "2\r\n{}\r\n0\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n"
+        "2\r\n{}\r\n0\r\n\r\n"}) {
+    HttpResponseReader reader;
+    EXPECT_EQ(reader.read(text), HttpState::kComplete) << text;
+    const HttpResponse response = reader.take();
+    EXPECT_EQ(response.status, 200);
+    EXPECT_EQ(response.body, "{}");
+  }
+}
+
 TEST(HttpText, RejectsWhatIsNotHttp) {
   for (const char* text :
-       {"SSH-2.0-OpenSSH\r\n", "\x15\x03", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n"}) {
+       {"SSH-2.0-OpenSSH\r\n", "\x15\x03", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{}\r\n0\r\n\r\n"}) {
     EXPECT_EQ(HttpResponseReader().read(text), HttpState::kMalformed) << text;
   }
 }
 
 TEST(HttpText, ReadsProviderUrls) {
-  for (const char* text : {"https://10.0.0.1.example.com/a|b", "http://[::1]:8080/",
-                           "http://127.0.0.1:65535/%41", "http://a_b/", "file:/a b%"}) {
+  for (const char* text :
+       {"https://10.0.0.1.example.com/a|b", "http://[::1]:8080/", "http://127.0.0.1:65535/%41",
+        "http://a_b/", "http://[fe80::1%eth0]:8080/", "file:/a b%"}) {
     EXPECT_EQ(parse_provider_url(text).value_or(ProviderUrl()).to_string(), text);
   }
   for (const char* text : {"http://h:99999", "http://h:0", "http://h:", "http://u@h", "http://:1",
-                           "http://", "http://[", "ftp://h"}) {
+                           "http://", "http://[", "http://[::1%lo", "ftp://h"}) {
     EXPECT_FALSE(parse_provider_url(text)) << text;
   }
 }
