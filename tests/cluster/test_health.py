@@ -32,6 +32,10 @@ def test_failures_show_and_leave_the_status_alone(folder):
         expect({"no-leader", "below-min-isr", "broker-away"} <= rules, f"check finds {rules}")
         controller.kill()
         wait_for_text(cluster, [first], "/readyz", "the metadata quorum has no leader")
+        ready = first.get("/readyz")[1]
+        expect(ready.count("quorum has no leader") == 1, ready)
+        wait_for_text(cluster, [first], "/v1/cluster",
+                      '"summary":"The metadata quorum has no leader.')
         options = ("--timeout", "2")
         findings = json.loads(cluster.run("check", "--json", *options, status=1).stdout)
         expect(findings[0]["rule"] == "no-quorum-leader", f"check finds {findings}")

@@ -59,6 +59,8 @@ std::string Health::sentence(HealthKind kind) const {
   const HealthKindInfo& info = kHealthKinds.at(static_cast<std::size_t>(kind));
   std::string text = kind == HealthKind::kNoQuorumLeader ? "the" : std::to_string(finding.count);
   text.append(" ").append(finding.count == 1 ? info.one : info.many);
+  // The cause of a lost quorum is a whole sentence, which begins with the same words.
+  if (finding.cause.starts_with(text)) return finding.cause;
   std::string_view separator = " (";
   for (const std::string& example : finding.examples) {
     text.append(std::exchange(separator, ", ")).append(example);
