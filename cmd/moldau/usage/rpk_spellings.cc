@@ -86,6 +86,8 @@ constexpr RpkSpelling kRpkSpellings[] = {
     {"topic list", "-i", "--internal"},
     {"topic describe", "--print-partitions", "--offsets"},
     {"topic describe", "-p", "--offsets"},
+    {"topic describe", "--print-all", "--offsets"},
+    {"topic describe", "-a", "--offsets"},
     {"group list", "--states", "--state stable"},
 };
 
