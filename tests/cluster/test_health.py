@@ -31,7 +31,7 @@ def test_failures_show_and_leave_the_status_alone(folder):
         rules = {f["rule"] for f in json.loads(cluster.run("check", "--json", status=1).stdout)}
         expect({"no-leader", "below-min-isr", "broker-away"} <= rules, f"check finds {rules}")
         controller.kill()
-        wait_for_text(cluster, [first], "/readyz", "the metadata quorum has no leader")
+        wait_for_text(cluster, [first], "/readyz", "the metadata quorum has no leader that")
         ready = first.get("/readyz")[1]
         expect(ready.count("quorum has no leader") == 1, ready)
         wait_for_text(cluster, [first], "/v1/cluster",
