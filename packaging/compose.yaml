@@ -22,9 +22,6 @@ x-settings: &settings
   KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_MIN_INSYNC_REPLICAS: "2"
-  # The console shows records to everybody who reaches its port: keep it published on loopback only.
-  # A web page in the host's browser can reach it too, by DNS rebinding. Remove this for real data.
-  KAFKA_MOLDAU_HTTP_DATA: "true"
 
 services:
   moldau-1:

@@ -104,9 +104,9 @@ def compose_cluster(folder):
              if "build" in service and (COMPOSE.parent / service["build"] / "Dockerfile").is_file()}
     for name, service in services.items():
         expect(service["image"] in built, f"no Dockerfile builds the image of {name}")
-        expect(service["environment"].get("KAFKA_MOLDAU_HTTP_DATA") == "true"
+        expect("KAFKA_MOLDAU_HTTP_DATA" not in service["environment"]
                and all(port.startswith("127.0.0.1:") for port in service["ports"]),
-               f"the console of {name} must show data, and only on loopback")
+               f"{name} gives records to other machines, or to web pages by DNS rebinding")
     forms_a_cluster(folder, {name: (service["image"], service["environment"])
                              for name, service in services.items()})
 
