@@ -24,6 +24,14 @@ def test_levels_are_raised_only_when_all_is_in_order(folder):
         cluster.wait("the levels are raised", lambda: levels() == [1, 2])
 
 
+def test_a_forwarded_request_raises_kraft_version_and_another_level(folder):
+    with Cluster(folder, ["controller", "broker"]) as cluster:
+        cluster.run("cluster", "features", "upgrade", "kraft.version=1", "moldau.version=1")
+        cluster.wait("both levels are raised", lambda: {"kraft.version", "moldau.version"} <= {
+            each["feature"] for each in cluster.query("cluster", "features")
+            if each["finalized"] == 1})
+
+
 def test_moldau_version_follows_the_state_that_kafka_would_drop(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
         def expect_level(wanted):

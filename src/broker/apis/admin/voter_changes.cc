@@ -90,7 +90,11 @@ rt::Task<wire::UpdateFeaturesResponse> handle_update_features(ApiContext* shard,
   if (raises) {
     Features trial = request;
     trial.validate_only = true;
-    auto tried = co_await handle_by_controller<Features, Operation::kAlter>(*shard, context, trial);
+    // The controller decides once for each id, and that decision must be the real one.
+    RequestContext trial_context = context;
+    trial_context.forward_id.reset();
+    auto tried = co_await handle_by_controller<Features, Operation::kAlter>(
+        *shard, std::move(trial_context), trial);
     if (tried.error_code != wire::ErrorCode::kNone) co_return tried;
     const raft::VoterChangeResponse raised = co_await ask_quorum(
         shard,
