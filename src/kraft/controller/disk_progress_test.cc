@@ -33,6 +33,16 @@ TEST_F(RolledBackDiskTest, AWipedLastLeaderLosesEvenAnUncleanElection) {
   EXPECT_EQ(leaders(), "leader 2 isr 2 elr ");
 }
 
+TEST_F(RolledBackDiskTest, AWipedReplicaThatWasOutOfSyncLosesAnUncleanElection) {
+  stop_all("1");
+  restart(1, {.report = wire::DiskReport{.rolled_back = {directory(1)}}});
+  set_config("unclean.leader.election.enable", "true");
+  run_upkeep();
+  EXPECT_EQ(leaders(), "leader -1 isr  elr 3");
+  restart(2, {});
+  EXPECT_EQ(leaders(), "leader 2 isr 2 elr ");
+}
+
 TEST_F(RolledBackDiskTest, ALastLeaderLeadsIfAnotherOfItsDisksWasWiped) {
   stop_all("1");
   restart(3, {.report = wire::DiskReport{.rolled_back = {directory(33)}}});

@@ -154,7 +154,11 @@ void clean_up_incarnation(const View& view, const DiskProgress& disks,
   if (existing != nullptr && lacks_a_directory(request, *existing)) {
     gone.lost_directory = request.broker_id;
   }
-  move_leaders(view, gone, partitions_with_candidate(view, request.broker_id), records);
+  // An unclean election would also take a wiped replica that was out of sync.
+  const auto partitions = gone.rolled_back.empty()
+                              ? partitions_with_candidate(view, request.broker_id)
+                              : partitions_with_replica(view, request.broker_id);
+  move_leaders(view, gone, partitions, records);
 }
 
 enum class Liveness : std::uint8_t { kFenced, kUnfenced, kControlledShutdown, kShutdownNow };

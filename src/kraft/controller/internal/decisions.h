@@ -95,6 +95,8 @@ void move_leaders(const View& view, const Departure& departure,
                   std::vector<metadata::Record>& records);
 std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view,
                                                                base::BrokerId broker);
+std::vector<base::TopicIdPartition> partitions_with_replica(const View& view,
+                                                            base::BrokerId broker);
 // Those that it could lead without an unclean election: in the ISR or ELR, or the last leader.
 std::vector<base::TopicIdPartition> partitions_with_candidate(const View& view,
                                                               base::BrokerId broker);

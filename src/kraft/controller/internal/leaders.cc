@@ -279,6 +279,11 @@ std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view,
       view, [&](const Partition& partition) { return partition.isr.contains(broker); });
 }
 
+std::vector<base::TopicIdPartition> partitions_with_replica(const View& view, BrokerId broker) {
+  return partitions_where(
+      view, [&](const Partition& partition) { return partition.replicas.contains(broker); });
+}
+
 std::vector<base::TopicIdPartition> partitions_with_candidate(const View& view, BrokerId broker) {
   return partitions_where(view, [&](const Partition& partition) {
     return partition.isr.contains(broker) || partition.eligible_leader_replicas.contains(broker) ||
