@@ -285,7 +285,10 @@ Decision<wire::UpdateFeaturesResponse> Controller::decide(
 void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instant now) {
   const auto* broker = state_->image.broker(request.broker_id);
   if (!active_ || broker == nullptr || broker->epoch != request.broker_epoch) return;
-  if (const auto report = wire::disk_report_in(request.unknown_tags)) {
+  // After a restore of the controllers a broker may have more than this log. It has to give that
+  // up, and each later crash would then pass for a restore.
+  if (const auto report = wire::disk_report_in(request.unknown_tags);
+      report && report->metadata_end <= last_offset() + 1) {
     disk_progress_.note(request.broker_id, *report);
   }
   sessions_.touch(request.broker_id,

@@ -11,13 +11,13 @@ class RolledBackDiskTest : public ReplicatedTest {
   wire::DiskReport report(int disk, std::int64_t end) {
     return {.metadata_directory = directory(disk), .metadata_end = base::Offset(end)};
   }
-  // Broker 3 is the last leader, and has had the metadata log up to offset 20.
-  void stop_all(const std::string& min_isr) {
+  // Broker 3 is the last leader, and has had the metadata log up to offset `synced`.
+  void stop_all(const std::string& min_isr, std::int64_t synced = 10) {
     set_config("min.insync.replicas", min_isr);
     wire::BrokerHeartbeatRequest request;
     request.broker_id = BrokerId(3);
     request.broker_epoch = epochs_[3];
-    request.unknown_tags.push_back(wire::disk_report_tag(report(3, 20)));
+    request.unknown_tags.push_back(wire::disk_report_tag(report(3, synced)));
     controller_.heard(request, now_);
     for (const int id : {1, 2, 3}) kill(id);
   }
@@ -51,7 +51,7 @@ TEST_F(RolledBackDiskTest, ALastLeaderLeadsIfAnotherOfItsDisksWasWiped) {
 
 TEST_F(RolledBackDiskTest, ASnapshotLeadsOnlyAfterItHasCaughtUp) {
   stop_all("2");
-  restart(3, {.report = report(3, 19)});
+  restart(3, {.report = report(3, 9)});
   EXPECT_EQ(leaders(), "leader -1 isr  elr 2");
   restart(2, {});
   ASSERT_EQ(set_isr({2, 3}), ErrorCode::kNone);
@@ -62,34 +62,40 @@ TEST_F(RolledBackDiskTest, ASnapshotLeadsOnlyAfterItHasCaughtUp) {
 
 TEST_F(RolledBackDiskTest, ASnapshotLeadsWhenTheOtherBrokersAreGivenUp) {
   stop_all("1");
-  restart(3, {.report = report(3, 19)});
+  restart(3, {.report = report(3, 9)});
   EXPECT_EQ(leaders(), "leader -1 isr  elr ");
   for (const int id : {1, 2}) {
     wire::UnregisterBrokerRequest request;
     request.broker_id = BrokerId(id);
     ASSERT_EQ(serve(request).error_code, ErrorCode::kNone);
   }
-  restart(3, {.report = report(3, 20)});
+  restart(3, {.report = report(3, 10)});
   EXPECT_EQ(leaders(), "leader 3 isr 3 elr ");
 }
 
 TEST_F(RolledBackDiskTest, ACrashOrANewMetadataLogIsNoSnapshot) {
   stop_all("2");
-  for (const wire::DiskReport& each : {report(3, 20), report(3, -1), report(33, 5)}) {
+  for (const wire::DiskReport& each : {report(3, 10), report(3, -1), report(33, 5)}) {
     restart(3, {.report = each});
     EXPECT_EQ(leaders(), "leader 3 isr 3 elr 2");
     kill(3);
   }
 }
 
+TEST_F(RolledBackDiskTest, ARestoredControllerIgnoresAnOffsetBeyondItsLog) {
+  stop_all("2", 1'000'000);
+  restart(3, {.report = report(3, 10)});
+  EXPECT_EQ(leaders(), "leader 3 isr 3 elr 2");
+}
+
 TEST_F(RolledBackDiskTest, AControllerLearnsFromTheLogWhatAnotherHasHeard) {
   stop_all("2");
   DiskProgress other;
-  other.note(BrokerId(2), report(2, 20));
+  other.note(BrokerId(2), report(2, 10));
   wire::NoOpRecord no_op;
   other.write_to(no_op);
   append(std::vector<Record>{{.record = no_op, .version = 0}});
-  restart(2, {.report = report(2, 19)});
+  restart(2, {.report = report(2, 9)});
   EXPECT_EQ(leaders(), "leader -1 isr  elr 3");
 }
 
