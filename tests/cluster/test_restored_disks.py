@@ -30,6 +30,26 @@ def test_a_wiped_last_leader_waits_for_the_operator(folder):
         expect_both_records(cluster)
 
 
+def test_the_signs_of_a_wipe_expire_with_a_clean_stop(folder):
+    """An older release that runs in between leaves moldau.unregistered in place."""
+    with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}, start=False) as cluster:
+        last, other = cluster[2], cluster[3]
+        signs = last.data / "moldau.unregistered"
+        cluster.format()
+        last.launch()
+        cluster.wait("the start has noted its empty disk", signs.exists)
+        content = signs.read_bytes()
+        last.kill()
+        cluster.start()
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\nsecond\n")
+        other.stop()
+        last.stop()
+        signs.write_bytes(content)
+        cluster.start()
+        expect_both_records(cluster)
+
+
 def metadata_end(cluster):
     return cluster.query("quorum")["high_watermark"]
 

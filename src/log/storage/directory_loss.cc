@@ -86,9 +86,18 @@ rt::Task<> DirectoryLoss::inspect_before_recovery() {
   const auto content = co_await rt::read_file(loop_->disk(), path());
   may_have_file_ = content || content.error().code != rt::IoErrorCode::kNotFound;
   if (content) stored_ = decode_findings(content->span());
-  // A file that cannot be read may have held a sign.
-  findings_ = stored_.value_or(
-      Findings{.may_lack_records = may_have_file_, .metadata_end = options_.metadata_end});
+  // With all markers in place, either no sign was destroyed or the broker has registered since,
+  // perhaps under a release that does not remove the file.
+  const bool has_all_markers =
+      std::ranges::all_of(options_.log_dirs, [this](const std::string& log_dir) {
+        const DataDirectory* directory = storage_->working_directory(log_dir);
+        return directory != nullptr && epoch_of_clean_stop(*directory) != base::kNoBrokerEpoch;
+      });
+  findings_ = Findings{.metadata_end = options_.metadata_end};
+  if (may_have_file_ && !has_all_markers) {
+    findings_.may_lack_records = true;  // a file that cannot be read may have held a sign
+    if (stored_) findings_ = *stored_;
+  }
   if (options_.metadata_end == base::Offset(0) && has_partitions()) {
     findings_.metadata_end = base::kNoOffset;
   }
