@@ -61,6 +61,8 @@ rt::Task<LogResult<void>> SnapshotJob::finish(storage::SnapshotWriter& writer,
 }
 
 rt::Task<LogResult<void>> SnapshotJob::write(OpenedSnapshot opened, rt::StopToken token) {
+  // A source that has just read a control batch has its epoch, and ends before it.
+  opened.id.epoch = hooks_.log().epoch_before(opened.id.offset);
   if (!CO_TRY(co_await usable(opened.id))) co_return {};
   const base::Instant begun = loop_->now();
   raft::SnapshotDescription description{.id = opened.id,

@@ -128,10 +128,7 @@ EpochHistory LogSummary::history() const {
     add_span(spans, {.epoch = at->epoch, .start = at->start_offset, .end = end, .began = at->began},
              committed_.end.offset);
   }
-  for (const auto& [id, info] : snapshots_) {
-    add_span(spans, {.epoch = id.epoch, .start = id.offset - 1, .end = id.offset},
-             committed_.end.offset);
-  }
+  // The id of a snapshot proves nothing: releases up to 0.2.0 could name the epoch that follows it.
   return spans;
 }
 

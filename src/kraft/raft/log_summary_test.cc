@@ -41,6 +41,16 @@ TEST(LogSummary, AnEmptyLogStartsInEpochZero) {
   EXPECT_EQ(text(log.validate(base::Offset(0), base::LeaderEpoch(0))), "valid");
 }
 
+// Regression: a follower that needed a snapshot from such a leader ended.
+TEST(LogSummary, ASnapshotThatNamesTheNextEpochCausesNoConflict) {
+  LogSummary follower = three_epochs();
+  follower.commit_to(base::Offset(25));
+  LogSummary leader = follower;
+  leader.add_snapshot(at(20, 4), {});
+  EXPECT_TRUE(leader.start_at(at(20, 4)).empty());
+  EXPECT_EQ(leader.history(), follower.history());
+}
+
 TEST(LogSummary, EndsOfEpochs) {
   const LogSummary log = three_epochs();
   EXPECT_EQ(log.end_of_epoch(base::LeaderEpoch(1)), at(10, 1));
