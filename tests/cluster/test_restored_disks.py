@@ -76,3 +76,26 @@ def test_a_snapshot_is_noticed_by_a_restarted_controller(folder):
         cluster.start(cluster[1], last)
         cluster.start(other)
         expect_both_records(cluster)
+
+
+@thorough
+def test_a_whole_cluster_from_backups_of_different_moments(folder):
+    with Cluster(folder, settings={"broker.heartbeat.interval.ms": 200}) as cluster:
+        cluster.create_topic("a", 1)
+        for node, records in zip(cluster, ("first\n", "", "second\n"), strict=True):
+            cluster.run("produce", "a", text=records)
+            end = metadata_end(cluster) + 8
+            cluster.wait("the progress is in the log", lambda end=end: metadata_end(cluster) > end)
+            node.stop()
+            shutil.copytree(node.data, folder / "backup" / str(node.id))
+            cluster.start(node)
+            cluster.wait_for_full_isr("a")
+        for node in cluster:
+            node.kill()
+            restore(node.data, folder / "backup" / str(node.id))
+        shutil.rmtree(folder / "backup")
+        cluster.start(cluster[3], cluster[2])
+        cluster.start()
+        cluster.run("config", "set", "broker", "all", "unclean.leader.election.enable=true")
+        expect_both_records(cluster)
+        cluster.run("config", "unset", "broker", "all", "unclean.leader.election.enable")
