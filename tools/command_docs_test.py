@@ -29,7 +29,7 @@ class CommandDocs(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
         self.page = self.root / "docs/reference/commands.md"
-        self.page.parent.mkdir()
+        self.page.parent.mkdir(parents=True)
         self.page.write_text(BY_HAND + MARKER, encoding="utf-8")
 
     def run_tool(self, commands, *options):
