@@ -1,7 +1,13 @@
 // A broker has lost a partition, or its node.id, and runs on. Times are virtual.
 #include "node/cluster_test.h"
+#include "wire/add_offsets_to_txn_request.h"
+#include "wire/add_offsets_to_txn_response.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
+#include "wire/end_txn_request.h"
+#include "wire/end_txn_response.h"
+#include "wire/init_producer_id_request.h"
+#include "wire/init_producer_id_response.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 #include "wire/offset_fetch_request.h"
@@ -26,9 +32,9 @@ class DeposedBroker : public ::testing::Test {
     cluster.world.run_for(2s);
     ASSERT_EQ(served_by(leader), kAll);
   }
-  void reassign(const TestCluster::Ids& replicas) {
+  void reassign(const TestCluster::Ids& replicas, const char* internal = "__consumer_offsets") {
     wire::AlterPartitionReassignmentsRequest request;
-    for (const char* name : {"t", "__consumer_offsets"}) {
+    for (const char* name : {"t", internal}) {
       auto& topic = request.topics.emplace_back();
       topic.name = base::TopicName(name);
       auto& ids = topic.partitions.emplace_back().replicas.emplace();
@@ -98,6 +104,52 @@ TEST_F(DeposedBroker, GivesNoSequenceError) {
   EXPECT_TRUE(cluster.leads(leader, "t"));
   EXPECT_TRUE(cluster.broker(leader).session_lease().holds(cluster.broker(leader).loop0().now()));
   EXPECT_EQ(produce(third, 2), wire::ErrorCode::kNone);
+}
+
+TEST_F(DeposedBroker, NeitherAcknowledgesNorFencesATransactionOfItsSuccessor) {
+  cluster.create("__transaction_state", {leader, third, active});
+  create({leader, third, active});
+  const base::TransactionalId name("teller");
+  wire::InitProducerIdResponse producer;
+  const auto init = [&](int id) {
+    wire::InitProducerIdRequest request;
+    request.transactional_id = name;
+    request.transaction_timeout_ms = 60s;
+    producer = cluster.ask<wire::InitProducerIdResponse>(id, request);
+    return producer.error_code == wire::ErrorCode::kNone;
+  };
+  const auto begin = [&](int id) {
+    const wire::AddOffsetsToTxnRequest request{.transactional_id = name,
+                                               .producer_id = producer.producer_id,
+                                               .producer_epoch = producer.producer_epoch,
+                                               .group_id = base::GroupId("g")};
+    return cluster.ask<wire::AddOffsetsToTxnResponse>(id, request).error_code;
+  };
+  // Up to version 4, all transactions of a producer have one epoch.
+  const auto commit = [&](int id) {
+    const wire::EndTxnRequest request{.transactional_id = name,
+                                      .producer_id = producer.producer_id,
+                                      .producer_epoch = producer.producer_epoch,
+                                      .committed = true};
+    return cluster.ask<wire::EndTxnResponse>(id, request, 4).error_code;
+  };
+  ASSERT_TRUE(cluster.eventually([&] { return init(leader); }));
+  ASSERT_EQ(begin(leader), wire::ErrorCode::kNone);
+  ASSERT_EQ(commit(leader), wire::ErrorCode::kNone);
+  cluster.world.run_for(1s);
+  EXPECT_EQ(commit(leader), wire::ErrorCode::kNone) << "a repeat";
+
+  cluster.isolate(leader);
+  reassign({third, active});
+  reassign({third, active}, "__transaction_state");
+  cluster.world.run_for(2s);
+  ASSERT_EQ(begin(third), wire::ErrorCode::kNone);
+  EXPECT_EQ(commit(leader), wire::ErrorCode::kNotCoordinator);
+  ASSERT_EQ(commit(third), wire::ErrorCode::kNone);
+  cluster.world.run_for(1s);
+  ASSERT_TRUE(init(third));
+  EXPECT_EQ(begin(leader), wire::ErrorCode::kNotCoordinator);
+  EXPECT_TRUE(cluster.leads(leader, "__transaction_state"));
 }
 
 TEST_F(DeposedBroker, IsNotConfirmedByASuccessorThatHasPassedThePartitionOn) {

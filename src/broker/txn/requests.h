@@ -55,6 +55,8 @@ struct Reply {
   wire::ErrorCode error = wire::ErrorCode::kNone;
   Producer producer;   // for Init, and for End from version 2 on
   Partitions missing;  // for Verify: those that the transaction does not have
+  // It waited for a record of its own, whose commit proves that the coordinator still leads.
+  bool written = false;
 };
 
 }  // namespace moldau::txn

@@ -158,6 +158,7 @@ Output TransactionCoordinator::step(const Caller& caller, const Request& request
     }
     if (place == entries_.end()) place = entries_.try_emplace(request.id).first;
     write(step, place, std::move(verdict.changed));
+    verdict.reply.written = true;
   }
   if (place == entries_.end() || verdict.reply.next != Next::kRespond) {
     return answer_now(std::move(verdict.reply));

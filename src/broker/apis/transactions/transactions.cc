@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "apis/api_context.h"
@@ -36,13 +37,28 @@ ErrorCode fencing_error_for(ErrorCode error, bool knows_fenced) {
                                                               : error;
 }
 
+// On the coordinator's loop. A deposed coordinator lacks its successor's transactions. It would end
+// a healthy producer with a fatal error, or take a commit for the repeat of an earlier one and
+// acknowledge it. A verification that succeeds is not confirmed: each transaction would pay for it.
+rt::Task<txn::Reply> serve_as_leader(Located place, txn::Request request) {
+  const bool verifies = std::holds_alternative<txn::Verify>(request.body);
+  txn::Reply reply = co_await place.shard->transactions().serve(place.id, std::move(request));
+  const bool verified = verifies && reply.error == ErrorCode::kNone && reply.missing.empty();
+  if (reply.written || verified || wire::is_retriable(reply.error)) co_return reply;
+  if (Partition* partition = place.shard->partitions().find_awake(place.id)) {
+    const Partition::Use use(*partition);
+    if (co_await place.shard->leader_check().confirm(partition)) co_return reply;
+  }
+  co_return txn::Reply{.error = ErrorCode::kNotCoordinator};
+}
+
 rt::Task<txn::Reply> ask_transactions(ApiContext* shard, txn::Request request) {
   const ErrorCode invalid = txn::check_request(shard->transactions().settings(), request);
   if (invalid != ErrorCode::kNone) co_return txn::Reply{.error = invalid};
   const auto place = locate_transaction_coordinator(*shard, request.id);
   if (!place) co_return txn::Reply{.error = place.error()};
   co_return co_await rt::call(shard->loop(), place->shard->loop(),
-                              place->shard->transactions().serve(place->id, std::move(request)));
+                              serve_as_leader(*place, std::move(request)));
 }
 
 // `error_of(topic, partition)` gives the error of each partition of the request.
