@@ -37,7 +37,7 @@ TEST(AclWords, WhatCouldNeverMatchIsRefused) {
       {{"user:alice", "read", {"topic:a"}, {}, false}, "write User:alice"},
       {{"User:", "read", {"topic:a"}, {}, false}, "is not a principal"},
       {{"any", "read", {"topic:a"}, {}, false}, "everybody is '*'"},
-      {{"alice", "reed", {"topic:a"}, {}, false}, "they are all, read, write"},
+      {{"alice", "reed", {"topic:a"}, {}, false}, "choose from all, read, write"},
       {{"alice", "read,", {"topic:a"}, {}, false}, "is not an operation"},
       {{"alice", "read", {"orders"}, {}, false}, "write topic:NAME"},
       {{"alice", "alter", {"cluster:ours"}, {}, false}, "is not a resource"},
