@@ -46,6 +46,8 @@ for argument in "$@"; do
     "$root"/*/Unity/unity_*)
       near=${argument%/*}/near_${argument##*/}
       sed "s|\"$root/|\"|" "$argument" >"$near"
+      # From version 1.12 on, ninja repeats a command whose input is younger than its start.
+      touch -r "$argument" "$near"
       arguments+=("-I$up")
       argument=$near
       ;;
