@@ -1,7 +1,7 @@
 // The numbers of this very process, against what it does itself.
 #include "io/process_stats.h"
 
-#include <vector>
+#include <sys/mman.h>
 
 #include <gtest/gtest.h>
 
@@ -19,8 +19,13 @@ TEST(ProcessStats, KnowThisProcess) {
   EXPECT_GE(before.open_files, 3U);
   EXPECT_GT(before.open_files_max, before.open_files);
   const internal::Descriptor one(::dup(0));
-  const std::vector<std::byte> touched(std::size_t{32} << 20, std::byte{1});
+  // Not from the heap, which may hand out pages that are resident already.
+  constexpr std::size_t kTouchedBytes = std::size_t{32} << 20;
+  void* const touched = ::mmap(nullptr, kTouchedBytes, PROT_READ | PROT_WRITE,
+                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+  ASSERT_NE(touched, MAP_FAILED);
   const rt::ProcessStats after = process_stats();
+  ::munmap(touched, kTouchedBytes);
   EXPECT_EQ(after.open_files, before.open_files + 1);
   EXPECT_GT(after.resident_bytes, before.resident_bytes + (std::size_t{16} << 20));
 }
