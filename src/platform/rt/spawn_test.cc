@@ -17,7 +17,7 @@ namespace {
 constexpr auto kTakesAnything = [](auto) -> Task<> { co_return; };
 template <class Argument>
 constexpr bool kSpawnsWith =
-    requires(Scope scope, Argument argument) { scope.spawn(kTakesAnything, std::move(argument)); };
+    requires(Scope scope) { scope.spawn(kTakesAnything, std::declval<Argument>()); };
 
 static_assert(kSpawnsWith<std::string> && kSpawnsWith<std::unique_ptr<int>>);
 static_assert(kSpawnsWith<std::vector<int>> && kSpawnsWith<StopToken>);
