@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <utility>
 
 namespace moldau::logstate {
 namespace {
@@ -14,6 +15,7 @@ int differing_bits(base::LeaderEpoch one, base::LeaderEpoch other) {
 
 void EpochRecovery::add(EpochEntry batch) {
   if (batch.epoch < base::LeaderEpoch(0)) return;
+  drop_unused_epoch(batch);
   if (candidate_ && batch.start_offset <= candidate_->start_offset) finish();
   if (candidate_ && dissenter_ && batch.epoch != candidate_->epoch) {
     reject(*candidate_, *dissenter_);
@@ -36,6 +38,19 @@ void EpochRecovery::finish() {
   if (candidate_ && dissenter_) reject(*candidate_, *dissenter_);
   if (candidate_ && candidate_->start_offset >= saved_below_) accept(*candidate_);
   candidate_.reset();
+}
+
+// A leader notes its epoch before the first record. If it writes none, it may copy batches of an
+// earlier epoch to that offset as a follower, and crash before it has written the file again.
+void EpochRecovery::drop_unused_epoch(EpochEntry batch) {
+  const base::Offset previous = std::exchange(last_batch_start_, batch.start_offset);
+  const std::optional<EpochEntry> latest = epochs_->latest();
+  if (!latest || changed_cache_ || latest->start_offset < saved_below_) return;
+  const base::Offset start = latest->start_offset;
+  const bool is_first = previous < start && start <= batch.start_offset;
+  if (is_first && known_at(start - 1) <= batch.epoch && batch.epoch < latest->epoch) {
+    changed_cache_ = epochs_->truncate_from_end(start);
+  }
 }
 
 void EpochRecovery::accept(EpochEntry candidate) {

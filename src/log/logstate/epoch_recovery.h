@@ -24,12 +24,14 @@ class EpochRecovery {
   [[nodiscard]] bool changed_cache() const { return changed_cache_; }
 
  private:
+  void drop_unused_epoch(EpochEntry batch);
   void accept(EpochEntry candidate);
   void reject(EpochEntry candidate, EpochEntry dissenter);
   [[nodiscard]] base::LeaderEpoch known_at(base::Offset offset) const;
 
   LeaderEpochCache* epochs_;
   base::Offset saved_below_{0};
+  base::Offset last_batch_start_ = base::kNoOffset;
   std::optional<EpochEntry> candidate_;  // a batch with an epoch above all in the cache
   std::optional<EpochEntry> dissenter_;  // the next batch, if that contradicts the candidate
   bool changed_cache_ = false;

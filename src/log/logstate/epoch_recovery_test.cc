@@ -51,5 +51,27 @@ TEST(EpochRecovery, BelievesANewEpochOnlyWithoutContradiction) {
   }
 }
 
+TEST(EpochRecovery, DropsAnEpochOfTheFileThatNeverGotARecord) {
+  // The file says that epoch 2 starts at offset 0, and epoch 7 at offset 1.
+  const auto epoch_at_1 = [](int saved_below, const std::vector<int>& stored) {
+    LeaderEpochCache epochs;
+    epochs.assign(base::LeaderEpoch(2), base::Offset(0));
+    epochs.assign(base::LeaderEpoch(7), base::Offset(1));
+    EpochRecovery recovery(epochs);
+    recovery.set_saved_below(base::Offset(saved_below));
+    int offset = 0;
+    for (const int epoch : stored) {
+      recovery.add({.epoch = base::LeaderEpoch(epoch), .start_offset = base::Offset(offset++)});
+    }
+    recovery.finish();
+    return epochs.epoch_for_offset(base::Offset(1));
+  };
+  EXPECT_EQ(epoch_at_1(1, {2, 2}), base::LeaderEpoch(2));
+  EXPECT_EQ(epoch_at_1(1, {2, 3, 3, 8}), base::LeaderEpoch(3));
+  EXPECT_EQ(epoch_at_1(2, {2, 3}), base::LeaderEpoch(7)) << "the file is younger than the batch";
+  EXPECT_EQ(epoch_at_1(1, {2, 7, 3}), base::LeaderEpoch(7)) << "the epoch has a record";
+  EXPECT_EQ(epoch_at_1(1, {2, 1}), base::LeaderEpoch(7)) << "epochs never fall";
+}
+
 }  // namespace
 }  // namespace moldau::logstate
