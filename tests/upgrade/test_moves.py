@@ -30,3 +30,6 @@ def test_writes_go_on_while_a_released_leader_is_removed(folder):
                 cluster.wait("the minimum is restored", lambda: min_isr(cluster, "strict") == 2)
             finally:
                 process.kill()
+        # The broker may have ended already: from 0.2.0 on it does so when it is unregistered.
+        cluster[2].destroy()
+        cluster[2].process = None
