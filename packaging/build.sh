@@ -9,12 +9,15 @@ source tools/build.sh
 need build
 build release moldau
 out=$(realpath -m "${1:-build/packages}")
-rm -rf "$out"
+# A folder that the user names may hold other files, earlier releases too.
+[ $# -gt 0 ] || rm -rf "$out"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 mkdir -p "$out"
-if ! cpack --config build/release/CPackConfig.cmake -B "$out" >"$out/cpack.log"; then
-  cat "$out/cpack.log" >&2
+if ! cpack --config build/release/CPackConfig.cmake -B "$work" >"$work/cpack.log"; then
+  cat "$work/cpack.log" >&2
   exit 1
 fi
-rm -rf "$out/_CPack_Packages" "$out/cpack.log"
+mv "$work"/*.deb "$out"
 packaging/image.py build/release/moldau "$out"
 ls -sh "$out"

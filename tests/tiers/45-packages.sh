@@ -6,10 +6,13 @@ timed_build release moldau
 group deployments "$MOLDAU_SCHEMAS/python" tests/packages/deployments.py "$LOGS"
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo -n)
+mkdir -p "$LOGS/packages"
+touch "$LOGS/packages/of-the-user"
 if ! "${as_root[@]}" true; then
   cannot_run 40 "chroot is for root, and sudo wants a password"
 elif packaging/build.sh "$LOGS/packages" >"$LOGS/build.log" 2>&1 &&
   cmake --install build/release --prefix "$LOGS/prefix" >>"$LOGS/build.log" 2>&1; then
+  group other-files-stay test -f "$LOGS/packages/of-the-user"
   group linked tests/packages/linked.py build/release "$LOGS"/packages/*.deb
   group packages "${as_root[@]}" tests/packages/run.py "$LOGS/packages" "$LOGS"
 else
