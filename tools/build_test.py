@@ -115,6 +115,14 @@ class Build(unittest.TestCase):
         self.assertIn("libabsent-dev", said)
         self.assertNotIn("libzstd-dev", said)
 
+    def test_a_user_without_sudo_gets_a_list(self):
+        said = self.shell("MOLDAU_SYSTEM=trixie; id() { echo 1000; };"
+                          'command() { [ "$2" != sudo ] && builtin command "$@"; };'
+                          "source tools/setup.sh; apt_install() { exit 9; };"
+                          "BUILD_LIBRARIES+=(absent/absent.h=libabsent-dev); need build")
+        self.assertIn("libabsent-dev", said)
+        self.assertNotIn("libclang-rt", said)
+
 
 class DownloadWithoutNpm(unittest.TestCase):
     def test_only_the_pinned_archive_is_kept(self):

@@ -52,6 +52,7 @@ case $MOLDAU_SYSTEM in
   noble) CARGO_PACKAGE=cargo-$RUST_OLDEST CARGO_FOLDER=/usr/lib/rust-$RUST_OLDEST/bin ;;
   *) CAN_INSTALL=false ;;
 esac
+[ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null || CAN_INSTALL=false
 
 # Each package after the command or header by which another system shows that it has the same.
 BUILD_TOOLS=(
@@ -84,13 +85,7 @@ AXE_PACKAGE=axe-core@4.14.1
 
 apt_install() {
   local -a as_root=()
-  if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null || {
-      echo "setup: $* must be installed, and this is neither root nor is there sudo." >&2
-      return 1
-    }
-    as_root=(sudo)
-  fi
+  [ "$(id -u)" -eq 0 ] || as_root=(sudo)
   echo "setup: installing $*" >&2
   local log
   log=$(mktemp)
@@ -150,8 +145,9 @@ install_lines() {
   if $CAN_INSTALL; then
     apt_install "${packages[@]}"
   else
-    echo "setup: not found, by their names in Debian 13: ${packages[*]}" >&2
-    echo "setup: only Debian 12, 13 and Ubuntu 24.04 get them installed. Going on without them." >&2
+    echo "setup: not found, by their names in Debian: ${packages[*]}" >&2
+    echo "setup: installing them needs root or sudo, and Debian 12, 13 or Ubuntu 24.04." \
+      "Going on without them." >&2
   fi
 }
 
