@@ -76,7 +76,7 @@ struct Channel::Watchdog : rt::Timer {
       if (self.silent_steps < kSilenceSteps) return self.arm_next();
     }
     self.fired = true;
-    owner.close_reason_ = "no answer to " + api_name(self.key) + " within its time";
+    owner.close_reason_ = "no response to " + api_name(self.key) + " within the timeout";
     owner.close();
   }
   Channel* channel;
@@ -329,7 +329,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
   if (size < static_cast<std::int32_t>(sizeof(std::int32_t)) ||
       static_cast<std::size_t>(size) > kResponseBytesMax) {
     co_return fail(ClientErrorKind::kMalformed,
-                   "an answer of " + std::to_string(size) + " bytes is outside the limits");
+                   "a response of " + std::to_string(size) + " bytes is outside the limits");
   }
   base::ByteBuffer buffer;
   for (auto left = static_cast<std::size_t>(size); left > 0;) {
@@ -350,7 +350,7 @@ rt::Task<> Channel::read_answers() {
     }
     const base::CorrelationId id(base::load_be<std::int32_t>(frame->data()));
     if (pending_.empty() || pending_.front()->id != id) {
-      close_reason_ = "an answer came that nobody asked for";
+      close_reason_ = "the broker sent a response without a request";
       break;
     }
     const std::shared_ptr<Pending> pending = pending_.front();
