@@ -176,9 +176,11 @@ def test_a_dead_node_is_removed_unless_it_has_the_only_copy(folder):
         node.kill()
         cluster.wait_until_out_of_isr(node, "orders")
         refuses(cluster, "single-0 has no leader", "remove", node.id)
-        said = cluster.run("check", status=1).stdout
-        expect(f"moldau cluster remove {node.id} --execute" in " ".join(said.split()), said)
+        offer = f"remove it for good: moldau cluster remove {node.id} --execute"
+        expect(offer not in cluster.run("check", status=1).stdout, "check offers what is refused")
         cluster.run("topic", "delete", "single")
+        cluster.wait("check offers the removal",
+                     lambda: offer in cluster.run("check", status=1).stdout)
         cluster.run("cluster", "remove", node.id, "--execute")
         expect_gone(cluster, node)
         expect(read(cluster, "orders") == written, "records differ")

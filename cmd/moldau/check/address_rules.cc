@@ -1,6 +1,7 @@
 // The mistakes between a client and its brokers: addresses, load balancers and PROXY headers.
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "cmd/moldau/check/address_facts.h"
 
@@ -45,16 +46,19 @@ std::optional<survey::Finding> hangup_finding(const AddressFacts& facts) {
           "in listener.name.NAME.moldau.proxy.trusted; or let the balancer send no header"};
 }
 
-survey::Finding unreachable_finding(const AddressFacts& facts) {
+// When other brokers respond at their addresses, a load balancer is an unlikely cause.
+survey::Finding unreachable_finding(const AddressFacts& facts, bool others_respond) {
+  std::string fix =
+      "start the broker. If it runs, check firewalls, and put an address that clients reach into "
+      "advertised.listeners";
+  if (!others_respond) fix += ". Behind a load balancer, " + std::string(kOneAddressFix);
   return {.gravity = survey::Gravity::kDanger,
           .rule = "advertised-unreachable",
           .where = advertisers_text(facts),
-          .what = "The advertised address cannot be reached from here: " + facts.failure,
+          .what = advertisers_text(facts) + (facts.advertisers.size() == 1 ? " does" : " do") +
+                  " not respond at " + facts.address + ": " + facts.failure,
           .why = "Clients use the bootstrap address once, and then only what brokers advertise.",
-          .fix =
-              "start the broker. If it runs, put an address that clients reach into "
-              "advertised.listeners. Behind a load balancer, " +
-              std::string(kOneAddressFix)};
+          .fix = std::move(fix)};
 }
 
 survey::Finding wrong_broker_finding(const AddressFacts& facts) {
@@ -101,7 +105,7 @@ AddressVerdict check_addresses(const std::vector<AddressFacts>& addresses) {
     if (auto finding = hangup_finding(facts)) {
       verdict.findings.push_back(std::move(*finding));
     } else if (facts.clusters.empty() && !facts.advertisers.empty()) {
-      verdict.findings.push_back(unreachable_finding(facts));
+      verdict.findings.push_back(unreachable_finding(facts, broker_reached));
     }
     if (!facts.wrong_broker) continue;
     verdict.findings.push_back(wrong_broker_finding(facts));

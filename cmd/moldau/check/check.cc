@@ -1,6 +1,7 @@
 // moldau check: what is unsafe or odd in a server.properties and in a running cluster, and the fix.
 #include <iostream>
 #include <memory>
+#include <set>
 
 #include "cmd/moldau/check/address_facts.h"
 #include "cmd/moldau/common/client_options.h"
@@ -84,6 +85,38 @@ std::expected<survey::Findings, std::string> check_files(const std::vector<std::
   return findings;
 }
 
+// Leaves out the addresses that were silent when they were dialled, as bootstrap servers too.
+rt::Task<client::ClientResult<survey::CheckFacts>> ask_responding_brokers(
+    client::Cluster* cluster, const std::vector<AddressFacts>* addresses) {
+  survey::SilentAddresses silent;
+  for (const AddressFacts& each : *addresses) {
+    if (each.clusters.empty() && !each.failure.empty()) silent[each.address] = each.failure;
+  }
+  client::ClusterOptions options = cluster->options();
+  const auto dropped = std::erase_if(options.bootstrap, [&](const rt::Endpoint& endpoint) {
+    return silent.contains(endpoint.to_string());
+  });
+  if (dropped == 0 || options.bootstrap.empty()) {
+    co_return co_await survey::check_facts(*cluster, std::move(silent));
+  }
+  client::Cluster responding(cluster->loop(), std::move(options));
+  auto facts = co_await survey::check_facts(responding, std::move(silent));
+  co_await responding.close();
+  co_return facts;
+}
+
+// A reader needs one finding for a silent broker. JSON keeps both, for programs that look for
+// either.
+void drop_repeated_silence(survey::Findings& findings) {
+  std::set<std::string> reported;
+  for (const survey::Finding& finding : findings) {
+    if (finding.rule == "advertised-unreachable") reported.insert(finding.where);
+  }
+  std::erase_if(findings, [&](const survey::Finding& finding) {
+    return finding.rule == "broker-unreachable" && reported.contains(finding.where);
+  });
+}
+
 rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
   auto findings = check_files(options.files);
   if (!findings) {
@@ -92,21 +125,23 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
   }
   bool all_seen = true;
   bool asks_cluster = options.files.empty() || options.with_cluster;
+  std::vector<AddressFacts> addresses;
   if (asks_cluster) {
-    AddressVerdict verdict =
-        check_addresses(co_await address_facts(&cluster.loop(), cluster.options()));
+    addresses = co_await address_facts(&cluster.loop(), cluster.options());
+    AddressVerdict verdict = check_addresses(addresses);
     for (survey::Finding& finding : verdict.findings) findings->push_back(std::move(finding));
     asks_cluster = verdict.usable;
     if (!asks_cluster) print_error("not checked: the cluster itself, until clients can use it");
   }
   if (asks_cluster) {
-    const auto facts = co_await survey::check_facts(cluster);
+    const auto facts = co_await ask_responding_brokers(&cluster, &addresses);
     if (!facts) co_return failed(facts.error());
     for (survey::Finding& finding : survey::check_cluster(*facts))
       findings->push_back(std::move(finding));
     for (const std::string& what : facts->not_seen) print_error("not checked: " + what);
     all_seen = facts->not_seen.empty();
   }
+  if (!options.client.json) drop_repeated_silence(*findings);
   const int code = report_findings(survey::in_order(std::move(*findings)), options);
   co_return all_seen ? code : kExitFailed;
 }

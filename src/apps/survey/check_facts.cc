@@ -7,6 +7,7 @@
 #include "client/settings_admin.h"
 #include "config/describe.h"
 #include "config/layers.h"
+#include "survey/cluster_rules.h"
 #include "survey/first_unread.h"
 #include "wire/describe_log_dirs_request.h"
 
@@ -30,6 +31,7 @@ BrokerSettings broker_settings(const client::SettingsAdmin::Settings& settings) 
     if (setting.value && source != config::Source::kDefault) {
       broker.chosen.set(setting.name, *setting.value);
     }
+    if (source == config::Source::kDynamicBroker) broker.own.insert(setting.name);
   }
   return broker;
 }
@@ -67,7 +69,12 @@ rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster
   for (const auto& topic : facts.cluster.topics) names.push_back(topic.name.value());
   const auto topics = co_await admin.describe(ConfigResource::kTopic, std::move(names));
   for (const auto& [name, settings] : topics) {
-    if (settings) facts.topics[name] = values_in_force(*settings);
+    if (!settings) continue;
+    facts.topics[name] = values_in_force(*settings);
+    for (const auto& setting : settings->configs) {
+      if (is_own(ConfigResource::kTopic, name, setting))
+        facts.set_on_topics.emplace(name, setting.name);
+    }
   }
   add_unused(ConfigResource::kTopic, topics, facts);
   co_return {};
@@ -245,6 +252,37 @@ rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, 
   co_return {};
 }
 
+// Both lists need a response from every broker that is not fenced.
+rt::Task<client::ClientResult<void>> add_groups_and_transactions(client::Cluster& cluster,
+                                                                 CheckFacts& facts) {
+  std::vector<std::string> silent;
+  for (const BrokerFacts& broker : facts.cluster.brokers) {
+    if (broker.unreachable()) silent.push_back(std::to_string(broker.id.value()));
+  }
+  if (!silent.empty()) {
+    facts.not_seen.push_back("groups and transactions, which need a response from " +
+                             std::string(silent.size() == 1 ? "broker " : "brokers ") +
+                             some_of(silent));
+    co_return {};
+  }
+  const auto groups = co_await add_groups(cluster, facts);
+  if (!groups) facts.not_seen.push_back(groups.error().message);
+  co_return co_await add_transactions(cluster, facts);
+}
+
+// Without a leader, DescribeQuorum waits for its whole timeout. A lost quorum is a finding, and so
+// is not repeated in `not_seen`.
+rt::Task<> add_voters_unless_lost(client::Cluster& cluster, CheckFacts& facts) {
+  if (quorum_is_lost(facts)) co_return;
+  const auto added = co_await add_voters(cluster, facts);
+  if (added) co_return;
+  // The brokers may have noticed the loss only during that wait.
+  if (client::Cluster::worth_retrying(added.error())) {
+    static_cast<void>(co_await add_health(cluster, facts));
+  }
+  if (!quorum_is_lost(facts)) facts.not_seen.push_back(added.error().message);
+}
+
 }  // namespace
 
 bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting& setting) {
@@ -262,11 +300,17 @@ bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting
   }
 }
 
-rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster) {
+rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster,
+                                                       SilentAddresses silent) {
   CheckFacts facts;
-  facts.cluster = CO_TRY(co_await cluster_facts(cluster));
+  facts.cluster = CO_TRY(co_await cluster_facts(cluster, false));
+  for (BrokerFacts& broker : facts.cluster.brokers) {
+    const auto failure = silent.find(broker.address);
+    if (!broker.fenced && failure != silent.end()) broker.problem = failure->second;
+  }
+  co_await add_dirs(cluster, facts.cluster.brokers);
   for (const auto add : {&add_health, &add_topic_settings, &add_broker_settings,
-                         &add_unused_settings, &add_voters, &add_groups, &add_transactions}) {
+                         &add_unused_settings, &add_groups_and_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
   }
@@ -277,6 +321,8 @@ rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster)
   if (auto residency = co_await client::describe_residency(&cluster)) {
     facts.residency = std::move(*residency);
   }
+  // Last: a timeout closes the connection, and the next request might then go to a silent broker.
+  co_await add_voters_unless_lost(cluster, facts);
   co_return facts;
 }
 

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "apis/health.h"
@@ -22,7 +24,8 @@ namespace moldau::survey {
 
 struct BrokerSettings {
   config::Values in_force;
-  config::Properties chosen;  // without defaults: what its file and the cluster set
+  config::Properties chosen;    // without defaults: what its file and the cluster set
+  std::set<std::string> own{};  // keys with a dynamic value for this broker alone
 };
 
 struct GroupPosition {
@@ -59,7 +62,9 @@ struct UnusedSetting {
 struct CheckFacts {
   ClusterFacts cluster;
   std::map<std::string, config::Values, std::less<>> topics;  // settings in force, by topic
-  std::map<base::BrokerId, BrokerSettings> brokers;           // of those that answered
+  std::set<std::pair<std::string, std::string>>
+      set_on_topics;                                         // topic and key; others are inherited
+  std::map<base::BrokerId, BrokerSettings> brokers;          // of those that answered
   std::map<UnusedSetting, std::vector<std::string>> unused;  // "topic orders", "group billing", ...
   std::map<base::BrokerId, broker::Health> health;           // as the brokers report it themselves
   std::vector<VoterFacts> voters;
@@ -71,8 +76,13 @@ struct CheckFacts {
   std::vector<std::string> not_seen;  // why something is missing here
 };
 
+// Addresses at which nothing has responded, each with the failure. A broker there is not asked
+// again: each request to a hanging broker would take the whole timeout.
+using SilentAddresses = std::map<std::string, std::string>;
+
 // What cannot be asked is in `not_seen`; an error means that there is no cluster to talk to.
-[[nodiscard]] rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster);
+[[nodiscard]] rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster,
+                                                                     SilentAddresses silent);
 
 // Single steps of it, after `facts.cluster` is there.
 rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts);

@@ -19,13 +19,15 @@ LogDirFacts facts_of(const client::Admin::LogDir& said) {
   return facts;
 }
 
+}  // namespace
+
 // All at the same time: one that is away keeps nobody waiting for the others.
 rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers) {
   client::Admin admin(cluster);
   rt::CallAll<client::ClientResult<std::vector<client::Admin::LogDir>>> calls(cluster.loop());
   std::vector<BrokerFacts*> asked;
   for (BrokerFacts& broker : brokers) {
-    if (broker.fenced) continue;
+    if (broker.fenced || !broker.problem.empty()) continue;
     asked.push_back(&broker);
     calls.add(cluster.loop(), admin.log_dirs(broker.id));
   }
@@ -39,8 +41,6 @@ rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers)
     }
   }
 }
-
-}  // namespace
 
 PartitionCounts ClusterFacts::partitions() const {
   PartitionCounts counts;

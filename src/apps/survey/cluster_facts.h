@@ -48,6 +48,9 @@ struct ClusterFacts {
   [[nodiscard]] PartitionCounts partitions() const;
 };
 
+// Asks each broker that is not fenced, and has no `problem` yet.
+rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers);
+
 // The data directories need Describe on the cluster.
 [[nodiscard]] rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster,
                                                                          bool with_dirs = true);

@@ -9,6 +9,7 @@
 
 #include "config/replication_floor.h"
 #include "survey/human_text.h"
+#include "survey/remedies.h"
 #include "survey/settings_rules.h"
 
 namespace moldau::survey {
@@ -16,6 +17,9 @@ namespace {
 
 constexpr double kDiskAlmostFull = 0.05;
 constexpr double kDiskFilling = 0.15;
+constexpr std::string_view kFreeSpaceFix =
+    "add disk space, or delete records for good: `moldau config set topic NAME retention.ms=1d` "
+    "deletes that topic's records older than a day, and spares the other topics";
 
 std::string id_text(base::BrokerId id) { return std::to_string(id.value()); }
 
@@ -27,8 +31,7 @@ void brokers_away(const CheckFacts& facts, Findings& found) {
                        .where = "broker " + id_text(broker.id),
                        .what = "broker " + id_text(broker.id) + " is down or fenced",
                        .why = "Its replicas fall behind, and one more failure may stop partitions.",
-                       .fix = "start the broker, or remove it for good: moldau cluster remove " +
-                              id_text(broker.id) + " --execute"});
+                       .fix = fenced_broker_fix(facts, broker.id)});
     } else if (broker.unreachable()) {
       found.push_back(
           {.gravity = Gravity::kWarning,
@@ -65,8 +68,7 @@ void disks(const CheckFacts& facts, Findings& found) {
            .what = fmt::format("the disk has only {} free ({:.0f} %)",
                                human_bytes(static_cast<double>(dir.free_bytes)), part * 100),
            .why = "When the disk is full, writes fail or the node stops.",
-           .fix = "shorten retention (`moldau config set topic NAME retention.ms=1d`), delete "
-                  "topics, or add disk space"});
+           .fix = std::string(kFreeSpaceFix)});
     }
   }
 }
@@ -84,9 +86,9 @@ constexpr HealthRule kHealthRules[] = {
      "A small write waits for seconds. The broker is fenced if others can take over.",
      "check the disk (dmesg, iostat -x); the broker returns by itself when the disk responds"},
     {broker::HealthKind::kDiskFull, Gravity::kDanger,
-     "The broker rejects writes to the partitions in that directory.",
-     "shorten retention (`moldau config set topic NAME retention.ms=1d`), delete topics, or add "
-     "disk space; the broker resumes by itself"},
+     "The broker rejects writes to the partitions in that directory, and resumes by itself when "
+     "there is space.",
+     kFreeSpaceFix},
     {broker::HealthKind::kPartitionNotServed, Gravity::kDanger,
      "This broker can neither read nor write these partitions.",
      "remove the cause; restart the broker unless its log says that it tries again"},
@@ -106,11 +108,14 @@ constexpr HealthRule kHealthRules[] = {
      "reset NAME --file FILE --execute`"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
-     "`moldau config set topic NAME KEY=VALUE`, or `moldau config unset topic NAME KEY`"},
+     "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "
+     "spares them from deletion by age. Run `moldau config set topic NAME KEY=VALUE`, or `moldau "
+     "config unset topic NAME KEY`"},
     {broker::HealthKind::kSettingUnreadable, Gravity::kWarning,
      "The broker uses the value in its server.properties.",
-     "`moldau config set broker NAME KEY=VALUE`, or `moldau config unset broker NAME KEY`; NAME is "
-     "a broker id or all"},
+     "if the key is about retention, its new value may delete records; retention.ms=-1 on a topic "
+     "spares them from deletion by age. Run `moldau config set broker NAME KEY=VALUE`, or `moldau "
+     "config unset broker NAME KEY`; NAME is a broker id or all"},
     {broker::HealthKind::kCertificateExpired, Gravity::kDanger,
      "Clients and other nodes refuse new connections.",
      "replace the keystore or truststore; the broker reloads it without a restart"},
@@ -218,7 +223,7 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
          .where = key,
          .what = key + " differs between brokers: " + text,
          .why = "The cluster behaves differently depending on which broker serves a request.",
-         .fix = broker_setting_fix(key + "=VALUE")});
+         .fix = same_value_fix(facts, key)});
   }
 }
 
@@ -228,13 +233,20 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
                           [](const BrokerFacts& each) { return !is_loopback(each.endpoint.host); });
   const bool authorizer_works = std::ranges::none_of(
       facts.unused, [](const auto& unused) { return unused.first.key == "authorizer.class.name"; });
+  const bool long_retention = std::ranges::any_of(facts.brokers, [](const auto& entry) {
+    const auto time = config::load(entry.second.chosen).config.log.topic_defaults.retention_time;
+    return time.count() < 0 || time > std::chrono::days(7);
+  });
   for (const auto& [id, broker] : facts.brokers) {
     const config::LoadedConfig loaded = config::load(broker.chosen);
     for (Finding& finding : check_settings({.config = loaded.config,
                                             .nodes = facts.cluster.brokers.size(),
                                             .authorizer_works = authorizer_works,
                                             .running = true,
-                                            .remote_brokers = remote_brokers})) {
+                                            .remote_brokers = remote_brokers,
+                                            .id = id,
+                                            .own = broker.own,
+                                            .longer_retention_elsewhere = long_retention})) {
       finding.where = "broker " + id_text(id);
       found.push_back(std::move(finding));
     }

@@ -5,6 +5,7 @@
 
 #include "config/replication_floor.h"
 #include "config/table.h"
+#include "survey/remedies.h"
 #include "survey/units.h"
 
 namespace moldau::survey {
@@ -35,7 +36,9 @@ const config::Listener* listener_named(const std::vector<config::Listener>& list
 }
 
 std::string setting_fix(const NodeSettings& node, const std::string& setting) {
-  return node.running ? broker_setting_fix(setting) : setting;
+  if (!node.running) return setting;
+  const bool own = node.own.contains(setting.substr(0, setting.find('=')));
+  return own ? broker_setting_fix(setting, node.id) : broker_setting_fix(setting);
 }
 
 // Several nodes that neither listen to nor dial another machine, as `start --cluster` makes them.
@@ -171,7 +174,8 @@ void copies_of_new_topics(const NodeSettings& node, Findings& found) {
   const std::int32_t in_sync = node.config.log.topic_defaults.min_insync_replicas;
   const std::string key = "min.insync.replicas";
   // A running cluster has stored its value, and that of a file has no effect.
-  const std::string set = node.running ? "moldau config set broker all " : "";
+  const std::string level = node.own.contains(key) ? std::to_string(node.id.value()) : "all";
+  const std::string set = node.running ? "moldau config set broker " + level + " " : "";
   if (copies == 1 && node.nodes > 1) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "one-copy",
@@ -201,12 +205,13 @@ void copies_of_new_topics(const NodeSettings& node, Findings& found) {
                      .fix = copies == 2 ? replicate_or(node, line("default.replication.factor", 3))
                                         : set + line(key, sound_min_isr(copies))});
   } else if (in_sync == 1 && copies > 2) {
-    found.push_back({.gravity = Gravity::kWarning,
-                     .rule = "min-isr-is-one",
-                     .what = "min.insync.replicas is 1",
-                     .why = "When the followers fall behind, acks=all acknowledges records that "
-                            "only the leader has.",
-                     .fix = node.running ? kReplicateCommand : line(key, 2)});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "min-isr-is-one",
+         .what = "min.insync.replicas is 1",
+         .why = "When the followers fall behind, acks=all acknowledges records that "
+                "only the leader has.",
+         .fix = node.running && !node.own.contains(key) ? kReplicateCommand : set + line(key, 2)});
   }
 }
 
@@ -250,40 +255,49 @@ void odd_retention(const NodeSettings& node, Findings& found) {
   const config::TopicConfig& topic = node.config.log.topic_defaults;
   const std::int64_t time = topic.retention_time.count();
   const auto note = [&](Gravity gravity, const char* rule, std::string what, std::string why,
-                        const std::string& setting) {
+                        std::string fix) {
     found.push_back({.gravity = gravity,
                      .rule = rule,
                      .what = std::move(what),
                      .why = std::move(why),
-                     .fix = setting_fix(node, setting)});
+                     .fix = std::move(fix)});
   };
+  const std::string week = setting_fix(node, kWeekOfRetention);
+  constexpr const char* kSooner = "this deletes records sooner once they are beyond the retention";
   if (!topic.cleanup_delete) return;
   if (time < 0 && topic.retention_bytes < 0) {
     note(Gravity::kWarning, "endless-retention", "records are kept for ever",
          "Topics have no retention limit by default, so the disk fills and writes then fail.",
-         "log.retention.ms=604800000");
+         deleting_fix(kLossAfterWeek, week));
   } else if (time >= 0 && time < kHourMs) {
+    const bool shortens_others =
+        node.longer_retention_elsewhere && !node.own.contains("log.retention.ms");
     note(Gravity::kWarning, "short-retention", "records are deleted after " + milliseconds(time),
-         "A consumer that is down for longer misses records.", "log.retention.ms=604800000");
+         "A consumer that is down for longer misses records.",
+         shortens_others ? deleting_fix(kLossAfterWeek, week) : week);
   } else if (time >= 0 && time < topic.segment_time.count()) {
-    note(Gravity::kNote, "late-retention",
-         "records may outlive the retention of " + milliseconds(time),
-         "Only whole segments are deleted, and a segment stays active for up to " +
-             milliseconds(topic.segment_time.count()) + ".",
-         line("log.roll.ms", std::max(kHourMs, time / 4)));
+    note(
+        Gravity::kNote, "late-retention",
+        "records may outlive the retention of " + milliseconds(time),
+        "Only whole segments are deleted, and a segment stays active for up to " +
+            milliseconds(topic.segment_time.count()) + ".",
+        deleting_fix(kSooner, setting_fix(node, line("log.roll.ms", std::max(kHourMs, time / 4)))));
   }
   if (topic.retention_bytes >= 0 && topic.retention_bytes < topic.segment_bytes) {
+    const std::int64_t segment = std::max<std::int64_t>(1 << 20, topic.retention_bytes / 4);
     note(Gravity::kNote, "retention-below-segment",
          "a partition can grow beyond log.retention.bytes",
          "Only whole segments are deleted, and log.segment.bytes is larger.",
-         line("log.segment.bytes", std::max<std::int64_t>(1 << 20, topic.retention_bytes / 4)));
+         deleting_fix(kSooner, setting_fix(node, line("log.segment.bytes", segment)),
+                      "retention.bytes=-1"));
   }
   const std::int64_t offsets = node.config.offsets.retention.count();
   if (offsets < time || (time < 0 && offsets < 24 * kHourMs)) {
     note(Gravity::kNote, "offsets-before-records",
          "a group that is empty for " + milliseconds(offsets) + " loses its committed offsets",
          "offsets.retention.minutes is shorter than the retention of records.",
-         line("offsets.retention.minutes", std::max(time, 7 * 24 * kHourMs) / 60'000));
+         setting_fix(node,
+                     line("offsets.retention.minutes", std::max(time, 7 * 24 * kHourMs) / 60'000)));
   }
 }
 
@@ -322,12 +336,15 @@ void quorum_of_an_even_number(const NodeSettings& node, Findings& found) {
 
 void disabled_cleaner(const NodeSettings& node, Findings& found) {
   if (node.config.log.cleaner_enabled) return;
-  found.push_back({.gravity = Gravity::kDanger,
-                   .rule = "no-cleaner",
-                   .what = "compacted topics grow for ever",
-                   .why = "log.cleaner.enable=false: __consumer_offsets is one of them, and a node "
-                          "that starts reads all of it.",
-                   .fix = setting_fix(node, "log.cleaner.enable=true")});
+  found.push_back(
+      {.gravity = Gravity::kDanger,
+       .rule = "no-cleaner",
+       .what = "compacted topics grow for ever",
+       .why = "log.cleaner.enable=false: __consumer_offsets is one of them, and a node "
+              "that starts reads all of it.",
+       .fix = deleting_fix(
+           "compaction deletes all but the last record of each key in compacted topics",
+           setting_fix(node, "log.cleaner.enable=true"), "min.compaction.lag.ms=DURATION")});
 }
 
 void hasty_sessions(const NodeSettings& node, Findings& found) {
@@ -408,13 +425,16 @@ bool is_loopback(const std::string& host) {
   return host == "localhost" || host.starts_with("127.") || host == "::1";
 }
 
-std::string broker_setting_fix(const std::string& setting) {
+std::string broker_setting_fix(const std::string& setting, std::optional<base::BrokerId> owner) {
   const std::string name = setting.substr(0, setting.find('='));
   const config::Key* key = config::find_broker_key(name);
   const bool dynamic = key != nullptr && !config::no_dynamic_effect(*key) &&
                        config::update_of(name) == config::Update::kClusterWide;
-  if (dynamic) return "moldau config set broker all " + setting;
-  return "set " + setting + " in server.properties, and restart the nodes one at a time";
+  const std::string level = owner ? std::to_string(owner->value()) : "all";
+  if (dynamic) return "moldau config set broker " + level + " " + setting;
+  const std::string unset =
+      owner ? "run `moldau config unset broker " + level + " " + name + "`, " : "";
+  return unset + "set " + setting + " in server.properties, and restart the nodes one at a time";
 }
 
 Findings check_settings(const NodeSettings& node) {

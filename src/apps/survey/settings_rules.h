@@ -4,7 +4,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
 
+#include "base/ids.h"
 #include "config/broker_config.h"
 #include "config/properties.h"
 #include "survey/finding.h"
@@ -18,6 +22,9 @@ struct NodeSettings {
   bool authorizer_works = true;  // not in releases of Moldau without ACLs
   bool running = false;          // the settings come from a broker, and not from a file
   bool remote_brokers = false;   // some broker advertises an address that is not loopback
+  base::BrokerId id = base::kNoBroker;
+  std::set<std::string> own{};              // keys with a dynamic value for this broker alone
+  bool longer_retention_elsewhere = false;  // another broker keeps records for over a week
 };
 
 // The min.insync.replicas with which a failure loses no acknowledged record and, from three copies
@@ -29,7 +36,9 @@ struct NodeSettings {
 [[nodiscard]] bool is_loopback(const std::string& host);
 
 // How to apply "key=value" to running brokers: a command, or a restart if the key needs one.
-[[nodiscard]] std::string broker_setting_fix(const std::string& setting);
+// `owner` is a broker with a dynamic value of its own, which overrides the value for all brokers.
+[[nodiscard]] std::string broker_setting_fix(const std::string& setting,
+                                             std::optional<base::BrokerId> owner = {});
 
 // What is unsafe or odd in values that a node would start with.
 [[nodiscard]] Findings check_settings(const NodeSettings& node);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "survey/cluster_rules.h"
+#include "survey/remedies.h"
 #include "survey/settings_rules.h"
 #include "wire/link_commands.h"
 
@@ -164,41 +165,79 @@ void copies_of_topics(const CheckFacts& facts, Findings& found) {
       replicate);
 }
 
-void odd_topics(const CheckFacts& facts, Findings& found) {
-  std::vector<std::string> unclean;
-  std::vector<std::string> endless;
+// A value is fixed where it is set: on the topic, or on the brokers that the topic inherits it
+// from.
+struct TopicsByLevel {
+  std::vector<std::string> own;
+  std::vector<std::string> inheriting;
+
+  void add(const CheckFacts& facts, const std::string& topic, const std::string& key) {
+    (facts.set_on_topics.contains({topic, key}) ? own : inheriting).push_back(topic);
+  }
+};
+
+void unclean_topics(const CheckFacts& facts, Findings& found) {
+  const std::string key = "unclean.leader.election.enable";
+  TopicsByLevel unclean;
   for (const client::TopicInfo& topic : facts.cluster.topics) {
     const std::string& name = topic.name.value();
-    if (text_of_topic(facts, name, "unclean.leader.election.enable") == "true") {
-      unclean.push_back(name);
-    }
+    if (text_of_topic(facts, name, key) == "true") unclean.add(facts, name, key);
+  }
+  const auto add = [&](const std::vector<std::string>& names, const char* level, std::string fix) {
+    found.push_back(
+        {.gravity = Gravity::kDanger,
+         .rule = "unclean-election",
+         .where = some_of(names),
+         .what = counted(names.size(), "topic allows", "topics allow") +
+                 " unclean leader election" + level,
+         .why =
+             "An out-of-sync replica may become leader, which silently loses acknowledged records.",
+         .fix = std::move(fix)});
+  };
+  if (!unclean.own.empty()) {
+    add(unclean.own, "", "moldau config set topic " + unclean.own[0] + " " + key + "=false");
+  }
+  if (unclean.inheriting.empty()) return;
+  add(unclean.inheriting, ", by a broker setting",
+      inherited_setting_fix(facts, key + "=false", [](const config::TopicConfig& defaults) {
+        return defaults.unclean_leader_election;
+      }));
+}
+
+void endless_topics(const CheckFacts& facts, Findings& found) {
+  TopicsByLevel endless;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    const std::string& name = topic.name.value();
     const bool deletes =
         text_of_topic(facts, name, "cleanup.policy").find("delete") != std::string::npos;
     if (deletes && number_of_topic(facts, name, "retention.ms") == -1 &&
         number_of_topic(facts, name, "retention.bytes") == -1) {
-      endless.push_back(name);
+      endless.add(facts, name, "retention.ms");
     }
   }
-  if (!unclean.empty()) {
-    found.push_back(
-        {.gravity = Gravity::kDanger,
-         .rule = "unclean-election",
-         .where = some_of(unclean),
-         .what =
-             counted(unclean.size(), "topic allows", "topics allow") + " unclean leader election",
-         .why =
-             "An out-of-sync replica may become leader, which silently loses acknowledged records.",
-         .fix = "moldau config set topic " + unclean[0] + " unclean.leader.election.enable=false"});
-  }
-  if (!endless.empty()) {
+  const auto add = [&](const std::vector<std::string>& names, const char* level, std::string fix) {
     found.push_back(
         {.gravity = Gravity::kNote,
          .rule = "endless-retention",
-         .where = some_of(endless),
-         .what = counted(endless.size(), "topic keeps", "topics keep") + " records for ever",
+         .where = some_of(names),
+         .what = counted(names.size(), "topic keeps", "topics keep") + " records for ever" + level,
          .why = "retention.ms and retention.bytes are both -1, so the disk fills over time.",
-         .fix = "moldau config set topic " + endless[0] + " retention.ms=30d"});
+         .fix = std::move(fix)});
+  };
+  if (!endless.own.empty()) {
+    const std::string& name = endless.own[0];
+    add(endless.own, "",
+        "this deletes the records of " + name +
+            " that are older than 30 days. To spare them, leave retention.ms=-1. Otherwise: moldau "
+            "config set topic " +
+            name + " retention.ms=30d");
   }
+  if (endless.inheriting.empty()) return;
+  const auto unlimited = [](const config::TopicConfig& defaults) {
+    return defaults.retention_time.count() < 0;
+  };
+  add(endless.inheriting, ", by a broker setting",
+      deleting_fix(kLossAfterWeek, inherited_setting_fix(facts, kWeekOfRetention, unlimited)));
 }
 
 void leaders_astray(const CheckFacts& facts, Findings& found) {
@@ -269,7 +308,8 @@ using TopicRule = void (*)(const CheckFacts&, Findings&);
 constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      partitions_short_of_replicas,
                                      copies_of_topics,
-                                     odd_topics,
+                                     unclean_topics,
+                                     endless_topics,
                                      leaders_astray,
                                      links_in_trouble,
                                      residency_in_doubt};

@@ -32,6 +32,7 @@ struct KeptFacts {
 // Only the keys that rules read: all keys of 10,000 topics would be many MB.
 rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
   facts->topics.clear();
+  facts->set_on_topics.clear();
   const std::vector<std::string> keys{"min.insync.replicas", "unclean.leader.election.enable",
                                       "cleanup.policy", "retention.ms", "retention.bytes"};
   const auto& topics = facts->cluster.topics;
@@ -52,6 +53,9 @@ rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
     for (const auto& result : response->results) {
       for (const auto& setting : result.configs) {
         facts->topics[result.resource_name][setting.name] = setting.value.value_or("");
+        if (!survey::is_own(client::ConfigResource::kTopic, result.resource_name, setting))
+          continue;
+        facts->set_on_topics.emplace(result.resource_name, setting.name);
       }
     }
   }
