@@ -200,6 +200,27 @@ def check_a_cluster(commands):
     eventually(lambda: ("unclean-election", "danger") in rules(), False, "after the fix")
 
 
+def check_fixes_a_brokers_own_value(commands):
+    def fixes():
+        findings = json.loads(commands.run("check", "--json", status=None).stdout)
+        return [found["fix"] for found in findings if found["rule"] == "unclean-election"]
+
+    key = "unclean.leader.election.enable"
+    commands.run("topic", "create", "inheriting", "-p", "1")
+    commands.run("config", "set", "broker", "1", f"{key}=true")
+    eventually(fixes, [f"moldau config set broker 1 {key}=false"] * 2, "for broker and topics")
+    commands.run(*fixes()[0].split()[1:])
+    eventually(fixes, [], "after the fix")
+    commands.run("config", "unset", "broker", "1", key)
+
+
+def unknown_names_are_explained(commands):
+    for command, hint in ((("group", "delete"), b"`moldau group list`"),
+                          (("txn", "abort"), b"`moldau txn list`")):
+        error = commands.run(*command, "nobody", status=1).stderr
+        expect(b"nobody does not exist" in error and hint in error, f"{error}")
+
+
 def check_a_file(commands):
     file = commands.folder / "server.properties"
     file.write_text("process.roles=broker,controller\nnode.id=1\nlog.dirs=/tmp/kafka\n"
@@ -292,7 +313,8 @@ def metrics(commands):
 KAFKA_TOO = (topic_settings, more_partitions, wrong_settings, other_settings, quotas,
              cluster_at_a_glance, check_a_cluster, profiles, watching, watching_every_state,
              *shells.CHECKS)
-OURS = (settings_without_effect, check_a_file, metrics)
+OURS = (settings_without_effect, check_fixes_a_brokers_own_value, unknown_names_are_explained,
+        check_a_file, metrics)
 
 
 def main():

@@ -246,6 +246,8 @@ def a_killed_node_comes_back(cluster):
     cluster.run("group", "list")
     states = [one["state"] for one in json.loads(cluster.output("cluster", "--json"))["brokers"]]
     expect(states == ["away", "up", "up"], f"{states}")
+    expect(re.search(rb"\n +1 .* fenced ", cluster.output("cluster")), "broker 1 is not fenced")
+    expect(b"first add a broker" in cluster.run("check", status=1).stdout, "a removal that fails")
     with cluster.start(*shlex.split(advice[2])[1:], stderr=subprocess.DEVNULL):
         wait_for("node 1 in sync", all_in_sync)
     wait_for("node 1 out of sync", lambda: not all_in_sync())
@@ -275,10 +277,52 @@ def all_stop_and_start_again(cluster):
     cluster.press_ctrl_c()
 
 
+def connections_of(listener, client_id):
+    """How many of the connections that wait at the listener come from a client that has ended."""
+    listener.setblocking(False)
+    count = 0
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            # A node may have connected without sending anything.
+            with listener.accept()[0] as connection, contextlib.suppress(BlockingIOError):
+                count += client_id in connection.recv(4096, socket.MSG_DONTWAIT)
+    return count
+
+
+def check_without_a_quorum(shared):
+    """Node 1 hangs, and is the first bootstrap server. Node 2 is dead."""
+    cluster = LocalCluster(shared.folder / "lost")
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(cluster.destroy)
+        cluster.launch()
+        cluster.run("topic", "create", "only", "-p", "1")
+        expect(b", 1 topic, 1 partition\n" in cluster.output("cluster"), "a wrong plural")
+        first, _, last = cluster.addresses()
+        pids = [cluster.pids()[node] for node in (1, 2)]
+        # Both stop before either dies, so that no majority is left to fence the first.
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in pids:
+                os.kill(pid, number)
+        wait_for("the report of a lost quorum",
+                 lambda: cluster.document("cluster", "-b", last)["quorum_lost"])
+        port = int(first.rpartition(":")[2])
+        with socket.create_server(("127.0.0.1", port), backlog=1024) as hanging:
+            done = cluster.run("check", status=1)
+            expect(connections_of(hanging, b"moldau-cli") == 1, "a silent broker is asked again")
+        expect(b"quorum" not in done.stderr, f"the quorum was asked: {done.stderr}")
+        expect(done.stdout.startswith(b"danger  the metadata quorum has no leader"), f"{done}")
+        expect(done.stdout.count(b"broker 1 does not respond") == 1, f"{done}")
+        expect(f"broker 1 does not respond at {first}".encode() in done.stdout, f"{done}")
+        rules = {one["rule"] for one in json.loads(cluster.run("check", "--json", status=1).stdout)}
+        expect({"advertised-unreachable", "broker-unreachable"} <= rules, f"{rules}")
+        error = cluster.run("quorum", "--timeout", "2", status=1).stderr
+        expect(b"Start the controllers that are down" in error, f"{error}")
+
+
 CHECKS = (one_node_is_found_again, overrides_that_must_differ, three_replicas_by_default,
           commands_reach_every_broker, replication_factor_drain_rebalance,
           a_slow_move_is_interrupted_and_cancelled, a_killed_node_comes_back,
-          all_stop_and_start_again)
+          all_stop_and_start_again, check_without_a_quorum)
 
 
 def main():

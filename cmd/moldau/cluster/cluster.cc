@@ -52,6 +52,12 @@ std::string free_text(const survey::BrokerFacts& broker) {
 }
 
 std::string state_text(const survey::BrokerFacts& broker) {
+  if (broker.fenced) return "fenced";
+  return broker.unreachable() ? "unreachable" : "up";
+}
+
+// Scripts match these values.
+std::string state_in_json(const survey::BrokerFacts& broker) {
   if (broker.fenced) return "away";
   return broker.unreachable() ? "no answer" : "up";
 }
@@ -89,8 +95,8 @@ void print_overview(const survey::ClusterFacts& facts) {
     if (feature.name != "metadata.version") continue;
     std::cout << ", metadata.version " << survey::level_text(feature.name, feature.finalized);
   }
-  std::cout << ", " << facts.topics.size() << " topics, " << facts.partitions().partitions
-            << " partitions\n";
+  std::cout << ", " << survey::counted(facts.topics.size(), "topic", "topics") << ", "
+            << survey::counted(facts.partitions().partitions, "partition", "partitions") << "\n";
   Table table({">ID", "ADDRESS", "RACK", "STATE", ">REPLICAS", ">LEADS", ">DATA", ">DISK FREE"});
   for (const survey::BrokerFacts& broker : facts.brokers) {
     const BrokerLoad load = load_of(broker.id, facts.topics);
@@ -121,7 +127,7 @@ json::object overview_document(const survey::ClusterFacts& facts) {
     brokers.push_back(json::object{{"id", broker.id.value()},
                                    {"address", broker.address},
                                    {"rack", broker.rack},
-                                   {"state", state_text(broker)},
+                                   {"state", state_in_json(broker)},
                                    {"replicas", load.replicas},
                                    {"leads", load.leads},
                                    {"dirs", dirs_document(broker)}});

@@ -60,9 +60,25 @@ std::vector<QuorumNode> quorum_nodes(const wire::DescribeQuorumResponse& answer)
   return nodes;
 }
 
+// A timeout does not tell a lost quorum from a broker that is cut off, so the text names both.
+client::ClientError with_timeout_explained(client::ClientError error) {
+  if (error.code == wire::ErrorCode::kRequestTimedOut) {
+    error.message +=
+        ". No leader of the quorum responded: it has none, or the broker cannot reach it.";
+  } else if (error.kind == client::ClientErrorKind::kTimeout) {
+    error.message += ". The broker hangs, or it gets no response from a leader of the quorum.";
+  } else {
+    return error;
+  }
+  error.message +=
+      " Start the controllers that are down: more than half of them must run and reach each "
+      "other. `moldau check` shows what the brokers report";
+  return error;
+}
+
 rt::Task<int> show_quorum(client::Cluster& cluster, const QuorumOptions& options) {
   const auto answer = co_await client::Admin(cluster).quorum();
-  if (!answer) co_return failed(answer.error());
+  if (!answer) co_return failed(with_timeout_explained(answer.error()));
   const auto& quorum = answer->topics[0].partitions[0];
   json::array documents;
   Table table({">NODE", "ROLE", "ADDRESS", ">END", ">LAG", ">BEHIND"});

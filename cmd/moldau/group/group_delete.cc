@@ -103,7 +103,11 @@ rt::Task<int> delete_groups(client::Cluster& cluster, const GroupOptions& option
     if (!deleted) {
       well = false;
       entry["error"] = wire::to_string(deleted.error().code);
-      print_error(deleted.error().message);
+      const bool unknown = deleted.error().code == wire::ErrorCode::kGroupIdNotFound;
+      print_error(
+          unknown ? "group " + name +
+                        " does not exist (GROUP_ID_NOT_FOUND); `moldau group list` shows the groups"
+                  : deleted.error().message);
     } else if (!options.client.json) {
       print_deleted(name, *deleted);
     }

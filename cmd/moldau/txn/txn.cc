@@ -188,6 +188,11 @@ rt::Task<int> describe_txns(client::Cluster* cluster, const TxnOptions* options)
 rt::Task<int> abort_by_id(client::Cluster* cluster, const TxnOptions* options) {
   const base::TransactionalId id(options->ids.front());
   const auto txn = co_await client::TxnAdmin(*cluster).describe(id);
+  if (!txn && txn.error().code == wire::ErrorCode::kTransactionalIdNotFound) {
+    print_error("transactional id " + id.value() +
+                " does not exist (TRANSACTIONAL_ID_NOT_FOUND); `moldau txn list` shows the ids");
+    co_return kExitFailed;
+  }
   if (!txn) co_return failed(txn.error());
   if (txn->state != "Ongoing") {
     print_error("transactional id " + id.value() + " has no transaction to abort: its state is " +

@@ -57,7 +57,7 @@ const Broker = ({ broker, controller }) => html`
   <li class="broker ${broker.state}">
     <p class="split">
       <span class="strong">Broker ${broker.id}</span>
-      <span>${broker.id === controller && html`<${Badge}>controller<//>`} <${Badge} tone=${broker.state === "up" ? "good" : "danger"}>${broker.state}<//></span>
+      <span>${broker.id === controller && html`<${Badge}>controller<//>`} <${Badge} tone=${broker.state === "up" ? "good" : "danger"}>${broker.state === "away" ? "fenced" : broker.state}<//></span>
     </p>
     <p class="muted"><${Name} text=${broker.address} />${broker.rack && html` · rack <${Name} text=${broker.rack} />`}</p>
     <p>Holds ${format.counted(broker.replicas, "partition")}, leads ${format.count(broker.leaders)}</p>
