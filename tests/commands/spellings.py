@@ -1,5 +1,6 @@
 """Checks that the commands which findings and hints recommend exist, with their options."""
 
+import itertools
 import pathlib
 import re
 
@@ -9,10 +10,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def expect_parses(commands, line):
-    """A word in capitals is a placeholder."""
-    values = {"KIND": "topic", "FILE": __file__}
+    """A word in capitals is a placeholder, and a bar stands between alternatives."""
+    values = {"KIND": "topic", "FILE": __file__, "OPERATION": "read"}
     words = [values.get(word, re.sub(r"\b[A-Z]+\b", "1", word)) for word in line.split()]
-    commands.run("__parse", *words)
+    for chosen in itertools.product(*(word.split("|") for word in words)):
+        commands.run("__parse", *chosen)
 
 
 def commands_named_in(source):
@@ -55,4 +57,16 @@ def rpk_spellings_get_a_hint_that_parses(commands):
             expect_parses(commands, f"{start} {ours}" if flag else ours)
 
 
-CHECKS = (remedies_of_findings_parse, rpk_spellings_get_a_hint_that_parses)
+def rpk_hints_do_not_choose_the_opposite(commands):
+    for typed, wrong in (("acl create --deny-principal bob", "allow USER"),
+                         ("security acl create --deny-principal bob", "allow USER"),
+                         ("cluster maintenance disable 1", "drain"),
+                         ("group seek billing --to end", "beginning"),
+                         ("consume orders -o end", "beginning"),
+                         ("topic list -X user=alice", "--bootstrap")):
+        said = commands.run(*typed.split(), status=2).stderr.decode()
+        expect("of rpk" in said and wrong not in said, f"{typed}: {said}")
+
+
+CHECKS = (remedies_of_findings_parse, rpk_spellings_get_a_hint_that_parses,
+          rpk_hints_do_not_choose_the_opposite)

@@ -13,18 +13,19 @@ struct RpkSpelling {
   std::string_view ours;
 };
 
-// The last row that matches wins. tests/commands/spellings.py walks the rows.
+// The last row that matches wins. tests/commands/spellings.py walks the rows. A row does not read
+// the user's arguments, so it leaves every choice that changes something as a placeholder.
 constexpr RpkSpelling kRpkSpellings[] = {
     {"topic consume", "", "consume TOPIC"},
     {"topic produce", "", "produce TOPIC"},
     {"topic ls", "", "topic list"},
     {"topic add-partitions", "", "topic alter TOPIC --partitions TOTAL"},
     {"topic alter-config", "", "config set topic TOPIC KEY=VALUE"},
-    {"topic trim-prefix", "", "topic trim TOPIC --before OFFSET"},
+    {"topic trim-prefix", "", "topic trim TOPIC --partition N --before OFFSET"},
     {"topic describe-storage", "", "topic describe TOPIC --offsets"},
     {"group ls", "", "group list"},
-    {"group seek", "", "group reset GROUP --to beginning"},
-    {"group offset-delete", "", "group delete GROUP --topic TOPIC"},
+    {"group seek", "", "group reset GROUP --topic TOPIC --to POSITION"},
+    {"group offset-delete", "", "group delete GROUP --topic TOPIC:PARTITION"},
     {"cluster health", "", "check"},
     {"cluster info", "", "cluster"},
     {"cluster metadata", "", "cluster"},
@@ -32,7 +33,8 @@ constexpr RpkSpelling kRpkSpellings[] = {
     {"cluster logdirs", "", "cluster disks"},
     {"cluster config", "", "config describe broker all"},
     {"cluster config set", "", "config set broker all KEY=VALUE"},
-    {"cluster maintenance", "", "cluster drain NODE"},
+    {"cluster maintenance", "", "cluster"},
+    {"cluster maintenance enable", "", "cluster drain NODE"},
     {"cluster partitions", "", "topic describe TOPIC"},
     {"cluster partitions balance", "", "cluster rebalance"},
     {"cluster partitions move-status", "", "cluster moves"},
@@ -43,14 +45,14 @@ constexpr RpkSpelling kRpkSpellings[] = {
     {"cluster txn", "", "txn list"},
     {"cluster txn describe", "", "txn describe ID"},
     {"cluster txn describe-producers", "", "txn describe --topic TOPIC"},
-    {"acl create", "", "acl allow USER read topic:TOPIC"},
-    {"acl delete", "", "acl remove USER read topic:TOPIC"},
+    {"acl create", "", "acl allow|deny USER OPERATION topic:TOPIC"},
+    {"acl delete", "", "acl remove USER OPERATION topic:TOPIC --allow|--deny"},
     {"acl user", "", "user list"},
     {"acl user create", "", "user set USER"},
     {"acl user delete", "", "user delete USER"},
     {"security acl", "", "acl list"},
-    {"security acl create", "", "acl allow USER read topic:TOPIC"},
-    {"security acl delete", "", "acl remove USER read topic:TOPIC"},
+    {"security acl create", "", "acl allow|deny USER OPERATION topic:TOPIC"},
+    {"security acl delete", "", "acl remove USER OPERATION topic:TOPIC --allow|--deny"},
     {"security user", "", "user list"},
     {"security user create", "", "user set USER"},
     {"security user update", "", "user set USER"},
@@ -64,7 +66,11 @@ constexpr RpkSpelling kRpkSpellings[] = {
     {"profile", "", "cluster --profile NAME"},
     {"shadow", "", "link list"},
     {"", "--brokers", "--bootstrap HOST:PORT"},
-    {"", "-X", "--bootstrap HOST:PORT"},
+    {"", "-X", "--command-config FILE"},
+    {"", "-X tls.enabled=", "--tls"},
+    {"", "-X user=", "--sasl-user USER"},
+    {"", "-X pass=", "--sasl-user USER --sasl-password-file FILE"},
+    {"", "-X brokers=", "--bootstrap HOST:PORT"},
     {"", "--user", "--sasl-user USER"},
     {"", "--password", "--sasl-user USER --sasl-password-file FILE"},
     {"", "--tls-enabled", "--tls"},
@@ -72,8 +78,8 @@ constexpr RpkSpelling kRpkSpellings[] = {
     {"topic list", "--format", "--json"},
     {"topic describe", "--format", "--json"},
     {"group list", "--format", "--json"},
-    {"consume", "--offset", "--from beginning"},
-    {"consume", "-o", "--from beginning"},
+    {"consume", "--offset", "--from POSITION"},
+    {"consume", "-o", "--from POSITION"},
     {"consume", "--num", "--count N"},
     {"consume", "--partitions", "--partition N"},
     {"consume", "--read-committed", "--isolation read_committed"},
@@ -102,7 +108,7 @@ std::optional<std::string> rpk_hint(std::span<const std::string> words, const Pl
     if (!row.command.empty() && !line.starts_with(std::string(row.command) + " ")) continue;
     if (row.flag.empty()) {
       hint = fmt::format("`{}` is a command of rpk; try `moldau {}`", row.command, row.ours);
-    } else if (row.flag == unknown) {
+    } else if (row.flag.substr(0, row.flag.find(' ')) == unknown && line.contains(row.flag)) {
       const std::string option(row.ours.substr(0, row.ours.find(' ')));
       if (place.command->get_parent() != nullptr && find_option(*place.command, option) == nullptr)
         continue;
