@@ -62,6 +62,12 @@ def wipe(directory, backup):
     shutil.copy(backup / "meta.properties", directory)
 
 
+def wipe_with_a_star(directory, backup):
+    marker = (directory / ".kafka_cleanshutdown").read_bytes()
+    wipe(directory, backup)
+    (directory / ".kafka_cleanshutdown").write_bytes(marker)
+
+
 def restore(directory, backup):
     shutil.rmtree(directory)
     shutil.copytree(backup, directory)
@@ -73,6 +79,15 @@ def test_a_crash_without_the_journal(folder):
 
 def test_one_wiped_disk_that_keeps_its_id(folder):
     expect_no_loss(folder, wipe, disk=1, end="stop")
+
+
+def test_a_wipe_that_leaves_the_marker_of_the_clean_stop(folder):
+    expect_no_loss(folder, wipe_with_a_star, disk=1, end="stop")
+
+
+@thorough
+def test_such_a_wipe_of_the_disk_that_had_the_metadata_log(folder):
+    expect_no_loss(folder, wipe_with_a_star, end="stop")
 
 
 @thorough

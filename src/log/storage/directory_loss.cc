@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "rt/disk.h"
+#include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/journal/journal_format.h"
 
 namespace moldau::storage {
@@ -24,6 +25,11 @@ bool has_outdated_marker(const Storage& storage, const DataDirectory& directory,
          std::ranges::any_of(storage.directories(), [stopped](const auto& other) {
            return stopped < epoch_of_clean_stop(*other);
          });
+}
+
+rt::Task<bool> is_absent(rt::Loop* loop, const DataDirectory* directory, std::string_view name) {
+  const auto file = co_await loop->disk().info(directory->path() + "/" + std::string(name));
+  co_return !file && file.error().code == rt::IoErrorCode::kNotFound;
 }
 
 // Where the fields of the file start, after the checksum.
@@ -110,7 +116,17 @@ rt::Task<> DirectoryLoss::inspect_before_recovery() {
 }
 
 rt::Task<> DirectoryLoss::inspect(const DataDirectory* directory) {
-  if (epoch_of_clean_stop(*directory) != base::kNoBrokerEpoch) {
+  const bool stopped_cleanly = epoch_of_clean_stop(*directory) != base::kNoBrokerEpoch;
+  // A clean stop leaves this checkpoint, and so does every run without a journal. The marker alone
+  // proves nothing: its name begins with a dot, so it outlasts `rm -r DIRECTORY/*`.
+  if (directory->partitions().empty() &&
+      (stopped_cleanly || (options_.sync != LogSync::kAck && may_have_been_used(*directory))) &&
+      co_await is_absent(loop_, directory, internal::kRecoveryPointName)) {
+    note(*directory, "has neither partitions nor a checkpoint");
+    findings_.rolled_back.insert(directory->id());
+    co_return;
+  }
+  if (stopped_cleanly) {
     if (has_outdated_marker(*storage_, *directory, options_.evidence.last_owner(directory->id()))) {
       note(*directory, "is older than this node's last run on it");
       findings_.rolled_back.insert(directory->id());

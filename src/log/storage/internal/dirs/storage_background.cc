@@ -121,7 +121,13 @@ rt::Task<Result<void>> StorageState::write_offsets(const DataDirectory& director
 // A crash may have come after a partition's removal and before its checkpoints went: whoever has
 // the name next must not inherit them. And what a replay learnt must not go with its regions.
 rt::Task<Result<void>> StorageState::clean_checkpoints(std::size_t index) {
-  if (!directories[index]->checkpoints_name_others_ && !states[index]->checkpoints_behind) {
+  // Without a journal, this file tells a directory that crashed from a wiped one (DirectoryLoss).
+  const bool needs_first = options.sync != LogSync::kAck &&
+                           directories[index]->partitions().empty() &&
+                           !co_await loop().disk().info(directories[index]->path() + "/" +
+                                                        std::string(kRecoveryPointName));
+  if (!needs_first && !directories[index]->checkpoints_name_others_ &&
+      !states[index]->checkpoints_behind) {
     co_return Result<void>();
   }
   co_return co_await write_checkpoints(index, kAllCheckpoints);
