@@ -25,7 +25,7 @@ TEST(CompleteCopy, ADamagedReplicaWaitsForTheEligibleOne) {
   TestCluster cluster;
   const std::string whole = lose_the_log_of_the_leader(cluster, "false");
   EXPECT_FALSE(cluster.eventually([&] { return cluster.leads(1, "t"); }, 70s));
-  EXPECT_TRUE(cluster.log.contains("--election-type unclean --topic t --partition 0"));
+  EXPECT_TRUE(cluster.log.contains("moldau cluster elect --topic t --partition 0 --without "));
   cluster.restart(2);
   ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(2, "t") == Ids{1, 2}; }));
   EXPECT_TRUE(cluster.bytes(1, "t") == whole);

@@ -30,6 +30,36 @@ def test_a_wiped_last_leader_waits_for_the_operator(folder):
         expect_both_records(cluster)
 
 
+def test_a_wiped_data_disk_without_synced_writes_does_not_lead(folder):
+    settings = {"moldau.log.sync": "os", "min.insync.replicas": 1}
+    with Cluster(folder, ROLES, settings=settings, start=False) as cluster:
+        last, other = cluster[2], cluster[3]
+        last.settings |= {"log.dirs": last.data / "data", "metadata.log.dir": last.data / "meta"}
+        cluster.format()
+        cluster.start()
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\nsecond\n")
+        other.stop()
+        last.stop()
+        shutil.copy(last.data / "data/meta.properties", folder)
+        wipe(last.data / "data", folder)
+        cluster.start(last)
+        expect(cluster.partitions("a")[0]["leader"] < 0, "the wiped broker leads")
+        cluster.start(other)
+        cluster.run("cluster", "elect", "--execute")
+        expect_both_records(cluster)
+
+
+@thorough
+def test_an_early_crash_without_synced_writes_is_no_wipe(folder):
+    with Cluster(folder, ROLES, settings={"moldau.log.sync": "os"}) as cluster:
+        cluster.create_topic("a", 2)
+        for node in (cluster[1], cluster[2], cluster[3]):
+            node.kill()
+        cluster.start()
+        cluster.wait_for_full_isr("a")
+
+
 def test_the_signs_of_a_wipe_expire_with_a_clean_stop(folder):
     """An older release that runs in between leaves moldau.unregistered in place."""
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}, start=False) as cluster:
@@ -96,6 +126,66 @@ def test_a_whole_cluster_from_backups_of_different_moments(folder):
         shutil.rmtree(folder / "backup")
         cluster.start(cluster[3], cluster[2])
         cluster.start()
-        cluster.run("config", "set", "broker", "all", "unclean.leader.election.enable=true")
+        cluster.run("cluster", "elect", "--execute")
         expect_both_records(cluster)
-        cluster.run("config", "unset", "broker", "all", "unclean.leader.election.enable")
+
+
+def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
+    settings = {"min.insync.replicas": 1, "broker.heartbeat.interval.ms": 200}
+    with Cluster(folder, ROLES, settings=settings) as cluster:
+        restored, behind = cluster[2], cluster[3]
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\n")
+        behind.stop()
+        cluster.run("produce", "a", text="second\n")
+        restored.stop()
+        shutil.copytree(restored.data, folder / "backup")
+        cluster.start(restored)
+        end = metadata_end(cluster) + 4
+        cluster.wait("heartbeats have told of the newer disk", lambda: metadata_end(cluster) > end)
+        restored.stop()
+        cluster.start(behind)
+        said = cluster.run("cluster", "elect", "--execute", status=1).stderr
+        expect("--without 2" in said, f"the broker that is down was not named: {said}")
+        plan = cluster.query("cluster", "elect", "--topic", "a", "--without", 2)["partitions"]
+        expect([each["leader"] for each in plan] == [3], f"the plan without broker 2 is {plan}")
+
+        restore(restored.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        cluster.start(restored)
+        expect(cluster.partitions("a")[0]["leader"] < 0, "a plan or a backup has elected a leader")
+        done = cluster.query("cluster", "elect", "--execute")["partitions"]
+        expect([log["end_offset"] for log in done[0]["logs"]] == [2, 1], f"the logs are {done}")
+        expect_both_records(cluster)
+
+
+def test_controllers_from_a_backup_give_no_producer_id_or_epoch_again(folder):
+    """The steps of "Give up a node's newer metadata" in docs/operating/quorum-recovery.md."""
+    with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}) as cluster:
+        controller, brokers = cluster[1], (cluster[2], cluster[3])
+        cluster.create_topic("a", 1)
+        controller.pause()
+        shutil.copytree(controller.data, folder / "backup")
+        controller.resume()
+        values = [f"before-{number}" for number in range(4)]
+        for value in values:
+            leader = cluster.leader("a")
+            leader.stop()
+            cluster.start(leader)
+            cluster.wait_for_full_isr("a")
+            cluster.run("produce", "a", text=value + "\n")
+        for node in (*brokers, controller):
+            node.stop()
+        restore(controller.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        for node in brokers:
+            shutil.rmtree(node.data / "__cluster_metadata-0")
+            (node.data / "replication-offset-checkpoint").unlink()
+        cluster.start()
+        cluster.wait_for_full_isr("a")
+        for number in range(4):
+            values.append(f"after-{number}")
+            cluster.run("produce", "a", text=values[-1] + "\n", via=brokers[number % 2])
+        read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout.split()
+        expect(read == values, f"the topic holds {read}")
+        cluster.wait_for_equal_replicas("a")

@@ -165,6 +165,24 @@ def recipe_nearest_replica(site):
     eventually(brokers_that_serve, {"3"})
 
 
+def recipe_elect_the_newest_log(site):
+    elect, _ = section(CLUSTER, "Elections on demand")
+    _, start, _ = section(CLUSTER, "Replace a dead node")
+    hosts = dict(enumerate(start_three_machines(site), start=1))
+    write_orders(hosts[1], "--replication-factor 2 --config min.insync.replicas=1")
+    cluster_id = hosts[1].query("cluster")["cluster_id"]
+    last, behind = replicas(hosts[1], "orders")[0]
+    hosts[behind].node.stop()
+    hosts[last].node.stop(signal.SIGKILL)
+    other = hosts[behind].launch().wait_until_started()
+    eventually(lambda: other.query("quorum")["leader"] != last)
+    other.run(f"moldau quorum remove {last}")
+    configured_host(site, last).launch(start, id=cluster_id).wait_until_started()
+    expect(other.query("topic describe orders")[0]["partitions"][0]["leader"] < 0, "a leader")
+    other.run(elect)
+    eventually(lambda: other.values("orders"), ORDERS)
+
+
 def recipe_eligible_replicas(site):
     (upgrade,) = section(CLUSTER, "Who may lead")
     feature = "eligible.leader.replicas.version"

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "client/reassignment_admin.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/moves/elect.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
 #include "cmd/moldau/moves/move_run.h"
@@ -197,6 +198,8 @@ void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action)
       "  moldau cluster moves\n"
       "  moldau cluster moves --wait --throttle 200MB\n"
       "  moldau cluster moves --cancel");
+
+  add_elect_command(cluster, client, action);
 }
 
 }  // namespace moldau::cmd

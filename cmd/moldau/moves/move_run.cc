@@ -51,7 +51,7 @@ rt::Task<ClientResult<void>> elect_leaders(client::Cluster* cluster, const MoveP
     return !all && !std::ranges::binary_search(*plan, id, {}, &PartitionMove::id);
   });
   ReassignmentAdmin admin(cluster);
-  co_return all_accepted(co_await admin.elect_preferred_leaders(std::move(ids)), "elections");
+  co_return all_accepted(co_await admin.elect_leaders(std::move(ids)), "elections");
 }
 
 }  // namespace

@@ -23,14 +23,15 @@ void log_wait_for_copy(rt::Loop& loop, const Partition& partition,
                        const replica::RepairFacts& facts) {
   std::string brokers;
   for (const base::BrokerId id : replica::other_candidates(facts)) {
-    brokers += (brokers.empty() ? "" : " or ") + std::to_string(id.value());
+    brokers += (brokers.empty() ? "" : ",") + std::to_string(id.value());
   }
   const std::string selection = "--topic " + partition.topic().value() + " --partition " +
-                                std::to_string(partition.id().partition.value());
+                                std::to_string(partition.id().partition.value()) + " --without " +
+                                brokers;
   LOG_ERROR(loop.log(), "replication",
             "{topic}-{partition} has no leader: this replica has lost records, and waits for the "
             "eligible replica on broker {brokers}. Bring that back, or give up the records with "
-            "kafka-leader-election.sh --election-type unclean {selection}",
+            "`moldau cluster elect {selection}`",
             partition.topic(), partition.id().partition, brokers, selection);
   loop.mark("damaged replica waits for a copy");
 }

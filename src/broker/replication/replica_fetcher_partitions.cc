@@ -292,7 +292,7 @@ rt::Task<> ReplicaFetcher::check_last_epoch(Ticket ticket) {
   if (!noted) co_return retry_later(*followed, noted.error().message);
   retry_later(*followed, "this replica ends with leader epoch " + std::to_string(own.value()) +
                              ", and the leader is in epoch " + std::to_string(current.value()) +
-                             ". Compare the batches of both with kafka-dump-log.sh, and remove "
+                             ". Compare the batches of both with `moldau log dump`, and remove "
                              "the damaged replica's directory while its broker is stopped");
 }
 

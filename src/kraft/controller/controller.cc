@@ -123,6 +123,7 @@ std::optional<std::string> Controller::why_refused(
 Upkeep Controller::activate(const Context& context, std::span<const metadata::Record> bootstrap) {
   ASSERT(!active_);
   active_ = true;
+  if (!state_->image.metadata_version()) began_cluster_ = true;
   for (const auto& [id, broker] : state_->image.brokers()) {
     if (!broker.fenced) sessions_.assume(id, broker.epoch, context.now);
   }
@@ -270,9 +271,12 @@ Decision<wire::AlterClientQuotasResponse> Controller::decide(
   return alter_client_quotas(view(), request);
 }
 Decision<wire::AllocateProducerIdsResponse> Controller::decide(
-    const Context&, const wire::AllocateProducerIdsRequest& request) const {
+    const Context& context, const wire::AllocateProducerIdsRequest& request) const {
   ASSERT(active_);
-  return allocate_producer_ids(view(), request);
+  // A restored log lacks the blocks since its backup. A broker would take the first batch of a
+  // producer with such an id for a repeat, and acknowledge it without storing it.
+  return allocate_producer_ids(view(), request,
+                               began_cluster_ ? base::Timestamp(0) : context.wall_now);
 }
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
     const Context&, const wire::UpdateFeaturesRequest& request) const {

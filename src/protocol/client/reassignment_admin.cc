@@ -11,6 +11,7 @@
 #include "wire/elect_leaders_response.h"
 #include "wire/list_partition_reassignments_request.h"
 #include "wire/list_partition_reassignments_response.h"
+#include "wire/log_end.h"
 
 namespace moldau::client {
 namespace {
@@ -89,8 +90,8 @@ rt::Task<ClientResult<std::vector<OngoingReassignment>>> ReassignmentAdmin::list
   co_return ongoing;
 }
 
-rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::elect_preferred_leaders(
-    std::vector<base::TopicPartition> partitions) {
+rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::elect_leaders(
+    std::vector<base::TopicPartition> partitions, std::optional<base::BrokerId> designated) {
   std::ranges::sort(partitions);
   std::vector<PartitionError> rejected;
   for (std::size_t at = 0; at < partitions.size();) {
@@ -102,12 +103,16 @@ rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::elect_preferred_leaders
       topics.back().partitions.push_back(id.partition);
     }
     wire::ElectLeadersRequest request{.topic_partitions = std::move(topics)};
+    if (designated) {
+      request.election_type = wire::kDesignatedElection;
+      request.unknown_tags.push_back(wire::designated_leader_tag(*designated));
+    }
     const auto response =
         CO_TRY(co_await call_controller<wire::ElectLeadersResponse>(cluster_, std::move(request)));
     for (const auto& topic : response.replica_election_results) {
       for (const auto& result : topic.partition_result) {
         if (result.error_code == wire::ErrorCode::kNone ||
-            result.error_code == wire::ErrorCode::kElectionNotNeeded) {
+            (result.error_code == wire::ErrorCode::kElectionNotNeeded && !designated)) {
           continue;
         }
         rejected.push_back(partition_error({topic.topic, result.partition_id}, result));

@@ -41,8 +41,10 @@ class ReassignmentAdmin {
   rt::Task<Rejected> alter(std::vector<Reassignment> reassignments);
   // Ordered by partition.
   rt::Task<ClientResult<std::vector<OngoingReassignment>>> list();
-  // A partition that has its preferred leader already is no error.
-  rt::Task<Rejected> elect_preferred_leaders(std::vector<base::TopicPartition> partitions);
+  // Elects the preferred replicas; a partition that has that leader already is no error. Or elects
+  // `designated` for partitions without a leader, whatever its replica lacks.
+  rt::Task<Rejected> elect_leaders(std::vector<base::TopicPartition> partitions,
+                                   std::optional<base::BrokerId> designated = std::nullopt);
 
  private:
   Cluster* cluster_;

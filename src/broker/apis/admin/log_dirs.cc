@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "apis/activity.h"
+#include "apis/admin/log_ends.h"
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "rt/call_all.h"
+#include "wire/log_end.h"
 
 namespace moldau::broker {
 namespace {
@@ -144,6 +146,8 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
       }
     }
   }
+  if (request.topics && wire::asks_for_log_ends(request.unknown_tags))
+    co_await add_log_ends(&shard, &response);
   co_return response;
 }
 

@@ -144,6 +144,11 @@ bool lacks_a_directory(const RegistrationRequest& request, const BrokerRegistrat
 void clean_up_incarnation(const View& view, const DiskProgress& disks,
                           const RegistrationRequest& request, const BrokerRegistration* existing,
                           std::vector<metadata::Record>& records) {
+  // First, because these records replace whole partitions.
+  const auto report = wire::disk_report_in(request.unknown_tags);
+  if (report && report->metadata_end == base::kNoOffset) {
+    skip_leader_epochs(view, request.broker_id, records);
+  }
   Departure gone{.removed = request.broker_id};
   if (existing == nullptr || existing->epoch != request.previous_broker_epoch) {
     gone.rolled_back = disks.rolled_back(request);

@@ -71,6 +71,11 @@ Decision<wire::AlterPartitionResponse> alter_partition(const View& view,
                                                        const wire::AlterPartitionRequest& request);
 Decision<wire::ElectLeadersResponse> elect_leaders(const View& view,
                                                    const wire::ElectLeadersRequest& request);
+// A replica that has lost records stays offline while another candidate may return
+// (replica/repair.h). This record makes it the only candidate: it goes online, and is elected then.
+std::optional<wire::PartitionChangeRecord> nominate_if_withdrawn(
+    const View& view, const metadata::Topic& topic, base::PartitionIndex index,
+    const metadata::Partition& partition, base::BrokerId replica);
 // A change of one partition under this cluster's rules. `may_lead` replaces the usual question
 // whether a broker is active.
 PartitionChange change_of(const View& view, const metadata::Topic& topic,
@@ -103,6 +108,17 @@ std::vector<base::TopicIdPartition> partitions_with_candidate(const View& view,
 // Elections that nobody asked for.
 std::vector<metadata::Record> rebalance_leaders(const View& view, std::size_t count_max);
 std::vector<metadata::Record> elect_unclean_leaders(const View& view, std::size_t count_max);
+
+// --- restores.cc ---
+// A broker that has partitions and no metadata log may have given up metadata that is newer than
+// the controller's. Its logs then have leader epochs that the partitions must not get again.
+void skip_leader_epochs(const View& view, base::BrokerId broker,
+                        std::vector<metadata::Record>& records);
+// An unclean election that also takes a replica on a restored disk. The partition exists, and has
+// no leader.
+ApiError elect_designated(const View& view, const metadata::Topic& topic,
+                          base::PartitionIndex index, base::BrokerId broker,
+                          std::vector<metadata::Record>& records);
 
 // --- stalled_disks.cc ---
 // Whether the broker is to be fenced, or to stay so, for the disk stall in its last heartbeat.
@@ -180,7 +196,8 @@ void unify_min_isr(const View& view, std::vector<metadata::Record>& records);
 void clear_elr(const View& view, std::string_view topic, std::vector<metadata::Record>& records);
 
 // --- producer_ids.cc ---
+// The block begins no lower than one block for each millisecond before `floor`.
 Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
-    const View& view, const wire::AllocateProducerIdsRequest& request);
+    const View& view, const wire::AllocateProducerIdsRequest& request, base::Timestamp floor);
 
 }  // namespace moldau::controller

@@ -3,6 +3,7 @@
 
 #include "controller/internal/decisions.h"
 #include "metadata/withdrawn_directory.h"
+#include "wire/log_end.h"
 
 namespace moldau::controller {
 namespace {
@@ -131,8 +132,6 @@ bool has_withdrawn(const View& view, const Partition& partition, BrokerId replic
   });
 }
 
-// A replica that has lost records stays offline while another candidate may return
-// (replica/repair.h). As the only candidate it goes online, and is elected then.
 std::optional<wire::PartitionChangeRecord> nominate_withdrawn(const View& view,
                                                               const metadata::Topic& topic,
                                                               base::PartitionIndex index,
@@ -140,12 +139,8 @@ std::optional<wire::PartitionChangeRecord> nominate_withdrawn(const View& view,
   for (const auto* replicas :
        {&partition.isr, &partition.eligible_leader_replicas, &partition.replicas}) {
     for (const BrokerId replica : *replicas) {
-      if (!has_withdrawn(view, partition, replica)) continue;
-      wire::PartitionChangeRecord record = empty_change(topic, index);
-      record.isr = std::vector{replica};
-      if (!partition.eligible_leader_replicas.empty()) record.eligible_leader_replicas.emplace();
-      record.leader_recovery_state = static_cast<std::int8_t>(LeaderRecoveryState::kRecovering);
-      return record;
+      if (auto record = nominate_if_withdrawn(view, topic, index, partition, replica))
+        return record;
     }
   }
   return std::nullopt;
@@ -153,7 +148,7 @@ std::optional<wire::PartitionChangeRecord> nominate_withdrawn(const View& view,
 
 ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_view name,
                    base::PartitionIndex index, ElectionType type,
-                   std::vector<metadata::Record>& records) {
+                   std::optional<BrokerId> designated, std::vector<metadata::Record>& records) {
   if (topic == nullptr) {
     return {.code = ErrorCode::kUnknownTopicOrPartition,
             .message = "No such topic as " + std::string(name)};
@@ -169,6 +164,7 @@ ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_v
     return {.code = ErrorCode::kElectionNotNeeded,
             .message = "Leader election not needed for topic partition."};
   }
+  if (designated) return elect_designated(view, *topic, index, *designated, records);
   auto record = change_of(view, *topic, index, *partition)
                     .election(unclean ? Election::kUnclean : Election::kPreferred)
                     .build();
@@ -206,6 +202,19 @@ void add_result(wire::ElectLeadersResponse::ReplicaElectionResult& results,
 }
 
 }  // namespace
+
+std::optional<wire::PartitionChangeRecord> nominate_if_withdrawn(const View& view,
+                                                                 const metadata::Topic& topic,
+                                                                 base::PartitionIndex index,
+                                                                 const Partition& partition,
+                                                                 BrokerId replica) {
+  if (!has_withdrawn(view, partition, replica)) return std::nullopt;
+  wire::PartitionChangeRecord record = empty_change(topic, index);
+  record.isr = std::vector{replica};
+  if (!partition.eligible_leader_replicas.empty()) record.eligible_leader_replicas.emplace();
+  record.leader_recovery_state = static_cast<std::int8_t>(LeaderRecoveryState::kRecovering);
+  return record;
+}
 
 wire::ElectLeadersResponse refuse_election(const wire::ElectLeadersRequest& request, ErrorCode code,
                                            const std::optional<std::string>& message) {
@@ -323,21 +332,25 @@ Decision<wire::ElectLeadersResponse> elect_leaders(const View& view,
                                                    const wire::ElectLeadersRequest& request) {
   Decision<wire::ElectLeadersResponse> decision;
   if (request.topic_partitions && request.topic_partitions->empty()) return decision;  // as Kafka
-  if (request.election_type < 0 || request.election_type > 1) {
+  const auto designated = request.election_type == wire::kDesignatedElection
+                              ? wire::designated_leader_in(request.unknown_tags)
+                              : std::nullopt;
+  if (!designated && (request.election_type < 0 || request.election_type > 1)) {
     decision.response =
         refuse_election(request, ErrorCode::kInvalidRequest,
                         "Unknown election type " + std::to_string(request.election_type));
     return decision;
   }
-  const auto type = static_cast<ElectionType>(request.election_type);
+  const auto type = request.election_type == 0 ? ElectionType::kPreferred : ElectionType::kUnclean;
   if (request.topic_partitions) {
     for (const auto& wanted : *request.topic_partitions) {
       wire::ElectLeadersResponse::ReplicaElectionResult results;
       results.topic = wanted.topic;
       const metadata::Topic* topic = view.image().topic(wanted.topic.view());
       for (const auto index : wanted.partitions) {
-        add_result(results, index,
-                   elect_one(view, topic, wanted.topic.view(), index, type, decision.records));
+        add_result(
+            results, index,
+            elect_one(view, topic, wanted.topic.view(), index, type, designated, decision.records));
       }
       decision.response.replica_election_results.push_back(std::move(results));
     }
@@ -349,7 +362,8 @@ Decision<wire::ElectLeadersResponse> elect_leaders(const View& view,
     results.topic = base::TopicName(name);
     const metadata::Topic* topic = view.image().topic(id);
     for (const auto& [index, partition] : topic->partitions) {
-      const ApiError error = elect_one(view, topic, name, index, type, decision.records);
+      const ApiError error =
+          elect_one(view, topic, name, index, type, designated, decision.records);
       if (error.code != ErrorCode::kElectionNotNeeded) add_result(results, index, error);
     }
     decision.response.replica_election_results.push_back(std::move(results));

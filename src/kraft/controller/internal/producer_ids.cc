@@ -9,14 +9,15 @@ namespace moldau::controller {
 using wire::ErrorCode;
 
 Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
-    const View& view, const wire::AllocateProducerIdsRequest& request) {
+    const View& view, const wire::AllocateProducerIdsRequest& request, base::Timestamp floor) {
   Decision<wire::AllocateProducerIdsResponse> decision;
   const ApiError stale = view.check_broker_epoch(request.broker_id, request.broker_epoch);
   if (stale.failed()) {
     decision.response.error_code = stale.code;
     return decision;
   }
-  const std::int64_t first = std::max<std::int64_t>(view.image().producer_ids().next.value(), 0);
+  const std::int64_t first = std::max<std::int64_t>(
+      {view.image().producer_ids().next.value(), floor.value() * kProducerIdBlock, 0});
   if (first > std::numeric_limits<std::int64_t>::max() - kProducerIdBlock) {
     decision.response.error_code = ErrorCode::kUnknownServerError;
     return decision;

@@ -1,0 +1,13 @@
+// Where the logs of this broker end, whatever role their replicas have. `moldau cluster elect`
+// compares them.
+#pragma once
+
+#include "apis/api_context.h"
+#include "wire/describe_log_dirs_response.h"
+
+namespace moldau::broker {
+
+// Loads each log that the response lists, and adds its end. A log that cannot be read gets none.
+rt::Task<> add_log_ends(ApiContext* shard, wire::DescribeLogDirsResponse* response);
+
+}  // namespace moldau::broker
