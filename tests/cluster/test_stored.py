@@ -1,18 +1,18 @@
-"""The cluster that stored/make_cluster.py wrote with release 0.1.0 opens and goes on."""
+"""The clusters that stored/make_cluster.py wrote with earlier releases open and go on."""
 
 import tarfile
 
 from harness import expect
-from stored.make_cluster import ARCHIVE, clusters, lines, values
+from stored.make_cluster import archive_of, clusters, lines, values
 
 
-def test_a_cluster_of_1c967502_opens(folder):
+def expect_it_opens(folder, commit):
     with clusters(folder) as (cluster, source):
         def holds(topic, wanted, *options):
             cluster.wait(f"{topic} holds {wanted.split()}",
                          lambda: values(cluster, topic, *options) == wanted.split())
 
-        with tarfile.open(ARCHIVE) as archive:
+        with tarfile.open(archive_of(commit)) as archive:
             archive.extractall(folder)
         cluster.start()
         holds("orders", lines(0, 60))
@@ -40,3 +40,11 @@ def test_a_cluster_of_1c967502_opens(folder):
             cluster.wait_for_equal_replicas(topic)
         found = cluster.run("get", "plans", "alice", "bob").stdout
         expect(found == "gold\nfree\n", f"the lookup found {found}")
+
+
+def test_a_cluster_of_1c967502_opens(folder):
+    expect_it_opens(folder, "1c967502")
+
+
+def test_a_cluster_of_b5d68b38_opens(folder):
+    expect_it_opens(folder, "b5d68b38")

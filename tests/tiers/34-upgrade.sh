@@ -1,18 +1,32 @@
 #!/usr/bin/env bash
-# a loaded cluster rolls from the last release to this build and back; only when the tier is named
+# a loaded cluster rolls from each release to this build and back; only when the tier is named
+# shellcheck source=tests/tiers/lib.sh
 source "$(dirname "$0")/lib.sh"
 if ! is_named; then
-  forbidden 2 "rolling upgrades; ./test upgrade builds the last release and runs them"
+  forbidden 6 "rolling upgrades; ./test upgrade builds the releases and runs them"
   finish
 fi
 need build python
 timed_build release moldau
-if ! MOLDAU_RELEASED=$(tests/upgrade/released.sh); then
-  cannot_run 2 "there is no binary of the last release"
+client=$(pinned_venv upgrade "$(grep '^confluent-kafka==' tests/clients/python/requirements.txt)")
+
+# roll NAME BINARY
+roll() {
+  mkdir -p "$LOGS/$1"
+  group "$1" env MOLDAU_RELEASED="$2" \
+    "$client/bin/python" tests/cluster/run.py "$LOGS/$1" --folder tests/upgrade
+  show "$1"
+}
+
+if [ -n "${MOLDAU_RELEASED:-}" ]; then
+  roll rolling "$(realpath -e "$MOLDAU_RELEASED")"
   finish
 fi
-export MOLDAU_RELEASED
-client=$(pinned_venv upgrade "$(grep '^confluent-kafka==' tests/clients/python/requirements.txt)")
-group rolling "$client/bin/python" tests/cluster/run.py "$LOGS" --folder tests/upgrade
-show rolling
+for release in 0.2.0 0.1.0; do
+  if binary=$(tests/upgrade/released.sh "$release"); then
+    roll "from-$release" "$binary"
+  else
+    cannot_run 3 "there is no binary of release $release"
+  fi
+done
 finish

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Prints the path of a binary of the last release: $MOLDAU_RELEASED, or one that is built from the
-# git history once and kept in $MOLDAU_CACHE.
+# Prints the path of a release's binary, which is built from the git history once and kept in
+# $MOLDAU_CACHE:   released.sh VERSION
 set -euo pipefail
-COMMIT=1c967502342da0828a51e7a34f05c32e7ea3a297 # 0.1.0
-
-if [ -n "${MOLDAU_RELEASED:-}" ]; then
-  realpath -e "$MOLDAU_RELEASED"
-  exit
-fi
+case ${1:-} in
+  0.1.0) COMMIT=1c967502342da0828a51e7a34f05c32e7ea3a297 ;;
+  0.2.0) COMMIT=b5d68b38900fae9952ad295ac4247ed6b37b5b12 ;;
+  *) echo "usage: tests/upgrade/released.sh 0.1.0|0.2.0" >&2 && exit 2 ;;
+esac
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source tools/setup.sh
 home=$MOLDAU_CACHE/released-${COMMIT:0:8}

@@ -1,4 +1,4 @@
-"""This build's commands move the partitions of brokers that run the last release."""
+"""This build's commands move the partitions of brokers that run a release."""
 
 import os
 import subprocess

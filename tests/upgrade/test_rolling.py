@@ -1,4 +1,4 @@
-"""A loaded cluster, its edge and its mirror go from the last release to this build, and back."""
+"""A loaded cluster, its edge and its mirror go from a release to this build, and back."""
 
 import os
 import pathlib

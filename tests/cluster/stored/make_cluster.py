@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Writes the cluster that test_stored.py opens, with a binary of commit 1c967502 (release 0.1.0).
+"""Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh) tests/cluster/stored/make_cluster.py
+usage: MOLDAU=$(tests/upgrade/released.sh 0.2.0) tests/cluster/stored/make_cluster.py b5d68b38
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
@@ -20,7 +20,6 @@ sys.path += [str(HERE.parent), str(HERE.parents[1] / "links")]
 from harness import MOLDAU, Cluster, expect
 from regions import Region
 
-ARCHIVE = HERE / "1c967502-cluster.tar.gz"
 # The metadata holds the addresses of voters, brokers and the link's source, so they are fixed.
 HOST, FIRST_PORT = "127.0.3.1", 7310
 SETTINGS = {
@@ -30,6 +29,10 @@ SETTINGS = {
     "inter.broker.listener.name": "PLAINTEXT", "listener.security.protocol.map":
         "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
 }
+
+
+def archive_of(commit):
+    return HERE / f"{commit}-cluster.tar.gz"
 
 
 @contextlib.contextmanager
@@ -96,7 +99,7 @@ def fill(cluster, source):
     leave_open(cluster, "open")
 
 
-def make(folder):
+def make(folder, archive):
     with clusters(folder) as (cluster, source):
         for each in (cluster, source):
             each.format()
@@ -108,10 +111,12 @@ def make(folder):
         folders = [node.data for node in (*cluster, *source)]
         for path in (path for data in folders for path in data.rglob("*") if path.is_file()):
             expect(folder.name.encode() not in path.read_bytes(), f"{path} names its folder")
-        subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "--sparse", "-czf", ARCHIVE,
+        subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "--sparse", "-czf", archive,
                         "-C", folder, *(data.relative_to(folder) for data in folders)], check=True)
 
 
 if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
     with tempfile.TemporaryDirectory() as scratch:
-        make(pathlib.Path(scratch))
+        make(pathlib.Path(scratch), archive_of(sys.argv[1]))
