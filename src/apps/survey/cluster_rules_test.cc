@@ -93,7 +93,9 @@ TEST(ClusterRules, APartitionWithoutALeaderNamesWhoHasItsRecords) {
   ASSERT_EQ(findings.size(), 1u);
   EXPECT_EQ(findings[0].rule, "no-leader");
   EXPECT_EQ(findings[0].where, "orders-1");
-  EXPECT_EQ(findings[0].fix, "start broker 2, which has the records");
+  EXPECT_EQ(findings[0].fix,
+            "start broker 2, which may have the records. If it runs or is lost, `moldau cluster "
+            "elect` compares the logs of the replicas");
 }
 
 TEST(ClusterRules, MissingReplicasAreADangerBelowTheLeastNumber) {

@@ -54,7 +54,9 @@ void partitions_without_leader(const CheckFacts& facts, Findings& found) {
                    .where = some_of(names),
                    .what = counted(names.size(), "partition has", "partitions have") + " no leader",
                    .why = "Clients can neither read nor write a partition without a leader.",
-                   .fix = "start broker " + broker_names(holders) + ", which has the records"});
+                   .fix = "start broker " + broker_names(holders) +
+                          ", which may have the records. If it runs or is lost, `moldau cluster "
+                          "elect` compares the logs of the replicas"});
 }
 
 void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
