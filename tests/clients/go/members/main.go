@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -50,6 +51,8 @@ func main() {
 	client, err := kgo.NewClient(kgo.WithContext(optedIn),
 		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.ConsumerGroup(os.Args[2]),
 		kgo.ConsumeTopics(os.Args[3]), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		// Its heartbeats go to a dead coordinator until it has read the metadata again.
+		kgo.MetadataMaxAge(5*time.Second),
 		kgo.OnPartitionsAssigned(teller("partitions_assigned")),
 		kgo.OnPartitionsRevoked(teller("partitions_revoked")),
 		kgo.OnPartitionsLost(teller("partitions_revoked")))
