@@ -61,7 +61,6 @@ class Server:
                 self.stop(signal.SIGKILL)
                 raise RuntimeError(f"./run does not serve:\n{self.log.read_text()[-2000:]}")
             time.sleep(0.02)
-        self.seconds = time.monotonic() - started
 
     def stop(self, how):
         if self.process.poll() is None:
@@ -150,9 +149,11 @@ class Walk:
                 self.run_block(block)
         finally:
             first.stop(signal.SIGKILL)
+        binary = ROOT / "build/release/moldau"
+        built = binary.stat().st_mtime_ns
         again = Server(logs, "again", *own_data)
         try:
-            self.check("nothing to build: serves in under 2 s", again.seconds < 2, again.seconds)
+            self.check("nothing is built again", binary.stat().st_mtime_ns == built)
             for command, expected in AFTER_CRASH:
                 status, output = shell(command)
                 self.check(f"after kill -9: {command}", status == 0 and expected in output, output)
