@@ -20,7 +20,7 @@ def expect_parses(commands, line):
 def commands_named_in(source):
     """Reads the source, because no test cluster has every finding."""
     text = re.sub(r"(?m)^\s*//.*", "", source.read_text())
-    text = re.sub(r'"\s+"', "", text)
+    text = re.sub(r'"\n\s*"', "", text)
     text = re.sub(r'"\s*\+[^";,]+\+\s*"', "VALUE", text).replace("{}", "VALUE")
     return [re.sub(r"([ =])$", r"\1VALUE", line)
             for line in re.findall(r'\bmoldau ([a-z][^"`,;]*)', text)]
