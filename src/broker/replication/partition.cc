@@ -620,8 +620,10 @@ rt::Task<ReadOutcome> Partition::read(ReadTerms terms) {
     if (const auto request = check_read_terms(terms, outcome)) {
       take(committed ? co_await log_->read_committed(*request) : co_await log_->read(*request),
            outcome);
-      // Meanwhile the log may have been truncated for a new leader, or found damaged.
-      if (replicated_ && (state_.withdrawn() || replica_->leader_epoch() != outcome.leader_epoch)) {
+      // Meanwhile the log may have been truncated for a new leader, or found damaged. A
+      // partition that has stopped does not withdraw for damage, and its reader would skip records.
+      if (replicated_ && (state_.stopped() || state_.withdrawn() ||
+                          replica_->leader_epoch() != outcome.leader_epoch)) {
         outcome = {.error = wire::ErrorCode::kNotLeaderOrFollower};
       }
     }
