@@ -6,7 +6,7 @@
 name: moldau
 
 x-node: &node
-  image: moldau:0.2.1
+  image: moldau:0.3.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 2m

@@ -68,7 +68,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.2.1
+          image: moldau:0.3.0
           env:
             - name: NAMESPACE
               valueFrom:

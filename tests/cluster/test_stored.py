@@ -48,3 +48,7 @@ def test_a_cluster_of_1c967502_opens(folder):
 
 def test_a_cluster_of_b5d68b38_opens(folder):
     expect_it_opens(folder, "b5d68b38")
+
+
+def test_a_cluster_of_19e3421d_opens(folder):
+    expect_it_opens(folder, "19e3421d")
