@@ -46,10 +46,10 @@ rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCalle
                                          RequestContext context) {
   std::string_view mechanism = "Basic";
   LoginResult result = std::unexpected("the header is malformed");
-  if (auto token = credentials_of(caller->authorization, "bearer")) {
+  if (auto token = credentials_of(caller->authorization.reveal(), "bearer")) {
     mechanism = "Bearer";
     result = co_await broker->shard(0).logins().check_bearer(&broker->loop0(), std::move(*token));
-  } else if (const auto basic = credentials_of(caller->authorization, "basic")) {
+  } else if (const auto basic = credentials_of(caller->authorization.reveal(), "basic")) {
     const std::string pair = base::from_base64(*basic).value_or("");
     const std::size_t colon = pair.find(':');
     if (colon != std::string::npos) context.principal.name = pair.substr(0, colon);

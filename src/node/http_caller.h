@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/secret.h"
 #include "metadata/acl.h"
 #include "rt/net.h"
 #include "server/request_context.h"
@@ -21,7 +22,7 @@ struct HttpCaller {
   std::string certificate_name;  // the principal's name by its certificate; empty without one
   std::string route;             // "GET /metrics", for the audit trail
   // Headers; empty when they are missing.
-  std::string authorization;
+  base::Secret authorization;
   std::string host;
   std::string origin;
   // It has logged in before; then `authorization` is not looked at.

@@ -32,13 +32,14 @@ void add_link_setting(wire::ManageLinkRequest& request, std::string_view name, s
 void add_link_tls(wire::ManageLinkRequest& request, const rt::TlsSettings& tls) {
   add_link_setting(request, link_setting::kTls, "true");
   if (!tls.check_host) add_link_setting(request, link_setting::kTlsAnyHost, "true");
-  if (tls.key_password) add_link_setting(request, link_setting::kTlsKeySecret, *tls.key_password);
+  if (tls.key_password)
+    add_link_setting(request, link_setting::kTlsKeySecret, tls.key_password->reveal());
   const auto add = [&](std::string_view name, const std::optional<rt::TlsStore>& store) {
     if (!store) return;
-    add_link_setting(request, name, base::to_base64(store->content.value_or("")));
+    add_link_setting(request, name, base::to_base64(store->content.value_or("").reveal()));
     if (!store->password) return;
     add_link_setting(request, std::string(name) + std::string(link_setting::kPassword),
-                     *store->password);
+                     store->password->reveal());
   };
   add(link_setting::kTlsTrust, tls.trust);
   add(link_setting::kTlsIdentity, tls.identity);

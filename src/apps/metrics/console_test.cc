@@ -93,7 +93,7 @@ TEST_F(ConsoleTest, AsksTheNodeWhoMayUseAllButTheHealthChecks) {
   admin_.admission = broker::Principal{.name = "alice"};
   EXPECT_TRUE(ask("GET /v1/whoami?a=b HTTP/1.1\r\nauthorization: Bearer t\r\nHost: h\r\n\r\n")
                   .ends_with("\r\n\r\nUser:alice\n"));
-  EXPECT_EQ(admin_.asked.authorization, "Bearer t");
+  EXPECT_EQ(admin_.asked.authorization.reveal(), "Bearer t");
   EXPECT_EQ(admin_.asked.host, "h");
   EXPECT_EQ(admin_.asked.route, "GET /v1/whoami");
   EXPECT_EQ(admin_.asked.peer.host, client_.address());

@@ -216,7 +216,7 @@ LoginSession::Step LoginSession::plain_step(std::string_view message) {
     return {.failure = "it sent no " + lacking,
             .told = "Authentication failed: " + lacking + " not specified"};
   }
-  if (!logins_->knows_plain(hello->user, hello->password)) {
+  if (!logins_->knows_plain(hello->user, hello->password.reveal())) {
     return {.failure = logins_->settings.plain_users.contains(hello->user) ? "the password is wrong"
                                                                            : "the user is unknown",
             .told = "Authentication failed: Invalid username or password"};
@@ -260,7 +260,8 @@ rt::Task<LoginSession::Step> LoginSession::scram_step(security::ScramMechanism m
 rt::Task<LoginSession::Step> LoginSession::bearer_step(std::string message) {
   const auto hello = security::parse_bearer_hello(message);
   if (!hello) co_return Step{.failure = "its OAUTHBEARER message is malformed"};
-  auto bearer = co_await processor_->logins().bearer_of(&processor_->loop(), logins_, hello->token);
+  auto bearer =
+      co_await processor_->logins().bearer_of(&processor_->loop(), logins_, hello->token.reveal());
   if (!bearer) {
     token_refusal_ = bearer.error();
     co_return Step{.reply = std::string(kInvalidToken)};

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/secret.h"
 #include "base/time.h"
 #include "config/layers.h"
 #include "security/identity_provider.h"
@@ -36,7 +37,7 @@ struct KeySetSettings {
 struct LoginSettings {
   std::vector<std::string> mechanisms;
   std::map<std::string, base::Milliseconds64> session_max;  // by mechanism; absent: no end
-  std::map<std::string, std::string> plain_users;           // with their passwords
+  std::map<std::string, base::Secret> plain_users;          // with their passwords
   std::optional<KeySetSettings> key_set;                    // with OAUTHBEARER
   security::BearerRules bearer_rules;
   std::size_t frame_bytes_max = kLoginFrameBytesMax;

@@ -38,7 +38,7 @@ rt::Task<> refresh_key_set(std::shared_ptr<KeySet> set) { co_await set->refresh_
 bool ListenerLogins::knows_plain(const std::string& user, std::string_view password) const {
   const auto found = settings.plain_users.find(user);
   const bool known = found != settings.plain_users.end();
-  const bool same = security::same_secret(password, known ? found->second : user);
+  const bool same = security::same_secret(password, known ? found->second.reveal() : user);
   return known && same && !password.empty();
 }
 
@@ -228,7 +228,7 @@ rt::Task<ScramAccount> Logins::scram_account(rt::Loop* loop, ListenerKind listen
     account.principal.by_token = true;
     account.expires = std::min(token->expiration_timestamp, token->max_timestamp);
     account.credential = co_await stretch(
-        loop, mechanism, base::to_base64(security::token_hmac(token_secret(), user)), salt,
+        loop, mechanism, base::to_base64(security::token_hmac(token_secret().reveal(), user)), salt,
         security::kScramIterationsMin);
   }
   co_return account;

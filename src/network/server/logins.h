@@ -103,7 +103,7 @@ class Logins {
   [[nodiscard]] ListenerLoginsRef of(const std::string& listener) const;
   [[nodiscard]] const LoginTimes& times() const { return times_; }
   // Empty when delegation tokens are off.
-  [[nodiscard]] const std::string& token_secret() const { return options_.config->tokens.secret; }
+  [[nodiscard]] const base::Secret& token_secret() const { return options_.config->tokens.secret; }
   rt::Task<ScramAccount> scram_account(rt::Loop* loop, ListenerKind listener,
                                        security::ScramMechanism mechanism, std::string user,
                                        bool by_token);

@@ -78,6 +78,7 @@ void read_access(ValuesReader& values, BrokerConfig& config) {
   access.audit = audit == "true" || (audit == "auto" && (secured || !access.audit_file.empty()));
   values.require(access.audit || access.audit_file.empty(), "moldau.audit.file",
                  "moldau.audit.file is set and moldau.audit.enable is false: remove one of them");
+  access.link_key_file = values.text("moldau.links.key.file");
   access.http_data = values.boolean("moldau.http.data");
   access.console_write = values.boolean("moldau.console.write");
   access.http_metrics_login = values.boolean("moldau.http.metrics.login");

@@ -24,6 +24,8 @@ struct AccessSettings {
   std::string audit_file;       // empty: none
   std::int32_t audit_rate = 0;  // entries a second, of each kind on each core
 
+  std::string link_key_file;  // empty: the credentials of links are stored as they are
+
   bool http_data = false;           // /v1 without logins, to other machines too
   bool console_write = false;       // the web console may change the cluster
   bool http_metrics_login = false;  // /metrics needs Describe on the cluster

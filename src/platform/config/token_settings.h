@@ -1,14 +1,13 @@
 // The settings of delegation tokens. Values; any loop.
 #pragma once
 
-#include <string>
-
+#include "base/secret.h"
 #include "base/time.h"
 
 namespace moldau::config {
 
 struct TokenSettings {
-  std::string secret;  // empty: tokens are off
+  base::Secret secret;  // empty: tokens are off
   base::Milliseconds64 lifetime_max{0};
   base::Milliseconds64 renewal{0};
   base::Milliseconds64 sweep_interval{0};

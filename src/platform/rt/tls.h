@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/secret.h"
 #include "base/time.h"
 #include "rt/task.h"
 
@@ -22,10 +23,10 @@ inline constexpr std::size_t kTlsStoreBytesMax = std::size_t{8} << 20;
 
 // Keys or certificates as PEM, PKCS12 or JKS. The content tells which.
 struct TlsStore {
-  std::string setting;                 // what names it, for messages
-  std::string path;                    // empty when the setting holds the content
-  std::optional<std::string> content;  // nothing until the file is read
-  std::optional<std::string> password;
+  std::string setting;                  // what names it, for messages
+  std::string path;                     // empty when the setting holds the content
+  std::optional<base::Secret> content;  // nothing until the file is read
+  std::optional<base::Secret> password;
 
   // "ssl.keystore.location /etc/node.p12"
   [[nodiscard]] std::string name() const { return path.empty() ? setting : setting + " " + path; }
@@ -39,8 +40,8 @@ struct TlsSettings {
   TlsRole role = TlsRole::kClient;
   std::optional<TlsStore> identity;  // own certificates, and the key unless `key` has it
   std::optional<TlsStore> key;
-  std::optional<std::string> key_password;  // nothing: that of the store
-  std::optional<TlsStore> trust;            // nothing: a client trusts the system's authorities
+  std::optional<base::Secret> key_password;  // nothing: that of the store
+  std::optional<TlsStore> trust;             // nothing: a client trusts the system's authorities
   TlsClientAuth client_auth = TlsClientAuth::kNone;
   bool check_host = true;  // of a client
   bool tls12 = true;

@@ -31,7 +31,8 @@ rt::Task<ClientResult<base::Milliseconds64>> Login::log_in(Channel* channel,
   } else if (!bearer.empty()) {
     last = co_await by_bearer(channel, std::move(bearer));
   } else {
-    last = co_await send(channel, security::plain_hello(settings_.user, settings_.password));
+    last =
+        co_await send(channel, security::plain_hello(settings_.user, settings_.password.reveal()));
   }
   co_return CO_TRY(std::move(last)).lifetime;
 }
@@ -74,13 +75,13 @@ rt::Task<ClientResult<Login::Reply>> Login::by_scram(Channel* channel,
   if (!stretched || stretched->salt != how->salt || stretched->iterations != how->iterations) {
     std::string password =
         co_await rt::run_work(*channel->loop(), [mechanism, as = *how, text = settings_.password] {
-          return stretch_password(digest_for(mechanism), text, as.salt, as.iterations);
+          return stretch_password(digest_for(mechanism), text.reveal(), as.salt, as.iterations);
         });
     stretched = std::make_shared<const Stretched>(Stretched{
         .salt = how->salt, .iterations = how->iterations, .password = std::move(password)});
     stretched_.store(stretched);
   }
-  Reply last = CO_TRY(co_await send(channel, scram.proof(stretched->password)));
+  Reply last = CO_TRY(co_await send(channel, scram.proof(stretched->password.reveal())));
   if (!scram.accepts(last.message)) {
     co_return refused(*channel, "it has not proved that it knows the user's credential");
   }
@@ -97,10 +98,11 @@ rt::Task<ClientResult<Login::Reply>> Login::by_bearer(Channel* channel, std::str
 }
 
 rt::Task<ClientResult<std::string>> Login::bearer_token(rt::Loop* loop, rt::StopToken token) const {
-  if (!settings_.token_request) co_return settings_.bearer_token;
+  if (!settings_.token_request) co_return settings_.bearer_token.reveal();
   const security::ProviderRequest request = *settings_.token_request;
   const base::Timestamp now = loop->wall_now();
-  if (const auto kept = bearer_.load(); kept && now < kept->stale_at) co_return kept->token;
+  if (const auto kept = bearer_.load(); kept && now < kept->stale_at)
+    co_return kept->token.reveal();
   const auto body = co_await fetch_from_provider(loop, request, token);
   if (token.stop_requested()) co_return fail(ClientErrorKind::kConnection, "the login was stopped");
   if (!body) co_return fail(ClientErrorKind::kAuthentication, "no token: " + body.error());

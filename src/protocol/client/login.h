@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/secret.h"
 #include "base/time.h"
 #include "client/client_error.h"
 #include "rt/loop.h"
@@ -35,10 +36,10 @@ class Login {
   struct Stretched {
     std::string salt;
     std::int32_t iterations = 0;
-    std::string password;
+    base::Secret password;
   };
   struct Bearer {
-    std::string token;
+    base::Secret token;
     base::Timestamp stale_at{0};
   };
 

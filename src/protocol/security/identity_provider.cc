@@ -69,7 +69,7 @@ std::string ProviderRequest::to_http() const {
   std::string text = (form.empty() ? "GET " : "POST ") + url.path +
                      " HTTP/1.1\r\nHost: " + host_and_port(url) +
                      "\r\nUser-Agent: moldau\r\nAccept: application/json\r\nConnection: close\r\n";
-  if (!authorization.empty()) text += "Authorization: " + authorization + "\r\n";
+  if (!authorization.empty()) text += "Authorization: " + authorization.reveal() + "\r\n";
   if (!form.empty()) {
     text += "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: " +
             std::to_string(form.size()) + "\r\n";

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/secret.h"
 #include "base/time.h"
 
 namespace moldau::security {
@@ -32,8 +33,8 @@ struct ProviderUrl {
 
 struct ProviderRequest {
   ProviderUrl url;
-  std::string form;           // a POST's body; empty for a GET
-  std::string authorization;  // the header's value, if any
+  std::string form;            // a POST's body; empty for a GET
+  base::Secret authorization;  // the header's value, if any
   // ssl.* keys for https, as the options of the login module have them.
   std::map<std::string, std::string> tls;
   base::Duration connect_timeout = std::chrono::seconds(10);

@@ -79,7 +79,7 @@ LoginChecked read_bearer_login(const SettingLookup& get, const JaasEntry& entry,
     login.extensions[std::string(without_blanks(pair.substr(0, equals)))] = pair.substr(equals + 1);
   }
   const std::string ready = get("sasl.oauthbearer.token").value_or("");
-  login.bearer_token = without_blanks(ready);
+  login.bearer_token = std::string(without_blanks(ready));
   if (!login.bearer_token.empty()) return {};
   TRY(check_kafka_class(get, "sasl.oauthbearer.jwt.retriever.class",
                         {"oauthbearer.DefaultJwtRetriever", "oauthbearer.FileJwtRetriever",

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/secret.h"
 #include "security/identity_provider.h"
 #include "security/jaas.h"
 
@@ -21,10 +22,10 @@ struct SaslLogin {
   std::string mechanism;
   // PLAIN and SCRAM. With `by_token` they are the id and the HMAC of a delegation token.
   std::string user;
-  std::string password;
+  base::Secret password;
   bool by_token = false;
   // OAUTHBEARER: a ready token, or where one is fetched.
-  std::string bearer_token;
+  base::Secret bearer_token;
   std::optional<ProviderRequest> token_request;
   double refresh_factor = 0.8;  // of its lifetime, after which a fetched token is replaced
   std::map<std::string, std::string> extensions;

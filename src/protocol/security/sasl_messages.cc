@@ -38,7 +38,7 @@ std::optional<BearerHello> parse_bearer_hello(std::string_view message) {
     if (!fields[i].contains('=')) return std::nullopt;
     if (!fields[i].starts_with("auth=")) continue;
     if (ascii_lower(fields[i].substr(0, kField.size())) != kField) return std::nullopt;
-    hello.token = without_blanks(fields[i].substr(kField.size()));
+    hello.token = std::string(without_blanks(fields[i].substr(kField.size())));
   }
   if (hello.token.empty()) return std::nullopt;
   return hello;

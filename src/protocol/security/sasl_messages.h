@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/secret.h"
+
 namespace moldau::security {
 
 inline constexpr std::string_view kPlainMechanism = "PLAIN";
@@ -21,7 +23,7 @@ inline constexpr std::string_view kBearerGivesUp = "\x01";
 struct PlainHello {
   std::string acts_as;  // the authorization id, mostly empty
   std::string user;
-  std::string password;
+  base::Secret password;
 };
 // Nothing when it is malformed.
 [[nodiscard]] std::optional<PlainHello> parse_plain_hello(std::string_view message);
@@ -29,7 +31,7 @@ struct PlainHello {
 
 struct BearerHello {
   std::string acts_as;
-  std::string token;
+  base::Secret token;
 };
 // Nothing when it is malformed. Extensions are passed over.
 [[nodiscard]] std::optional<BearerHello> parse_bearer_hello(std::string_view message);

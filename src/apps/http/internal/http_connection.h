@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/secret.h"
 #include "http/http_server.h"
 
 namespace moldau::console {
@@ -54,7 +55,7 @@ class HttpConnection final : public Exchange {
     bool streaming = false;
   };
   struct Login {
-    std::string authorization;
+    base::Secret authorization;
     broker::Principal principal;
     base::Instant until;
   };

@@ -66,7 +66,7 @@ rt::Task<Admitted> Door::admit(console::Exchange* exchange) {
 }
 
 rt::Task<console::Refusable<console::HttpHeader>> Door::log_in(console::Exchange* exchange) {
-  const std::string authorization = exchange->caller().authorization;
+  const base::Secret authorization = exchange->caller().authorization;
   if (authorization.empty()) {
     co_return console::refusal(400, "A login needs an Authorization header: Basic or Bearer.");
   }

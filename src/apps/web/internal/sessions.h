@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/secret.h"
 #include "base/time.h"
 #include "node/admin.h"
 
@@ -23,7 +24,7 @@ inline constexpr auto kLoginCheckPeriod = std::chrono::minutes(1);
 
 struct Session {
   broker::Principal principal;
-  std::string authorization;
+  base::Secret authorization;
   base::Instant begun;
   base::Instant checked;
 };

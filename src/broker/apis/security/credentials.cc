@@ -187,7 +187,7 @@ rt::Task<Answer> serve_describe_tokens(ApiContext* shard, Request request) {
   base::Milliseconds32 throttle(0);
   if (has_quotas(*shard)) throttle = co_await pause_after_request(*shard, context);
   wire::DescribeDelegationTokenResponse response;
-  const std::string* secret = &shard->broker().config().tokens.secret;
+  const base::Secret* secret = &shard->broker().config().tokens.secret;
   if (!may_handle_tokens(context) || secret->empty()) {
     response.error_code = may_handle_tokens(context)
                               ? wire::ErrorCode::kDelegationTokenAuthDisabled
@@ -206,7 +206,7 @@ rt::Task<Answer> serve_describe_tokens(ApiContext* shard, Request request) {
   for (const auto& token : response.tokens) ids.push_back(token.token_id);
   const std::vector<std::string> hmacs =
       co_await rt::run_work(shard->loop(), [key = *secret, texts = std::move(ids)]() mutable {
-        for (std::string& text : texts) text = security::token_hmac(key, text);
+        for (std::string& text : texts) text = security::token_hmac(key.reveal(), text);
         return std::move(texts);
       });
   for (std::size_t i = 0; i < hmacs.size(); ++i) {

@@ -47,7 +47,7 @@ std::expected<wire::DelegationTokenRecord, ErrorCode> token_with_hmac(const View
     std::string& digest = digests[id];
     if (digest.empty()) {
       digest = security::digest_of(security::Digest::kSha256,
-                                   security::token_hmac(view.settings.tokens.secret, id));
+                                   security::token_hmac(view.settings.tokens.secret.reveal(), id));
     }
     if (digest == wanted) return token;
   }
@@ -119,7 +119,8 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
   response.expiry_timestamp_ms = token.expiration_timestamp;
   response.max_timestamp_ms = token.max_timestamp;
   response.token_id = token.token_id;
-  response.hmac = base::SharedBytes::copy_of(security::token_hmac(settings.secret, token.token_id));
+  response.hmac =
+      base::SharedBytes::copy_of(security::token_hmac(settings.secret.reveal(), token.token_id));
   decision.records.push_back(view.record(std::move(token)));
   return decision;
 }

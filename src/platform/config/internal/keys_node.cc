@@ -208,6 +208,10 @@ constexpr Key kNodeRows[] = {
      "node has an authorizer, a listener with TLS or SASL, or moldau.audit.file."},
     {"moldau.audit.file", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured, "A file that gets this node's audit entries too, as lines of JSON."},
+    {"moldau.links.key.file", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "A file with the keys that encrypt the credentials of links in the metadata, the same on each "
+     "broker: one key on each line, and the first one encrypts."},
     {"moldau.audit.rate", Type::kInt, "100", at_least(1), Importance::kLow, Update::kReadOnly,
      kHonoured,
      "Audit entries a second, of each kind on each core, with bursts of 100 times as many; more "

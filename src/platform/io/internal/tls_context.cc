@@ -25,8 +25,8 @@ void free_chain(STACK_OF(X509) * chain) { sk_X509_free(chain); }
 using BorrowedChain = Owned<STACK_OF(X509), free_chain>;
 
 StoreResult open_store(const rt::TlsStore& store, StoreAccess access) {
-  access.password = store.password;
-  StoreResult read = read_key_store(store.content.value_or(""), access);
+  access.password = base::reveal(store.password);
+  StoreResult read = read_key_store(store.content.value_or("").reveal(), access);
   if (!read) return std::unexpected("cannot use " + store.name() + ": " + read.error());
   return read;
 }
@@ -82,7 +82,7 @@ std::string distrust_of(SSL_CTX* context, X509* leaf, STACK_OF(X509) * chain) {
 
 TlsStep use_identity(OpenSslContext::State& state, const rt::TlsStore& identity,
                      const rt::TlsSettings& settings) {
-  const StoreAccess access{.password = {}, .key_password = settings.key_password};
+  const StoreAccess access{.password = {}, .key_password = base::reveal(settings.key_password)};
   KeyStore store = TRY(open_store(identity, access));
   if (settings.key) store.keys = TRY(open_store(*settings.key, access)).keys;
   const auto refuse = [&identity](const std::string& why) {
