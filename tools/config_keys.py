@@ -40,6 +40,7 @@ READ_OTHERWISE = {
     "moldau.link.name": r"kLinkNameKey",
     "moldau.link.state": r"kLinkStateKey",
     "moldau.memory.bytes": r"apply_memory_budget",
+    "moldau.memory.limit.bytes": r"apply_memory_budget",
     "moldau.proxy.protocol": r"relay\.proxy_required",
     "moldau.proxy.trusted": r"\.proxy_trusted",
     "moldau.replication.floor": r"replication_floor",

@@ -1,10 +1,12 @@
-// Divides one budget, moldau.memory.bytes, among the limits whose own keys are not set. Pure: the
-// caller says what the machine has. Sizes are bytes.
+// Divides a process's memory among its uses, for the limits whose own keys are not set. In a
+// container every use has a share in one table, and its limit is the smaller of that share and of
+// what it has without a container. Pure: the caller says what the machine has. Sizes are bytes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 
 #include "config/broker_config.h"
 
@@ -18,7 +20,43 @@ struct Machine {
   std::optional<std::int64_t> memory_limit;  // of the process's cgroup
 };
 
-// Returns the budget.
+enum class MemoryUse : std::uint8_t {
+  // In flight.
+  kRequests,
+  kLargeRequest,  // the one that goes beyond kRequests
+  kResponses,
+  kTailCache,
+  kCompaction,
+  kConnections,
+  kTunnels,  // what their streams have not read
+  kHttpBodies,
+  kHttpConnections,
+  kSyslogMessages,
+  kSyslogConnections,
+  kAudit,
+  kLinks,
+  kUnpacking,  // readers of compressed batches
+
+  // Stored.
+  kGroups,
+};
+
+inline constexpr std::int64_t kMemoryParts = 256;
+
+struct MemoryShare {
+  MemoryUse use;
+  std::int64_t parts;  // of kMemoryParts: mebibytes in a container of 256 MiB
+};
+[[nodiscard]] std::span<const MemoryShare> memory_shares();
+
+// What the process may take in all: moldau.memory.limit.bytes or, after apply_memory_budget(), the
+// cgroup's limit. Nothing without either. It parses a setting, as does limit_for(): keep the
+// result.
+[[nodiscard]] std::optional<std::int64_t> memory_limit(const Layers& layers);
+// The share of a use, for all cores together, but no more than `most`, which holds without a limit.
+[[nodiscard]] std::int64_t limit_for(const Layers& layers, MemoryUse use, std::int64_t most);
+
+// Sets the limits that have keys. Returns moldau.memory.bytes.
 std::int64_t apply_memory_budget(BrokerConfig& config, const Machine& machine);
 
 }  // namespace moldau::config

@@ -134,6 +134,10 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "Memory for requests, responses, caches and compaction; the other memory keys follow it "
      "unless they are set. Without it: 80 MiB a core, at most 60 % of the cgroup's limit."},
+    {"moldau.memory.limit.bytes", Type::kLong, kNull, at_least(33554432), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Memory that the process may take in all: each limit that is not set gets a share of it. "
+     "Without it: the cgroup's limit, if there is one."},
     {"moldau.tail.cache.bytes", Type::kLong, kNull, between(0, 1099511627776), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Memory of each core for recent records, so that readers who keep up need no disk; follows "
