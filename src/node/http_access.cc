@@ -80,14 +80,15 @@ HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller, 
         "moldau.http.metrics.login is set and no listener has SASL, so only a client "
         "certificate can log in.");
   }
-  if (broker.config().access.http_data ||
-      (is_loopback_address(caller.listener_host) && names_this_machine(caller.host))) {
-    return Principal{};
-  }
-  return refuse_http(kHttpForbidden,
-                     "This node has no logins, so it serves /v1 only as localhost, on an HTTP "
-                     "listener that is bound to a loopback address. Set up SASL, or set "
-                     "moldau.http.data=true to serve everybody who reaches this port.");
+  const config::AccessSettings& access = broker.config().access;
+  const bool local = access.http_data_localhost || is_loopback_address(caller.listener_host);
+  if (access.http_data || (local && names_this_machine(caller.host))) return Principal{};
+  return refuse_http(
+      kHttpForbidden,
+      "This node has no logins, so it serves /v1 only as localhost, on an HTTP "
+      "listener that is bound to a loopback address. Set up SASL, or set "
+      "moldau.http.data=true to serve everybody who reaches this port. In a container whose port "
+      "is published on loopback, set moldau.http.data.localhost=true.");
 }
 
 }  // namespace

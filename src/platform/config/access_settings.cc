@@ -80,6 +80,7 @@ void read_access(ValuesReader& values, BrokerConfig& config) {
                  "moldau.audit.file is set and moldau.audit.enable is false: remove one of them");
   access.link_key_file = values.text("moldau.links.key.file");
   access.http_data = values.boolean("moldau.http.data");
+  access.http_data_localhost = values.boolean("moldau.http.data.localhost");
   access.console_write = values.boolean("moldau.console.write");
   access.http_metrics_login = values.boolean("moldau.http.metrics.login");
 }

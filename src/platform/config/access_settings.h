@@ -26,9 +26,10 @@ struct AccessSettings {
 
   std::string link_key_file;  // empty: the credentials of links are stored as they are
 
-  bool http_data = false;           // /v1 without logins, to other machines too
-  bool console_write = false;       // the web console may change the cluster
-  bool http_metrics_login = false;  // /metrics needs Describe on the cluster
+  bool http_data = false;            // /v1 without logins, to other machines too
+  bool http_data_localhost = false;  // the same, if the request names this machine
+  bool console_write = false;        // the web console may change the cluster
+  bool http_metrics_login = false;   // /metrics needs Describe on the cluster
 };
 
 // The principals of a value of super.users.

@@ -229,6 +229,10 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "Whether a node without logins serves the /v1 routes on an HTTP listener that other machines "
      "can reach."},
+    {"moldau.http.data.localhost", Type::kBoolean, "false", any(), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "As moldau.http.data, but only for requests to localhost: for a container whose port is "
+     "published on loopback."},
     {"moldau.console.write", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured,
      "Whether the web console may change topics and groups, as far as the user's ACLs allow."},
