@@ -19,6 +19,7 @@
 #include "node/http_caller.h"
 #include "rt/loop_stats.h"
 #include "rt/task.h"
+#include "server/listener_tls.h"
 #include "server/local_client.h"
 #include "server/request_stats.h"
 #include "storage/data_directory.h"
@@ -179,6 +180,10 @@ class Admin {
   // Logs the caller in and asks the ACLs: each route but the health checks begins with this.
   [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                                       std::vector<HttpRight> rights) = 0;
+  // A login by a certificate, for the audit trail; `failure` is empty when it has succeeded. Called
+  // on the connection's loop, which may be any.
+  virtual void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
+                               std::string_view failure) = 0;
   // For a Kafka client that speaks for `who` to every broker (gateway/local_clients.h). Nothing on
   // a node without a broker. Called on the client's loop, which may be any.
   [[nodiscard]] virtual std::optional<client::ClusterOptions> client_options(

@@ -118,6 +118,12 @@ rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, Ht
   } else if (!caller.certificate_name.empty()) {
     context.principal.name = caller.certificate_name;
     broker->shard(0).audit().login(context, "SSL", "");
+  } else if (!caller.certificate_nameless.empty()) {
+    context.principal.name.clear();
+    broker->shard(0).audit().login(context, "SSL", caller.certificate_nameless);
+    co_return refuse_http(kHttpForbidden,
+                          "The client's certificate names no principal: its subject is empty, or "
+                          "no rule of ssl.principal.mapping.rules fits it.");
   } else {
     context.principal = CO_TRY(admit_anonymous(*broker, caller, route));
   }

@@ -20,7 +20,9 @@ struct HttpCaller {
   std::string listener_host;  // the numeric address that the listener is bound to
   bool tls = false;
   std::string certificate_name;  // the principal's name by its certificate; empty without one
-  std::string route;             // "GET /metrics", for the audit trail
+  // Why its certificate gives no name. Then only another login lets it in.
+  std::string certificate_nameless;
+  std::string route;  // "GET /metrics", for the audit trail
   // Headers; empty when they are missing.
   base::Secret authorization;
   std::string host;

@@ -179,6 +179,17 @@ rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
   co_return co_await admit_http(broker_, std::move(caller), route, std::move(rights));
 }
 
+void NodeAdmin::audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
+                                std::string_view failure) {
+  ListenerInfo door;
+  door.name = listener;
+  RequestContext context;
+  context.listener = &door;
+  context.principal = who.principal;
+  context.peer = who.peer;
+  broker_->shard(loop.index()).audit().login(context, "SSL", failure);
+}
+
 std::optional<client::ClusterOptions> NodeAdmin::client_options(rt::Loop& loop,
                                                                 const LocalClient& who) {
   if (!broker_->config().is_broker) return std::nullopt;

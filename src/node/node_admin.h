@@ -20,6 +20,8 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
   [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                               std::vector<HttpRight> rights) override;
+  void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
+                       std::string_view failure) override;
   [[nodiscard]] std::optional<client::ClusterOptions> client_options(
       rt::Loop& loop, const LocalClient& who) override;
   [[nodiscard]] std::size_t batch_bytes_max(const base::TopicName& topic) override;

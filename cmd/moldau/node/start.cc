@@ -161,10 +161,7 @@ rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions opt
     LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
     co_return false;
   }
-  if (*tls != nullptr) options.tls = (*tls)->context;
-  options.name_of = [of = *tls](const std::string& subject) {
-    return of->principal_rules.name_of(subject).value_or("");
-  };
+  options.tls = *tls;
   intake::SyslogServer syslog(std::move(options));
   const auto listening = co_await syslog.start();
   if (!listening) LOG_ERROR(loop.log(), "server", "cannot start: {error}", listening.error());
@@ -192,15 +189,11 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
       LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
       co_return false;
     }
-    const auto name_of = [of = *tls](const std::string& subject) {
-      return of->principal_rules.name_of(subject).value_or("");
-    };
     console.emplace(admin, loop,
                     console::ConsoleOptions{.endpoint = {.host = http->host, .port = http->port},
                                             .metric_names = node.config().metric_names,
                                             .process = process,
-                                            .tls = *tls == nullptr ? nullptr : (*tls)->context,
-                                            .name_of = name_of,
+                                            .tls = *tls,
                                             .limits = http_limits(node.config().intake)});
     add_routes(*console, node);
     intake::add_routes(*console, loop, node.config().intake, counters);

@@ -101,24 +101,30 @@ rt::Task<> HttpServer::accept_loop() {
 
 // Null when it fails.
 rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection) {
-  const std::string peer = connection->peer().to_string();
+  const broker::LocalClient who{.peer = connection->peer()};
   const std::uint64_t ticket = begin_waiting(*connection);
   auto secured =
-      co_await loop_->net().start_tls(std::move(connection), options_.tls,
+      co_await loop_->net().start_tls(std::move(connection), options_.tls->context,
                                       {.host = {}, .timeout = kRequestTimeMax}, scope_.token());
   waiting_.erase(ticket);
   if (secured) {
-    rt::TlsPeer* tls = (*secured)->tls();
-    if (options_.name_of != nullptr) tls->principal = options_.name_of(tls->subject);
+    options_.tls->name(*(*secured)->tls());
+    ++options_.tls->handshakes;
     co_return std::move(*secured);
   }
   const rt::TlsError::Kind kind = secured.error().kind;
+  if (kind == rt::TlsError::Kind::kSilent || kind == rt::TlsError::Kind::kStopped)
+    co_return nullptr;
+  ++options_.tls->failed_handshakes;
+  if (kind == rt::TlsError::Kind::kRejected) {
+    admin_->audit_tls_login(*loop_, "HTTP", who, secured.error().message);
+  }
   const bool told = told_of_tls_ != base::kNever && loop_->now() - told_of_tls_ < kTlsWarningPause;
-  if (!told && kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
+  if (!told) {
     told_of_tls_ = loop_->now();
     LOG_WARN(loop_->log(), "console",
              "closing the connection from {peer} on the HTTP listener, which uses TLS: {error}",
-             peer, secured.error().message);
+             who.peer.to_string(), secured.error().message);
   }
   co_return nullptr;
 }

@@ -43,9 +43,7 @@ struct HttpLimits {
 
 struct HttpServerOptions {
   rt::Endpoint endpoint;
-  rt::TlsContextRef tls = nullptr;
-  // The principal's name for the subject of a client's certificate; empty for none.
-  std::function<std::string(const std::string&)> name_of = nullptr;
+  std::shared_ptr<broker::ListenerTls> tls = nullptr;
   HttpLimits limits = {};
 };
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <expected>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,9 +22,7 @@ struct SyslogOptions {
   rt::Loops loops;
   const config::IntakeSettings* settings = nullptr;
   Counters* counters = nullptr;
-  rt::TlsContextRef tls = nullptr;
-  // The principal's name for the subject of a client's certificate; empty for none. Any loop.
-  std::function<std::string(const std::string&)> name_of = nullptr;
+  std::shared_ptr<broker::ListenerTls> tls = nullptr;
 };
 
 class SyslogLoop;

@@ -31,7 +31,7 @@ Console::Console(broker::Admin& admin, rt::Loop& loop, ConsoleOptions options)
     : admin_(&admin),
       loop_(&loop),
       options_(std::move(options)),
-      server_(admin, loop, {options_.endpoint, options_.tls, options_.name_of, options_.limits}) {
+      server_(admin, loop, {options_.endpoint, options_.tls, options_.limits}) {
   server_.add({"GET", "/healthz", &serve_health}, true);
   server_.add({"GET", "/readyz", {this, &Console::readiness}}, true);
   server_.add({"GET", "/metrics", {this, &Console::metrics}}, true);

@@ -26,9 +26,7 @@ struct ConsoleOptions {
   std::string metric_names = "moldau";  // when a request does not say which: metrics.h
   // Asked off the loop; null: the process tells nothing of itself.
   std::function<rt::ProcessStats()> process = nullptr;
-  rt::TlsContextRef tls = nullptr;
-  // The principal's name for the subject of a client's certificate; empty for none.
-  std::function<std::string(const std::string&)> name_of = nullptr;
+  std::shared_ptr<broker::ListenerTls> tls = nullptr;
   HttpLimits limits = {};
 };
 

@@ -17,6 +17,8 @@ class FakeAdmin final : public broker::Admin {
     asked = std::move(caller);
     co_return admission;
   }
+  void audit_tls_login(rt::Loop&, std::string_view, const broker::LocalClient&,
+                       std::string_view) override {}
   std::optional<client::ClusterOptions> client_options(rt::Loop&,
                                                        const broker::LocalClient& who) override {
     clients.push_back(who);

@@ -10,6 +10,10 @@
 namespace moldau::broker {
 
 struct ListenerTls {
+  // Every door that makes a principal of a certificate asks here. Sets `principal` or `nameless`,
+  // and neither for a peer without a certificate.
+  void name(rt::TlsPeer& peer) const;
+
   rt::TlsContextRef context;  // new certificates are put into it
   security::PrincipalRules principal_rules;
   std::atomic<std::uint64_t> handshakes{0};

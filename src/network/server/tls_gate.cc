@@ -36,12 +36,11 @@ rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection) {
   }
   rt::TlsPeer* peer = (*secured)->tls();
   // With SASL the login names the principal.
-  if (listener_->protocol == config::SecurityProtocol::kSsl && !peer->subject.empty()) {
-    peer->principal = tls->principal_rules.name_of(peer->subject).value_or("");
-    context.principal.name = peer->principal.empty() ? peer->subject : peer->principal;
-    if (peer->principal.empty()) {
-      refuse(context, "no rule of ssl.principal.mapping.rules gives a name to " + peer->subject,
-             true);
+  if (listener_->protocol == config::SecurityProtocol::kSsl && peer->subject) {
+    tls->name(*peer);
+    context.principal.name = peer->nameless.empty() ? peer->principal : *peer->subject;
+    if (!peer->nameless.empty()) {
+      refuse(context, peer->nameless, true);
       co_return nullptr;
     }
     processor_->audit().login(context, "SSL", "");

@@ -69,6 +69,7 @@ struct TlsFacts {
   std::vector<Certificate> trusted;
   // Why a peer with the same trust store would refuse `own`; empty when it would not.
   std::string distrust;
+  std::vector<std::string> warnings;  // clauses on what the settings name and TLS does not use
 };
 
 class TlsContext {
@@ -98,8 +99,10 @@ struct TlsError {
 };
 
 struct TlsPeer {
-  std::string subject;    // of its certificate; empty when a client has shown none
-  std::string principal;  // the listener's name for that subject; empty for none
+  // Of its certificate, and it may be empty. Nothing when a client has shown none.
+  std::optional<std::string> subject;
+  std::string principal;  // the listener's name for that subject
+  std::string nameless;   // why the listener has none: such a peer is not anonymous either
   std::string server_name;
   std::string version;
   std::string cipher;

@@ -30,6 +30,17 @@ std::optional<std::string> take_rule_part(std::string_view& text) {
   return std::nullopt;
 }
 
+// RE2 would take [a-z&&[^x]] without a word, and match other subjects with it than Java does.
+bool intersects_classes(std::string_view pattern) {
+  bool in_class = false;
+  for (std::size_t i = 0; i < pattern.size(); ++i) {
+    if (in_class && pattern.substr(i).starts_with("&&")) return true;
+    if (pattern[i] == '[' || pattern[i] == ']') in_class = pattern[i] == '[';
+    if (pattern[i] == '\\') ++i;
+  }
+  return false;
+}
+
 // Java's (?<name>...) is RE2's (?P<name>...).
 std::string with_re2_groups(std::string pattern) {
   for (std::size_t i = 0; i + 3 < pattern.size(); ++i) {
@@ -156,22 +167,25 @@ std::expected<PrincipalRules, std::string> PrincipalRules::parse(std::string_vie
         return std::unexpected("the pattern of " + number + " is not one of RE2, which has no " +
                                "look-around and no back references: " + rule->re.error());
       }
+      if (intersects_classes(*pattern)) {
+        return std::unexpected("the pattern of " + number + " has && in a class, which RE2 " +
+                               "lacks; list the characters of the class");
+      }
       parsed.rules_.push_back(std::move(rule));
     } else {
       return std::unexpected(number + " is neither DEFAULT nor RULE:pattern/replacement/[LU]");
     }
     text = rest.substr(std::min(rest.find(','), rest.size()));
   }
-  if (parsed.rules_.empty()) return std::unexpected("there is no rule; DEFAULT keeps the subject");
   return parsed;
 }
 
 std::optional<std::string> PrincipalRules::name_of(std::string_view subject) const {
-  if (subject.empty() || subject.size() > kSubjectBytesMax) return std::nullopt;
+  if (subject.size() > kSubjectBytesMax) return std::nullopt;
   for (const auto& rule : rules_) {
-    if (rule == nullptr) return std::string(subject);
-    if (!RE2::FullMatch(re2::StringPiece(subject.data(), subject.size()), rule->re)) continue;
-    std::string name = rule->apply(subject);
+    const re2::StringPiece text(subject.data(), subject.size());
+    if (rule != nullptr && !RE2::FullMatch(text, rule->re)) continue;
+    std::string name = rule == nullptr ? std::string(subject) : rule->apply(subject);
     if (name.empty() || name.size() > kSubjectBytesMax) return std::nullopt;
     return name;
   }

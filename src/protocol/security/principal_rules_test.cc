@@ -30,14 +30,17 @@ TEST(PrincipalRules, ReplacementsAreJavas) {
 TEST(PrincipalRules, NobodyGetsAnEmptyName) {
   EXPECT_EQ(mapped_name("RULE:CN=(.*)/$1/,DEFAULT", "CN="), "(none)");
   EXPECT_EQ(mapped_name("DEFAULT", ""), "(none)");
+  EXPECT_EQ(mapped_name("RULE:^$/workload/,DEFAULT", ""), "workload");
 }
 
+TEST(PrincipalRules, WithoutARuleNobodyHasAName) { EXPECT_EQ(mapped_name(" ", "CN=a"), "(none)"); }
+
 TEST(PrincipalRules, AnErrorNamesTheRule) {
-  for (const std::string_view second : {"RULE:(/x/", "RULE:(?=a)a/x/", "RULE:a/b", "DEFAULTS"}) {
+  for (const std::string_view second :
+       {"RULE:(/x/", "RULE:(?=a)a/x/", "RULE:a/b", "DEFAULTS", "RULE:[a-z&&[^x]]/x/"}) {
     const std::string said = mapped_name("DEFAULT," + std::string(second), "CN=a");
     EXPECT_TRUE(said.starts_with("error") && said.contains("rule 2")) << said;
   }
-  EXPECT_TRUE(mapped_name(" ", "CN=a").starts_with("error"));
 }
 
 }  // namespace

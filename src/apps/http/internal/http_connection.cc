@@ -158,6 +158,7 @@ rt::Task<bool> HttpConnection::serve_request() {
                  .listener_host = server_->local().host,
                  .tls = tls != nullptr,
                  .certificate_name = tls == nullptr ? "" : tls->principal,
+                 .certificate_nameless = tls == nullptr ? "" : tls->nameless,
                  .route = head.method + " " + entry->route.path,
                  .authorization = std::string(head.header("authorization")),
                  .host = std::string(head.header("host")),

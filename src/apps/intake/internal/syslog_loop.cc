@@ -54,30 +54,44 @@ rt::Task<> SyslogLoop::accept_all(rt::Listener* listener, bool tls) {
   }
 }
 
+rt::Task<rt::ConnectionPtr> SyslogLoop::shake_hands(rt::ConnectionPtr connection,
+                                                    broker::LocalClient* who) {
+  using Kind = rt::TlsError::Kind;
+  broker::ListenerTls* tls = options_->tls.get();
+  auto secured =
+      co_await loop_->net().start_tls(std::move(connection), tls->context,
+                                      {.host = {}, .timeout = kSyslogHandshakeMax}, scope_.token());
+  std::string refusal;
+  bool is_login = false;
+  if (secured) {
+    rt::TlsPeer& peer = *(*secured)->tls();
+    tls->name(peer);
+    refusal = peer.nameless;
+    is_login = peer.subject.has_value();
+    if (peer.subject) who->principal.name = refusal.empty() ? peer.principal : *peer.subject;
+  } else {
+    const Kind kind = secured.error().kind;
+    if (kind == Kind::kSilent || kind == Kind::kStopped) co_return nullptr;
+    refusal = secured.error().message;
+    is_login = kind == Kind::kRejected;
+  }
+  if (is_login) options_->admin->audit_tls_login(*loop_, "SYSLOG", *who, refusal);
+  if (secured && refusal.empty()) {
+    ++tls->handshakes;
+    co_return std::move(*secured);
+  }
+  ++tls->failed_handshakes;
+  log_.write(base::LogLevel::kWarn,
+             "closing the syslog connection from {}: this listener uses TLS: {}",
+             {who->peer.to_string(), refusal});
+  co_return nullptr;
+}
+
 rt::Task<> SyslogLoop::serve(rt::ConnectionPtr connection, bool tls) {
   broker::LocalClient who{.peer = connection->peer()};
   who.principal.name = options_->settings->syslog_user;
-  std::string trouble;
-  if (tls) {
-    auto secured = co_await loop_->net().start_tls(std::move(connection), options_->tls,
-                                                   {.host = {}, .timeout = kSyslogHandshakeMax},
-                                                   scope_.token());
-    connection = secured ? std::move(*secured) : nullptr;
-    const rt::TlsError::Kind kind = secured ? rt::TlsError::Kind::kSilent : secured.error().kind;
-    if (kind != rt::TlsError::Kind::kSilent && kind != rt::TlsError::Kind::kStopped) {
-      trouble = "this listener uses TLS: " + secured.error().message;
-    }
-  }
-  if (const rt::TlsPeer* peer = connection ? connection->tls() : nullptr;
-      peer && !peer->subject.empty()) {
-    who.principal.name = options_->name_of(peer->subject);
-    if (who.principal.name.empty())
-      trouble = "no rule of ssl.principal.mapping.rules fits " + peer->subject;
-  }
-  if (!trouble.empty()) {
-    log_.write(base::LogLevel::kWarn, "closing the syslog connection from {}: {}",
-               {who.peer.to_string(), trouble});
-  } else if (connection != nullptr && !scope_.stop_requested()) {
+  if (tls) connection = co_await shake_hands(std::move(connection), &who);
+  if (connection != nullptr && !scope_.stop_requested()) {
     SyslogSender sender(*this, std::move(who), connection.get());
     connections_.insert(connection.get());
     co_await read_stream(connection.get(), &sender);

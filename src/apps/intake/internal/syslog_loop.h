@@ -37,6 +37,8 @@ class SyslogLoop {
   friend class SyslogSender;
 
   rt::Task<> accept_all(rt::Listener* listener, bool tls);
+  // Null when the sender is refused. Its certificate names `who`.
+  rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection, broker::LocalClient* who);
   rt::Task<> serve(rt::ConnectionPtr connection, bool tls);
   rt::Task<> read_stream(rt::Connection* connection, SyslogSender* sender);
   rt::Task<> read_datagrams(std::unique_ptr<rt::DatagramSocket> socket);
