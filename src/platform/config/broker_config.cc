@@ -270,6 +270,7 @@ void read_controller(ValuesReader& values, ControllerSettings& controller) {
       std::chrono::seconds(values.int64("leader.imbalance.check.interval.seconds"));
   controller.unclean_election_interval = values.milliseconds("unclean.leader.election.interval.ms");
   controller.auto_leader_rebalance = values.boolean("auto.leader.rebalance.enable");
+  controller.metadata_bytes_max = values.int64("moldau.metadata.bytes");
 }
 
 void read_groups(ValuesReader& values, GroupSettings& groups, OffsetsSettings& offsets) {

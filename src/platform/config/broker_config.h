@@ -233,6 +233,7 @@ struct ControllerSettings {
   Milliseconds64 leader_imbalance_check_interval{0};
   Milliseconds64 unclean_election_interval{0};
   bool auto_leader_rebalance = true;
+  std::int64_t metadata_bytes_max = std::numeric_limits<std::int64_t>::max();
 };
 
 // Classic groups.

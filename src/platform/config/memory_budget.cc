@@ -13,6 +13,7 @@ namespace {
 constexpr std::int64_t kMebibyte = 1 << 20;
 constexpr std::int64_t kBudgetPerCore = 80 * kMebibyte;
 constexpr std::int64_t kBudgetMin = 32 * kMebibyte;
+constexpr std::int64_t kMetadataSharesOfController = 3;
 constexpr const char* kMemoryLimitKey = "moldau.memory.limit.bytes";
 
 // What they leave is for the program itself, for what the allocator keeps, and for the page cache,
@@ -35,7 +36,11 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kUnpacking, 8},
 
     // Stored: a third.
-    {MemoryUse::kGroups, 64},
+    {MemoryUse::kMetadata, 32},
+    {MemoryUse::kGroups, 40},
+    {MemoryUse::kProducers, 8},
+    {MemoryUse::kTransactions, 4},
+    {MemoryUse::kKeyTables, 4},
 });
 
 // Gives a key that is not set its value, and lets DescribeConfigs show it.
@@ -85,6 +90,16 @@ void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
     groups = limit_for(layers, MemoryUse::kGroups, *limit);
   if (chosen) groups = *chosen / 2;
   derive_limit(layers, "moldau.groups.bytes", config.groups.bytes_max, std::max(groups, kMebibyte));
+  fit_to_share(layers, "moldau.producer.state.bytes", config.log.producer_bytes,
+               MemoryUse::kProducers);
+  fit_to_share(layers, "moldau.transactions.bytes", config.transactions.bytes_max,
+               MemoryUse::kTransactions);
+  // A node that is no broker stores nothing else, and often has less memory than the brokers.
+  const std::int64_t shares = config.is_broker ? 1 : kMetadataSharesOfController;
+  std::int64_t& metadata = config.controller.metadata_bytes_max;
+  if (layers.is_set("moldau.metadata.bytes")) return;
+  const std::int64_t fitting = shares * limit_for(layers, MemoryUse::kMetadata, metadata);
+  if (fitting < metadata) derive_limit(layers, "moldau.metadata.bytes", metadata, fitting);
 }
 
 }  // namespace

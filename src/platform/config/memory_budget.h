@@ -38,7 +38,11 @@ enum class MemoryUse : std::uint8_t {
   kUnpacking,  // readers of compressed batches
 
   // Stored.
+  kMetadata,
   kGroups,
+  kProducers,
+  kTransactions,
+  kKeyTables,
 };
 
 inline constexpr std::int64_t kMemoryParts = 256;

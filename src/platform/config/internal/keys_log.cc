@@ -19,9 +19,13 @@ constexpr Key kLogRows[] = {
      Update::kClusterWide, kHonoured,
      "Fewest replicas of a new topic that is internal, made by a link or created without a number, "
      "as far as there are brokers. moldau cluster replicate sets it."},
-    {"moldau.partitions.max", Type::kInt, "200000", at_least(1), Importance::kMedium,
+    {"moldau.partitions.max", Type::kInt, "2000000", at_least(1), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Most partitions of the cluster, and so most topics; the controller refuses to create more."},
+    {"moldau.metadata.bytes", Type::kLong, "8589934592", at_least(1048576), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Memory of a node for topics, partitions, settings, ACLs, users, tokens, quotas and links; "
+     "the active controller refuses more. In a container the default is a share of its memory."},
     {"auto.create.topics.enable", Type::kBoolean, "true", any(), Importance::kHigh,
      Update::kReadOnly, kHonoured, "Whether a topic is created when a client asks for it."},
     {"delete.topic.enable", Type::kBoolean, "true", any(), Importance::kHigh, Update::kReadOnly,
