@@ -69,7 +69,14 @@ rt::Task<LogResult<void>> CommitFeed::advance(rt::StopToken token) {
       co_await log_->read(raft::ReadLog{.from = next_, .upto = upto, .bytes_max = kTellBytes});
   if (token.stop_requested()) co_return {};
   if (!batches && next_ < log_->start_offset()) co_return {};  // it went meanwhile: next time round
-  co_return tell(CO_TRY(std::move(batches)));
+  const base::Offset from = next_;
+  if (!batches) co_return std::unexpected(batches.error());
+  CO_TRY(tell(*batches));
+  if (next_ > from) co_return {};
+  // A cached read does not suspend, so asking again would hold the loop for good.
+  co_return std::unexpected("the metadata log has no batch at offset " +
+                            std::to_string(from.value()) + ", though it is committed up to " +
+                            std::to_string(upto.value()));
 }
 
 rt::Task<LogResult<void>> CommitFeed::load_snapshot(raft::SnapshotId id) {

@@ -361,6 +361,9 @@ std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const Read
   }
   ReadResult result{.next_offset = request.from, .from_cache = true};
   if (request.from >= request.upto || request.from == log.end) return result;
+  // A log that fails drops what was not durable, and keeps its end. An empty result would tell the
+  // reader to ask again, or that compaction has taken these records.
+  if (log.failed() && request.from >= log.durable_end) return std::unexpected(*log.failure);
   const LogTail& tail = log.tail();
   if (tail.empty() || request.from < tail.front().base_offset) return std::nullopt;
   for (std::uint64_t number = find_in_tail(tail, request.from); number < tail.end_number();
