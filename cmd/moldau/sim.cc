@@ -101,6 +101,7 @@ class SimRun {
     const auto took = io::run_in_processes(
         {.count = reports_.size() * seeds_each(),
          .jobs = options_->jobs > 0 ? options_->jobs : io::available_cores(),
+         .cpu_time_max = cpu_time_max(),
          .work = [this](std::size_t piece, const io::Say& say) { live(piece, say); },
          .heard = [this](std::size_t piece, std::string_view said) { hear(piece, said); },
          .died =
@@ -122,6 +123,13 @@ class SimRun {
   }
 
  private:
+  // A loop that never suspends takes no steps, so only the clock can end it.
+  [[nodiscard]] base::Duration cpu_time_max() const {
+    constexpr std::chrono::minutes kForDefaultSteps(5);
+    constexpr std::uint64_t kTimesMax = 10'000;
+    return kForDefaultSteps *
+           std::clamp<std::uint64_t>(options_->steps_max / sim::kWorldStepsMax, 1, kTimesMax);
+  }
   [[nodiscard]] std::size_t seeds_each() const { return seeds_.last - seeds_.first + 1; }
   [[nodiscard]] std::uint64_t seed_of(std::size_t piece) const {
     return seeds_.first + piece % seeds_each();

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <sys/prctl.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
@@ -45,11 +46,20 @@ void send(int to, Length length, std::string_view message) {
   }
 }
 
+// SIGPROF ends the process when the time is used up.
+void limit_cpu_time(base::Duration time) {
+  const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(time).count();
+  const itimerval timer{.it_interval = {},
+                        .it_value = {.tv_sec = micros / 1'000'000, .tv_usec = micros % 1'000'000}};
+  ::setitimer(ITIMER_PROF, &timer, nullptr);
+}
+
 [[noreturn]] void work_from(const Pieces& pieces, std::size_t first, std::size_t step, int to) {
   const Say say = [to](std::string_view message) {
     send(to, static_cast<Length>(message.size()), message);
   };
   for (std::size_t piece = first; piece < pieces.count; piece += step) {
+    limit_cpu_time(pieces.cpu_time_max);
     pieces.work(piece, say);
     send(to, kPieceDone, {});
   }
@@ -61,6 +71,7 @@ void send(int to, Length length, std::string_view message) {
 std::string text_of(int status) {
   if (!WIFSIGNALED(status)) return "exit code " + std::to_string(WEXITSTATUS(status));
   const int signal = WTERMSIG(status);
+  if (signal == SIGPROF) return "it has used up its processor time";
   return "signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
 }
 

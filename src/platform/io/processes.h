@@ -20,6 +20,8 @@ using Say = std::function<void(std::string_view message)>;
 struct Pieces {
   std::size_t count = 0;
   std::size_t jobs = 1;
+  // A piece that takes more of the processor dies. Zero: no limit.
+  base::Duration cpu_time_max{0};
   // In another process. It says something at least as soon as it knows it, or it is lost when the
   // process dies.
   std::function<void(std::size_t piece, const Say& say)> work;

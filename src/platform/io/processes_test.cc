@@ -64,5 +64,23 @@ TEST(Processes, ADeathTakesItsPieceOnly) {
   EXPECT_EQ(told.deaths, (std::vector<std::string>{"1 signal 9 (Killed)", "5 exit code 3"}));
 }
 
+TEST(Processes, APieceThatSpinsDies) {
+  std::vector<std::string> told;
+  const auto took = run_in_processes(
+      {.count = 2,
+       .cpu_time_max = std::chrono::milliseconds(200),
+       .work =
+           [](std::size_t piece, const Say& say) {
+             const volatile bool spins = piece == 0;
+             while (spins) {
+             }
+             say("ends");
+           },
+       .heard = [&](std::size_t, std::string_view message) { told.emplace_back(message); },
+       .died = [&](std::size_t, const std::string& how) { told.push_back(how); }});
+  EXPECT_TRUE(took.has_value());
+  EXPECT_EQ(told, (std::vector<std::string>{"it has used up its processor time", "ends"}));
+}
+
 }  // namespace
 }  // namespace moldau::io
