@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "record/control.h"
+#include "record/piecewise_reader.h"
 #include "record/reader.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -36,7 +37,7 @@ Replayed replay_marker(const record::BatchView& batch, RecordReplay& core) {
 Replayed replay(const record::BatchView& batch, base::Offset from, record::CodecContexts& contexts,
                 RecordReplay& core) {
   if (batch.header().attributes.control()) return replay_marker(batch, core);
-  auto reader = record::RecordReader::open(batch, contexts);
+  auto reader = record::PiecewiseReader::open(batch, contexts);
   if (!reader) return unreadable(batch, reader.error().message);
   record::RecordView view;
   for (;;) {

@@ -353,6 +353,8 @@ record::ValidateOptions Partition::validate_options(const ProduceTerms& terms) c
   options.decompressed_bytes_max =
       std::min(record::kDecompressedBytesMax,
                static_cast<std::size_t>(config_->decompressed_message_bytes_max));
+  options.held_bytes_max = std::max(replicas_->held_bytes_max(),
+                                    4 * static_cast<std::size_t>(config_->message_bytes_max));
   options.segment_bytes_max = config_->segment_bytes;
   options.compacted = config_->cleanup_compact;
   options.zstd_allowed = terms.zstd_allowed;

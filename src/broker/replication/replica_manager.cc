@@ -1,8 +1,10 @@
 #include "replication/replica_manager.h"
 
 #include <algorithm>
+#include <limits>
 #include <vector>
 
+#include "config/memory_budget.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -13,6 +15,14 @@ namespace {
 constexpr std::size_t kSessionsPart = 4;
 // Codec memory that waits for the next job off the loop; a decoder of it can be 16 MiB.
 constexpr std::size_t kWorkContextsKeptMax = 2;
+
+std::size_t held_bytes_of(const config::BrokerConfig& settings) {
+  // Twice the window of zstd's level 19: no common producer needs more.
+  constexpr std::int64_t kHeldBytesMin = std::int64_t{16} << 20;
+  const std::int64_t share = config::limit_for(settings.layers, config::MemoryUse::kUnpacking,
+                                               std::numeric_limits<std::int64_t>::max());
+  return static_cast<std::size_t>(std::max(share, kHeldBytesMin));
+}
 
 rt::Task<> tell_on_loop0(ReplicationServices* node, base::TopicIdPartition id,
                          base::DirectoryId directory) {
@@ -27,6 +37,7 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       loop_(&loop),
       traffic_(&traffic),
       serves_from_followers_(node.config().replication.rack_aware_reads),
+      held_bytes_max_(held_bytes_of(node.config())),
       fetch_sessions_(
           static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),
           base::Rng(loop.rng().next()),

@@ -58,6 +58,8 @@ class ReplicaManager {
   // Of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
+  // For record::ValidateOptions: follows the memory limit.
+  [[nodiscard]] std::size_t held_bytes_max() const { return held_bytes_max_; }
   // Codec memory for one job off the loop; it comes back with the job, and some of it is kept.
   [[nodiscard]] record::CodecContexts take_work_contexts();
   void give_back_work_contexts(record::CodecContexts contexts);
@@ -109,6 +111,7 @@ class ReplicaManager {
   rt::Loop* loop_;
   Traffic* traffic_;
   bool serves_from_followers_;
+  std::size_t held_bytes_max_;
   FetchSessionCache fetch_sessions_;
   FollowerSessions follower_sessions_;
   FetchContacts fetch_contacts_;

@@ -9,6 +9,7 @@
 #include "record/builder.h"
 #include "record/filter.h"
 #include "record/outline_reader.h"
+#include "record/piecewise_reader.h"
 #include "record/reader.h"
 
 namespace moldau::links {
@@ -57,7 +58,7 @@ class LoserBatches {
   // `lost`: offsets, in order.
   std::expected<void, std::string> add(const record::BatchView& batch,
                                        const std::vector<base::Offset>& lost) {
-    auto reader = record::RecordReader::open(batch, *contexts_);
+    auto reader = record::PiecewiseReader::open(batch, *contexts_);
     if (!reader) return unreadable_batch(batch);
     auto wanted = lost.begin();
     for (record::RecordView record; wanted != lost.end();) {

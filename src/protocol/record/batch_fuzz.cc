@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "record/control.h"
+#include "record/piecewise_reader.h"
 #include "record/reader.h"
 #include "record/validate.h"
 
@@ -29,7 +30,7 @@ void read_log(const base::SharedBytes& bytes, record::CodecContexts& contexts) {
     if (batch.magic() == record::kMagic2) {
       static_cast<void>(record::read_end_txn(batch.header(), batch.body()));
     }
-    auto reader = record::RecordReader::open(batch, contexts, kUnpackedBytesMax);
+    auto reader = record::PiecewiseReader::open(batch, contexts, kUnpackedBytesMax);
     if (!reader) continue;
     record::RecordView view;
     for (;;) {

@@ -5,13 +5,12 @@
 #include <utility>
 
 #include <lz4frame.h>
-#include <snappy-c.h>
 #include <zlib.h>
 #include <zstd.h>
 
-#include "base/endian.h"
 #include "base/result.h"
 #include "record/internal/codec_state.h"
+#include "record/internal/packer.h"
 
 namespace moldau::record {
 
@@ -57,19 +56,7 @@ Result<void> compress_gzip(int level, base::Bytes input, CodecState& state, base
 
 Result<void> compress_snappy(base::Bytes input, base::ByteBuffer& out) {
   out.append(std::as_bytes(std::span(internal::kXerialHeader)));
-  for (std::size_t from = 0; from < input.size(); from += internal::kXerialBlockBytes) {
-    const base::Bytes block =
-        input.subspan(from, std::min(internal::kXerialBlockBytes, input.size() - from));
-    const std::size_t before = out.size();
-    std::size_t size = snappy_max_compressed_length(block.size());
-    const base::MutableBytes room = out.extend(sizeof(std::int32_t) + size);
-    const snappy_status status =
-        snappy_compress(reinterpret_cast<const char*>(block.data()), block.size(),
-                        reinterpret_cast<char*>(room.data() + sizeof(std::int32_t)), &size);
-    ASSERT(status == SNAPPY_OK);
-    base::store_be(room.data(), static_cast<std::int32_t>(size));
-    out.shrink(before + sizeof(std::int32_t) + size);
-  }
+  internal::append_snappy_blocks(input, out);
   return {};
 }
 
@@ -78,16 +65,11 @@ int lz4_level(const std::optional<int>& level) {
   return std::clamp(*level, kLz4HighLevelMin, kLz4HighLevelMax);
 }
 
-// 64 KiB blocks that do not refer to each other, without checksums: what Java clients read.
 Result<void> compress_lz4(const std::optional<int>& level, base::Bytes input, CodecState& state,
                           base::ByteBuffer& out) {
   LZ4F_cctx* context = state.lz4_compressor();
   if (context == nullptr) return no_memory(Codec::kLz4);
-  LZ4F_preferences_t preferences{};
-  preferences.frameInfo.blockSizeID = LZ4F_max64KB;
-  preferences.frameInfo.blockMode = LZ4F_blockIndependent;
-  preferences.compressionLevel = lz4_level(level);
-  preferences.autoFlush = 1;
+  const LZ4F_preferences_t preferences = internal::lz4_preferences(lz4_level(level));
 
   const std::size_t before = out.size();
   const std::size_t bound = LZ4F_HEADER_SIZE_MAX + LZ4F_compressBound(input.size(), &preferences);

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/varint.h"
 #include "record/internal/header_codec.h"
+#include "record/internal/packer.h"
 #include "record/internal/record_codec.h"
 #include "record/internal/stream_cursor.h"
 #include "record/outline_reader.h"
@@ -42,18 +43,17 @@ BatchHeader header_for(const BatchHeader& old, const std::vector<RecordView>& ke
   return header;
 }
 
-Result<StoredBatch> pack(BatchHeader header, base::ByteBuffer records, CodecContexts& contexts) {
-  base::SharedBytes body;
-  if (header.attributes.compressed()) {
-    base::ByteBuffer packed;
-    TRY(compress({.codec = header.attributes.codec()}, records.span(), contexts, packed));
-    body = packed.freeze();
-  } else {
-    body = records.freeze();
-  }
+StoredBatch sealed(BatchHeader header, base::SharedBytes body) {
   header.set_body_size(body.size());
   header.crc = checksum(header, body.span());
-  return StoredBatch{.header = header, .body = std::move(body)};
+  return {.header = header, .body = std::move(body)};
+}
+
+Result<StoredBatch> pack(BatchHeader header, base::ByteBuffer records, CodecContexts& contexts) {
+  if (!header.attributes.compressed()) return sealed(header, records.freeze());
+  base::ByteBuffer packed;
+  TRY(compress({.codec = header.attributes.codec()}, records.span(), contexts, packed));
+  return sealed(header, packed.freeze());
 }
 
 Result<StoredBatch> build(const BatchHeader& old, const std::vector<RecordView>& kept,
@@ -80,7 +80,6 @@ Result<StoredBatch> build(const BatchHeader& old, const std::vector<RecordView>&
 struct LargeChoice {
   std::vector<bool> keeps;  // by record
   std::int32_t count = 0;
-  std::size_t bytes = 0;  // at most, whatever their new timestamp deltas take
   bool has_tombstone = false;
   std::vector<RecordView> ends;  // the first, and the one with the largest timestamp
 };
@@ -97,7 +96,6 @@ Result<LargeChoice> choose_of_large(const BatchView& batch, RecordChoice& choice
     chosen.keeps.push_back(choice.keep(record));
     if (!chosen.keeps.back()) continue;
     ++chosen.count;
-    chosen.bytes += kRecordHeadBytesMax + record.size;
     chosen.has_tombstone = chosen.has_tombstone || !record.value.has_value();
     if (chosen.ends.empty()) chosen.ends.assign(2, {.timestamp = record.timestamp});
     chosen.ends.back().timestamp = std::max(chosen.ends.back().timestamp, record.timestamp);
@@ -127,7 +125,8 @@ Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& ch
   const base::SharedBytes body = batch.body();
   Decompressor source(old.attributes.codec(), body.span(), contexts);
   internal::StreamCursor in(source, contexts);
-  base::ByteBuffer records(chosen.bytes);
+  auto packer = TRY(internal::Packer::open(old.attributes.codec(), contexts));
+  base::ByteBuffer records;
   for (const bool keeps : chosen.keeps) {
     internal::RecordFields fields;
     bool whole = in.next_head(fields) == nullptr;
@@ -139,10 +138,17 @@ Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& ch
       append_record_head(distance(time, header.base_timestamp), fields.offset_delta, in.remaining(),
                          records);
     }
-    whole = whole && (keeps ? in.take(in.remaining(), records) : in.skip(in.remaining()));
+    if (whole && !keeps) whole = in.skip(in.remaining());
+    while (whole && in.remaining() > 0) {
+      whole = in.take(std::min(in.remaining(), internal::kWindowBytes), records);
+      if (records.size() < internal::kWindowBytes) continue;
+      TRY(packer.add(records.span()));
+      records.shrink(0);
+    }
     if (!whole) return fault(Error::kInvalidRecord, "a record is cut off");
   }
-  return pack(header, std::move(records), contexts);
+  TRY(packer.add(records.span()));
+  return sealed(header, TRY(packer.finish()));
 }
 
 Result<FilteredBatch> filter_large(const BatchView& batch, RecordChoice& choice,

@@ -130,12 +130,14 @@ class RecordChecker {
     } else if (came_with_append_time_) [[unlikely]] {
       refuse(true, "producers must not set the timestamp type to LogAppendTime");
     }
+    headers_most_ = std::max(headers_most_, fields.header_count);
     has_gaps_ |= fields.offset_delta != index_;
     max_timestamp_ = std::max(max_timestamp_, timestamp);
     ++index_;
   }
 
   [[nodiscard]] std::int64_t max_timestamp() const { return max_timestamp_; }
+  [[nodiscard]] std::int32_t headers_most() const { return headers_most_; }
   [[nodiscard]] bool has_gaps() const { return has_gaps_; }
   [[nodiscard]] bool refused() const { return refused_count_ > 0; }
 
@@ -178,6 +180,7 @@ class RecordChecker {
   bool came_with_append_time_;
   std::int64_t came_timestamp_;
   std::int32_t index_ = 0;
+  std::int32_t headers_most_ = 0;
   std::int64_t max_timestamp_ = base::kNoTimestamp.value();
   bool has_gaps_ = false;
   bool bad_timestamp_ = false;
@@ -199,6 +202,22 @@ Result<void> walk_memory(const BatchHeader& header, base::Bytes records, RecordC
   return {};
 }
 
+std::unexpected<Fault> needs_too_much(const std::string& what, const ValidateOptions& options) {
+  return fault(Error::kMessageTooLarge,
+               what + " needs more than the " + std::to_string(options.held_bytes_max) +
+                   " bytes that this broker's memory limit leaves to a reader; send less at once, "
+                   "or raise the limit or max.message.bytes");
+}
+
+// A zstd frame names its window, up to 128 MiB, and the decoder fills as much of it as it unpacks.
+bool fills_large_window(const BatchHeader& header, std::size_t unpacked,
+                        const ValidateOptions& options, CodecContexts& contexts) {
+  constexpr std::size_t kDecoderBytes = std::size_t{1} << 20;  // beside the window
+  if (unpacked <= options.held_bytes_max || header.attributes.codec() != Codec::kZstd) return false;
+  return ZSTD_sizeof_DCtx(contexts.state().zstd_decompress.get()) >
+         options.held_bytes_max + kDecoderBytes;
+}
+
 Result<void> walk_compressed(const BatchHeader& header, base::Bytes body,
                              const ValidateOptions& options, CodecContexts& contexts,
                              RecordChecker& checker) {
@@ -206,8 +225,16 @@ Result<void> walk_compressed(const BatchHeader& header, base::Bytes body,
                       {.bytes_max = options.decompressed_bytes_max});
   internal::StreamCursor in(source, contexts);
   RecordFields fields;
+  std::size_t unpacked = 0;
   for (std::int32_t i = 0; i < header.record_count; ++i) {
-    const char* wrong = in.next_record(fields);
+    const char* wrong = in.next_record(fields, options.held_bytes_max);
+    if (in.record_size() > options.held_bytes_max) {
+      return needs_too_much("a record of " + std::to_string(in.record_size()) + " bytes", options);
+    }
+    unpacked += in.record_size();
+    if (fills_large_window(header, unpacked, options, contexts)) {
+      return needs_too_much("the window of the batch's zstd level", options);
+    }
     if (in.fault()) return std::unexpected(*in.fault());
     if (wrong != nullptr) return fault(Error::kInvalidRecord, wrong);
     checker.check(fields);
@@ -319,7 +346,7 @@ std::size_t rebuilt_bytes_max(Codec target, const ValidateOptions& options) {
   const std::size_t bytes_max = target == Codec::kNone
                                     ? message_bytes_max
                                     : std::max(kRepackedBytesMax, 4 * message_bytes_max);
-  return std::min(bytes_max, options.decompressed_bytes_max);
+  return std::min({bytes_max, options.decompressed_bytes_max, options.held_bytes_max});
 }
 
 // Checks every record, unpacking as little as the outcome allows.
@@ -339,6 +366,12 @@ Result<Walked> walk(const BatchHeader& header, const base::SharedBytes& body,
     TRY(walk_compressed(header, body.span(), options, contexts, checker));
   } else {
     TRY(walk_memory(header, body.span(), checker));
+  }
+  // A header takes two bytes in a batch, and about this much in who reads it.
+  constexpr std::size_t kReadHeaderBytes = 128;
+  if (static_cast<std::size_t>(checker.headers_most()) * kReadHeaderBytes >
+      options.held_bytes_max) {
+    return needs_too_much("a record with " + number(checker.headers_most()) + " headers", options);
   }
   result.how.renumbered = checker.has_gaps();
   if (result.how.renumbered && !result.unpacked && !checker.refused()) {

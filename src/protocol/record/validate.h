@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,9 @@ struct ValidateOptions {
   bool zstd_allowed = true;                                     // Produce version 7 and above
   std::optional<Compression> compression;  // compression.type; nothing: as the producer sent it
   std::size_t decompressed_bytes_max = kDecompressedBytesMax;
+  // What a reader of the batch may have to hold at once: one record, the codec's window, or all of
+  // a batch that is built anew. Readers refuse nothing that is stored, so this is their limit.
+  std::size_t held_bytes_max = std::numeric_limits<std::size_t>::max();
 };
 
 // Errors reported per record (ProduceResponse 8 and above); more are counted, not listed.

@@ -282,6 +282,27 @@ TEST(Validate, WhatIsBuiltAnewIsUnpackedOnlyAsFarAsItMayFit) {
   EXPECT_TRUE(run(large)) << "as the producer sent it, it is not held in memory";
 }
 
+TEST(Validate, WhatAReaderMustHoldAtOnceIsLimited) {
+  std::vector<OwnedRecord> records = keyed(40);
+  for (OwnedRecord& record : records) record.value = std::string(100'000, 'v');
+  const base::SharedBytes gzip = batch_of(records, {.compression = {.codec = Codec::kGzip}});
+  EXPECT_TRUE(run(gzip, {.held_bytes_max = 200'000}));
+  EXPECT_EQ(code_of(gzip, {.held_bytes_max = 90'000}), Error::kMessageTooLarge);
+  const Compression lz4{.codec = Codec::kLz4};
+  EXPECT_EQ(code_of(gzip, {.compression = lz4, .held_bytes_max = 200'000}),
+            Error::kMessageTooLarge);
+
+  // Its window has 2 MiB.
+  const base::SharedBytes zstd = batch_of(records, {.compression = {.codec = Codec::kZstd}});
+  EXPECT_TRUE(run(zstd, {.held_bytes_max = 2 << 20}));
+  EXPECT_EQ(code_of(zstd, {.held_bytes_max = 200'000}), Error::kMessageTooLarge);
+
+  records = keyed(1);
+  records[0].headers.resize(10'000);
+  EXPECT_TRUE(run(batch_of(records, {})));
+  EXPECT_EQ(code_of(batch_of(records, {}), {.held_bytes_max = 200'000}), Error::kMessageTooLarge);
+}
+
 TEST(Validate, ABatchBuiltAnewKeepsOnlyWhatAProducerMaySay) {
   StoredBatch batch = internal::build(keyed(3), {});
   batch.header.attributes.bits |=

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "record/control.h"
+#include "record/piecewise_reader.h"
 
 namespace moldau::web {
 namespace {
@@ -180,7 +181,7 @@ record::Result<void> RecordScan::read_batches(Lane& lane,
 }
 
 record::Result<void> RecordScan::read_batch(Lane& lane, const record::BatchView& batch) {
-  auto reader = TRY(record::RecordReader::open(batch, contexts_));
+  auto reader = TRY(record::PiecewiseReader::open(batch, contexts_));
   record::RecordView record;
   while (!is_full(lane) && TRY(reader.next(record)) && record.offset < lane.unread.to) {
     if (record.offset < lane.at) continue;

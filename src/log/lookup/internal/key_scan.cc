@@ -8,6 +8,7 @@
 #include "base/varint.h"
 #include "record/control.h"
 #include "record/outline_reader.h"
+#include "record/piecewise_reader.h"
 #include "record/reader.h"
 
 namespace moldau::lookup::internal {
@@ -19,7 +20,7 @@ constexpr std::size_t kPlacedBatchBytesMin = 4096;
 record::Result<void> scan_plain(const record::BatchView& batch, base::Offset from,
                                 const base::SipKey& seed, record::CodecContexts& contexts,
                                 std::vector<KeyEntry>& entries) {
-  auto reader = TRY(record::RecordReader::open(batch, contexts));
+  auto reader = TRY(record::PiecewiseReader::open(batch, contexts));
   const base::SharedBytes body = batch.body();
   const bool placed = batch.magic() == record::kMagic2 && batch.size() >= kPlacedBatchBytesMin &&
                       batch.header().record_count > 1;
@@ -109,7 +110,7 @@ record::Result<std::optional<KeyedRecord>> record_in_batch(const record::BatchVi
   const record::BatchHeader& header = batch.header();
   const bool later = header.magic == record::kMagic2 && header.base_offset > offset;
   if (later || header.attributes.control()) return std::nullopt;
-  auto reader = TRY(record::RecordReader::open(batch, contexts, unpacked_bytes_max));
+  auto reader = TRY(record::PiecewiseReader::open(batch, contexts, unpacked_bytes_max));
   for (record::RecordView one; TRY(reader.next(one)) && one.offset <= offset;) {
     if (one.offset == offset && one.key) return keyed_record(header, one, *one.key);
   }

@@ -39,7 +39,15 @@ const char* StreamCursor::next_length() {
   if (!varint(size)) return "a record's length is cut off";
   if (size < 0) return "a record has a negative length";
   record_left_ = static_cast<std::size_t>(size);
+  record_size_ = record_left_;
   return nullptr;
+}
+
+const char* StreamCursor::take_record(base::ByteBuffer& out) {
+  if (const char* wrong = next_length(); wrong != nullptr) return wrong;
+  const auto size = static_cast<std::int32_t>(record_size_);
+  base::write_varint(out.extend(base::varint_size(size)).data(), size);
+  return take(record_size_, out) ? nullptr : "a record is longer than its batch";
 }
 
 const char* StreamCursor::next_head(RecordFields& fields) {
@@ -48,8 +56,9 @@ const char* StreamCursor::next_head(RecordFields& fields) {
   return whole ? nullptr : "a record is cut off";
 }
 
-const char* StreamCursor::next_record(RecordFields& fields) {
+const char* StreamCursor::next_record(RecordFields& fields, std::size_t size_max) {
   if (const char* wrong = next_length(); wrong != nullptr) return wrong;
+  if (record_size_ > size_max) return "a record is too large";
   while (remaining_in_window() < record_left_ && refill()) {
   }
   if (remaining_in_window() < record_left_) return parse_record_body(*this, fields);

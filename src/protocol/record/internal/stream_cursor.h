@@ -22,10 +22,15 @@ class StreamCursor {
   StreamCursor(Decompressor& source, CodecContexts& contexts);
 
   // Parses the next record; key, value and header positions are not given. Nullptr, or what is
-  // wrong with it; fault() then tells when it was the stream.
-  [[nodiscard]] const char* next_record(RecordFields& fields);
+  // wrong with it; fault() then tells when it was the stream. A record beyond `size_max` is not
+  // read.
+  [[nodiscard]] const char* next_record(RecordFields& fields, std::size_t size_max);
   // Only what lies before the record's key; remaining() bytes of it follow.
   [[nodiscard]] const char* next_head(RecordFields& fields);
+  // Appends the next record as it is encoded, unparsed. Nullptr, or what is wrong.
+  [[nodiscard]] const char* take_record(base::ByteBuffer& out);
+  // What the length of the last record said.
+  [[nodiscard]] std::size_t record_size() const { return record_size_; }
   // As skip(), and appends the bytes.
   [[nodiscard]] bool take(std::size_t size, base::ByteBuffer& out) { return pass(size, &out); }
   // Whether the stream ends here.
@@ -52,6 +57,7 @@ class StreamCursor {
   std::size_t window_at_ = 0;
   std::size_t window_end_ = 0;
   std::size_t record_left_ = 0;
+  std::size_t record_size_ = 0;
   bool ended_ = false;
   std::optional<Fault> fault_;
 };
