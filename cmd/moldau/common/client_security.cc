@@ -97,6 +97,9 @@ std::expected<rt::TlsSettings, std::string> client_tls_settings(config::Properti
                                                                 const SecurityFlags& flags) {
   constexpr std::string_view kHostCheck = "ssl.endpoint.identification.algorithm";
   if (setting_in_capitals(settings, kHostCheck) == "NONE") settings.set(kHostCheck, "");
+  if (!flags.authority.empty() || settings.get("ssl.ca.location")) {
+    settings.erase("ssl.truststore.password");
+  }
   const auto lookup = [&settings](std::string_view key) -> std::optional<client::TlsKey> {
     const auto value = settings.get(key);
     if (!value) return std::nullopt;

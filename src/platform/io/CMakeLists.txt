@@ -6,6 +6,7 @@ if(NOT MOLDAU_SANITIZE)
 endif()
 add_fuzzer(io_key_store_fuzz
   SOURCES internal/key_store_fuzz.cc internal/key_store.cc internal/key_store_jks.cc
-    internal/key_store_pkcs12.cc internal/certificate.cc
+    internal/key_store_pkcs12.cc internal/key_cipher.cc internal/key_chain.cc
+    internal/certificate.cc
   DEPS rt base)
 target_link_libraries(io_key_store_fuzz PRIVATE dep::crypto)

@@ -108,7 +108,8 @@ std::expected<IssuedCertificate, std::string> issue_certificate(const IssuedCert
   const auto store = internal::read_key_store(authority.key + authority.certificate, {});
   if (!store) return std::unexpected("cannot use the authority: " + store.error());
   if (store->keys.empty() || store->certificates.empty() ||
-      X509_check_private_key(store->certificates.front().get(), store->keys.front().get()) != 1) {
+      X509_check_private_key(store->certificates.front().get(), store->keys.front().key.get()) !=
+          1) {
     return std::unexpected("the authority's key and certificate do not belong together");
   }
   CertificateExtensions extensions = {
@@ -119,7 +120,7 @@ std::expected<IssuedCertificate, std::string> issue_certificate(const IssuedCert
     extensions.emplace_back(NID_subject_alt_name, TRY(as_alternative_names(order.hosts)));
   }
   return make_certificate(order, std::move(extensions), store->certificates.front().get(),
-                          store->keys.front().get());
+                          store->keys.front().key.get());
 }
 
 std::string random_password() {

@@ -59,10 +59,17 @@ class TlsKeys {
     return std::unexpected(found->name + "=" + found->value +
                            " cannot be honoured: " + std::string(advice));
   }
-  // The setting that holds PEM text wins over the one that names a file.
+  // A listener's own setting wins over one for all, and else PEM text over a file.
+  [[nodiscard]] bool file_wins(std::string_view text_key, const std::string& prefix) const {
+    const auto is_own = [this](std::string_view key) {
+      const auto found = filled(key);
+      return found && found->name.starts_with("listener.name.");
+    };
+    return !prefix.empty() && filled(text_key) && !is_own(text_key) && is_own(prefix + ".location");
+  }
   [[nodiscard]] std::optional<rt::TlsStore> store(std::string_view text_key,
                                                   const std::string& prefix) const {
-    if (const auto pem = filled(text_key)) {
+    if (const auto pem = filled(text_key); pem && !file_wins(text_key, prefix)) {
       return rt::TlsStore{.setting = pem->name, .path = {}, .content = pem->value, .password = {}};
     }
     const auto file = prefix.empty() ? std::nullopt : filled(prefix + ".location");
@@ -88,10 +95,8 @@ TlsKeyStep refuse_java_parts(const TlsKeys& keys) {
                  kByOpenSsl));
   TRY(keys.allow("ssl.keystore.type", {"PEM", "PKCS12", "JKS"}, kStoreTypes));
   TRY(keys.allow("ssl.truststore.type", {"PEM", "PKCS12", "JKS"}, kStoreTypes));
-  TRY(keys.allow("ssl.protocol", {"TLS", "TLSv1.2", "TLSv1.3", "SSL", "Default"},
-                 "only TLSv1.2 and TLSv1.3 are served"));
-  return keys.allow("ssl.endpoint.identification.algorithm", {"https"},
-                    "it is https, or empty for no check of the host's name");
+  return keys.allow("ssl.protocol", {"TLS", "TLSv1.2", "TLSv1.3", "SSL", "Default"},
+                    "only TLSv1.2 and TLSv1.3 are served");
 }
 
 // Older versions in the list are passed over: Java has them turned off, too.
@@ -118,7 +123,9 @@ std::expected<rt::TlsSettings, std::string> tls_settings_of(const TlsKeyLookup& 
   settings.role = role;
   TRY(read_tls_versions(keys, settings));
   settings.cipher_suites = keys.list("ssl.cipher.suites");
-  settings.key = keys.store("ssl.keystore.key", "");
+  if (!keys.file_wins("ssl.keystore.certificate.chain", "ssl.keystore")) {
+    settings.key = keys.store("ssl.keystore.key", "");
+  }
   settings.identity = keys.store("ssl.keystore.certificate.chain", "ssl.keystore");
   if (settings.key && !settings.identity) {
     return std::unexpected(settings.key->setting +
@@ -128,6 +135,13 @@ std::expected<rt::TlsSettings, std::string> tls_settings_of(const TlsKeyLookup& 
   settings.trust = keys.store("ssl.truststore.certificates", "ssl.truststore");
   if (role == rt::TlsRole::kClient) {
     constexpr std::string_view kCheck = "ssl.endpoint.identification.algorithm";
+    TRY(keys.allow(kCheck, {"https"}, "it is https, or empty for no check of the host's name"));
+    // Somebody meant a store of their own, and would get every public authority in its place.
+    if (const auto password = keys.filled("ssl.truststore.password"); password && !settings.trust) {
+      return std::unexpected(password->name +
+                             " is set without its store: set ssl.truststore.location, or remove "
+                             "the password to trust the system's authorities");
+    }
     settings.check_host = !keys.is_set(kCheck) || keys.filled(kCheck).has_value();
     return settings;
   }

@@ -10,14 +10,6 @@
 namespace moldau::io::internal {
 namespace {
 
-std::string_view text_of(const unsigned char* data, int size) {
-  return {reinterpret_cast<const char*>(data), static_cast<std::size_t>(std::max(size, 0))};
-}
-
-std::string_view text_of(const ASN1_STRING* string) {
-  return text_of(ASN1_STRING_get0_data(string), ASN1_STRING_length(string));
-}
-
 std::string hex_digits(std::string_view bytes) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
@@ -73,7 +65,11 @@ std::string name_part(const X509_NAME_ENTRY* entry) {
   const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
   std::string text(name_keyword(OBJ_obj2nid(object)));
   unsigned char* bytes = nullptr;
-  if (const int size = text.empty() ? -1 : ASN1_STRING_to_UTF8(&bytes, value); size >= 0) {
+  // Java spells other kinds of string in hexadecimal, so they never get a user's name there.
+  constexpr unsigned long kTextKinds = B_ASN1_PRINTABLESTRING | B_ASN1_T61STRING |
+                                       B_ASN1_IA5STRING | B_ASN1_BMPSTRING | B_ASN1_UTF8STRING;
+  const bool is_text = !text.empty() && (ASN1_tag2bit(ASN1_STRING_type(value)) & kTextKinds) != 0;
+  if (const int size = is_text ? ASN1_STRING_to_UTF8(&bytes, value) : -1; size >= 0) {
     text += "=" + escaped_name_value(text_of(bytes, size));
   } else {
     std::array<char, 128> number{};
@@ -126,6 +122,24 @@ std::string java_name(const X509_NAME* name) {
     end = begin;
   }
   return text;
+}
+
+bool is_valid_now(const X509* certificate) {
+  return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+         X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+}
+
+bool may_have_signed(X509* issuer, X509* certificate) {
+  const int fit = X509_check_issued(issuer, certificate);
+  return fit == X509_V_OK || fit == X509_V_ERR_KEYUSAGE_NO_CERTSIGN;
+}
+
+bool has_signed(X509* issuer, X509* certificate) {
+  ERR_set_mark();
+  const bool has = may_have_signed(issuer, certificate) &&
+                   X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
+  ERR_pop_to_mark();
+  return has;
 }
 
 rt::Certificate describe_certificate(const X509* certificate) {

@@ -5,6 +5,9 @@
 
 #include <openssl/pem.h>
 
+#include "base/result.h"
+#include "io/internal/key_cipher.h"
+
 namespace moldau::io::internal {
 namespace {
 
@@ -42,8 +45,38 @@ int give_pem_password(char* into, int room, int, void* given) {
   return static_cast<int>(password->size());
 }
 
+std::expected<OwnedKey, std::string> read_pem_key(std::string_view label, std::string_view block,
+                                                  std::optional<std::string> password,
+                                                  Decrypter& decrypter) {
+  constexpr std::string_view kDamaged = "its private key is damaged, or of an unknown kind";
+  constexpr std::string_view kCipherHeader = "DEK-Info: ";  // of OpenSSL's own, older form
+  const OwnedBio bio = reading_bio(block);
+  OwnedKey key;
+  if (label == "ENCRYPTED PRIVATE KEY") {
+    const Owned<X509_SIG, X509_SIG_free> wrapped(
+        PEM_read_bio_PKCS8(bio.get(), nullptr, give_pem_password, &password));
+    if (!wrapped) return std::unexpected(std::string(kDamaged));
+    key = TRY(decrypter.open_key(*wrapped, password.value_or("")));
+  } else if (const std::size_t header = block.find(kCipherHeader); header != block.npos) {
+    constexpr std::size_t kCipherNameMax = 32;
+    const std::string_view rest = block.substr(header + kCipherHeader.size(), kCipherNameMax);
+    const std::string name(rest.substr(0, rest.find_first_of(",\r\n")));
+    if (!Owned<EVP_CIPHER, EVP_CIPHER_free>(EVP_CIPHER_fetch(nullptr, name.c_str(), nullptr))) {
+      return std::unexpected(unknown_cipher(name));
+    }
+    key.reset(PEM_read_bio_PrivateKey(bio.get(), nullptr, give_pem_password, &password));
+  } else {
+    password.reset();
+    key.reset(PEM_read_bio_PrivateKey(bio.get(), nullptr, give_pem_password, &password));
+    if (!key) return std::unexpected(std::string(kDamaged));
+  }
+  if (!key) return std::unexpected(std::string(kWrongKeyPassword));
+  return key;
+}
+
 StoreResult read_pem(std::string_view text, const StoreAccess& access) {
   KeyStore store;
+  Decrypter decrypter(access.rounds_max);
   std::optional<std::string> password = access.key_password ? access.key_password : access.password;
   for (auto at = text.find(kPemBegin); at != std::string_view::npos; at = text.find(kPemBegin)) {
     text.remove_prefix(at + kPemBegin.size());
@@ -56,20 +89,19 @@ StoreResult read_pem(std::string_view text, const StoreAccess& access) {
     const std::size_t body = label_end + kPemDashes.size();
     const std::string block = in_pem_lines(label, text.substr(body, end - body));
     text.remove_prefix(end);
-    const OwnedBio bio = reading_bio(block);
     if (label == "CERTIFICATE" || label == "TRUSTED CERTIFICATE" || label == "X509 CERTIFICATE") {
+      const OwnedBio bio = reading_bio(block);
       OwnedCertificate read(
           PEM_read_bio_X509_AUX(bio.get(), nullptr, give_pem_password, &password));
       if (!read) return std::unexpected("a certificate in it is damaged");
       store.certificates.push_back(std::move(read));
     } else if (label.ends_with("PRIVATE KEY") && access.wants_keys) {
-      OwnedKey read(PEM_read_bio_PrivateKey(bio.get(), nullptr, give_pem_password, &password));
-      if (!read && block.contains("ENCRYPTED")) {
-        return std::unexpected(std::string(kWrongKeyPassword));
-      }
-      if (!read) return std::unexpected("its private key is damaged, or of an unknown kind");
-      store.keys.push_back(std::move(read));
+      OwnedKey key = TRY(read_pem_key(label, block, password, decrypter));
+      store.keys.emplace_back().key = std::move(key);
     }
+  }
+  if (!access.wants_keys && store.certificates.empty()) {
+    return std::unexpected("it has no certificate");
   }
   return store;
 }

@@ -3,6 +3,7 @@
 // clauses that follow the store's name, and never have a secret. Slow: not on a loop.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
@@ -13,15 +14,25 @@
 
 namespace moldau::io::internal {
 
+struct KeyEntry {
+  OwnedKey key;
+  std::vector<OwnedCertificate> chain;  // as far as the store says which belong to the key
+  bool chain_is_whole = false;          // else the issuers are to be looked for, as in PKCS12
+};
+
 struct KeyStore {
-  std::vector<OwnedKey> keys;
-  std::vector<OwnedCertificate> certificates;  // of all entries, in the store's order
+  std::vector<KeyEntry> keys;
+  // Of all entries, in the store's order. Of a trust store only those that Java trusts.
+  std::vector<OwnedCertificate> certificates;
+  // A trust store has only keys with their chains, of which it trusts the first certificates.
+  bool leaves_issuers_out = false;
 };
 
 struct StoreAccess {
   std::optional<std::string> password;
   std::optional<std::string> key_password;  // nothing: `password`
   bool wants_keys = true;                   // a trust store's are not opened
+  std::uint64_t rounds_max = 20'000'000;    // of all passwords; Java takes 5 million for each
 };
 
 using StoreResult = std::expected<KeyStore, std::string>;

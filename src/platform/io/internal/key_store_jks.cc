@@ -81,8 +81,7 @@ std::expected<OwnedKey, std::string> open_jks_key(std::string_view der,
   if (!wrapped) return damaged_jks();
   const ASN1_OCTET_STRING* octets = nullptr;
   X509_SIG_get0(wrapped.get(), nullptr, &octets);
-  const std::string_view hidden(reinterpret_cast<const char*>(ASN1_STRING_get0_data(octets)),
-                                static_cast<std::size_t>(ASN1_STRING_length(octets)));
+  const std::string_view hidden = text_of(octets);
   if (hidden.size() <= 2 * kSumBytes) return damaged_jks();
   std::string stream(hidden.substr(0, kSumBytes));
   std::string plain(hidden.substr(kSumBytes, hidden.size() - 2 * kSumBytes));
@@ -127,24 +126,33 @@ StoreResult read_jks(std::string_view content, const StoreAccess& access) {
   const std::uint32_t version = in.number(4);
   if (version != 1 && version != 2) return damaged_jks();
   KeyStore store;
+  bool trusts_an_entry = false;
   for (std::uint32_t entries = in.number(4); entries > 0; --entries) {
     const std::uint32_t kind = in.number(4);
     in.text();  // The alias and the time of its making.
     in.take(8);
     if (kind != kKeyEntry && kind != kCertificateEntry) return damaged_jks();
+    trusts_an_entry = trusts_an_entry || kind == kCertificateEntry;
+    KeyEntry entry{.key = nullptr, .chain = {}, .chain_is_whole = true};
     std::uint32_t chain = 1;
     if (kind == kKeyEntry) {
       const std::string_view key = in.blob();
       if (key.empty()) return damaged_jks();
-      if (access.wants_keys) store.keys.push_back(TRY(open_jks_key(key, key_password)));
+      if (access.wants_keys) entry.key = TRY(open_jks_key(key, key_password));
       chain = in.number(4);
     }
     for (std::uint32_t i = 0; i < chain; ++i) {
-      OwnedCertificate certificate = TRY(next_jks_certificate(in, version));
+      X509* last = entry.chain.emplace_back(TRY(next_jks_certificate(in, version))).get();
       // Of a key's chain Java trusts only the first.
-      if (access.wants_keys || i == 0) store.certificates.push_back(std::move(certificate));
+      if (access.wants_keys || i == 0) {
+        store.certificates.push_back(share_certificate(last));
+      } else {
+        store.leaves_issuers_out = true;
+      }
     }
+    if (entry.key) store.keys.push_back(std::move(entry));
   }
+  if (trusts_an_entry) store.leaves_issuers_out = false;
   if (in.ended_early()) return damaged_jks();
   return store;
 }

@@ -32,6 +32,19 @@ using OwnedBio = Owned<BIO, BIO_free>;
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 
+[[nodiscard]] inline std::string_view text_of(const unsigned char* data, int size) {
+  return {reinterpret_cast<const char*>(data), static_cast<std::size_t>(size < 0 ? 0 : size)};
+}
+
+[[nodiscard]] inline std::string_view text_of(const ASN1_STRING* string) {
+  return text_of(ASN1_STRING_get0_data(string), ASN1_STRING_length(string));
+}
+
+[[nodiscard]] inline OwnedCertificate share_certificate(X509* certificate) {
+  X509_up_ref(certificate);
+  return OwnedCertificate(certificate);
+}
+
 // The bytes outlive it.
 [[nodiscard]] inline OwnedBio reading_bio(std::string_view bytes) {
   OwnedBio bio(BIO_new_mem_buf(bytes.empty() ? "" : bytes.data(), static_cast<int>(bytes.size())));

@@ -1,14 +1,15 @@
 #include "io/internal/tls_context.h"
 
-#include <algorithm>
+#include <deque>
 #include <ranges>
-#include <unistd.h>
 
 #include <openssl/x509v3.h>
 
 #include "base/result.h"
 #include "io/internal/certificate.h"
+#include "io/internal/key_chain.h"
 #include "io/internal/key_store.h"
+#include "io/internal/tls_trust.h"
 
 namespace moldau::io::internal {
 namespace {
@@ -31,16 +32,17 @@ StoreResult open_store(const rt::TlsStore& store, StoreAccess access) {
   return read;
 }
 
-TlsStep choose_ciphers(SSL_CTX* context, const rt::TlsSettings& settings) {
+TlsStep choose_ciphers(OpenSslContext::State& state, const rt::TlsSettings& settings) {
+  SSL_CTX* context = state.context.get();
+  std::string unserved;
   std::string tls12 = settings.cipher_suites.empty() ? kTls12Suites : "";
   std::string tls13 = settings.cipher_suites.empty() ? kTls13Suites : "";
   for (const std::string& suite : settings.cipher_suites) {
     if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;
     const std::string_view own = OPENSSL_cipher_name(suite.c_str());
     if (own == "(NONE)" || suite.contains("_anon_") || suite.contains("_NULL_")) {
-      return std::unexpected("ssl.cipher.suites has " + suite +
-                             ", which is not served; use standard names of suites that encrypt and "
-                             "authenticate, such as TLS_AES_128_GCM_SHA256");
+      unserved += (unserved.empty() ? "" : ", ") + suite;
+      continue;
     }
     std::string& list = suite.contains("_WITH_") ? tls12 : tls13;
     list += (list.empty() ? "" : ":") + std::string(own);
@@ -49,28 +51,17 @@ TlsStep choose_ciphers(SSL_CTX* context, const rt::TlsSettings& settings) {
       settings.tls12 && !tls12.empty() && SSL_CTX_set_cipher_list(context, tls12.c_str()) == 1;
   const bool has13 =
       settings.tls13 && !tls13.empty() && SSL_CTX_set_ciphersuites(context, tls13.c_str()) == 1;
+  if (!unserved.empty()) unserved = "this part of ssl.cipher.suites is not served: " + unserved;
   if (!has12 && !has13) {
-    return std::unexpected("ssl.cipher.suites has no suite for a version in ssl.enabled.protocols");
+    return std::unexpected(
+        "ssl.cipher.suites has no suite for a version in ssl.enabled.protocols; use standard names "
+        "of suites that encrypt and authenticate, such as TLS_AES_128_GCM_SHA256" +
+        (unserved.empty() ? "" : "; " + unserved));
   }
+  if (!unserved.empty()) state.facts.warnings.push_back(std::move(unserved));
   SSL_CTX_set_min_proto_version(context, has12 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(context, has13 ? TLS1_3_VERSION : TLS1_2_VERSION);
   return {};
-}
-
-// The issuers of the leaf that the store has, nearest first.
-BorrowedChain issuers_of(X509* leaf, const KeyStore& store) {
-  constexpr int kChainMax = 10;
-  BorrowedChain chain(sk_X509_new_null());
-  for (X509* last = leaf; sk_X509_num(chain.get()) < kChainMax;) {
-    if (X509_check_issued(last, last) == X509_V_OK) break;
-    const auto issuer = std::ranges::find_if(store.certificates, [last](const auto& other) {
-      return X509_check_issued(other.get(), last) == X509_V_OK;
-    });
-    if (issuer == store.certificates.end()) break;
-    last = issuer->get();
-    sk_X509_push(chain.get(), last);
-  }
-  return chain;
 }
 
 std::string distrust_of(SSL_CTX* context, X509* leaf, STACK_OF(X509) * chain) {
@@ -92,24 +83,30 @@ TlsStep use_identity(OpenSslContext::State& state, const rt::TlsStore& identity,
     return std::unexpected("cannot use " + settings.key.value_or(identity).name() +
                            ": it has no private key");
   }
-  // OpenSSL keeps one key of each kind, the last that it is given: that shall be the store's first.
-  for (const OwnedKey& key : store.keys | std::views::reverse) {
-    const auto leaf = std::ranges::find_if(store.certificates, [&key](const auto& certificate) {
-      return X509_check_private_key(certificate.get(), key.get()) == 1;
-    });
-    ERR_clear_error();
-    if (leaf == store.certificates.end()) return refuse("it has no certificate for the key");
-    const BorrowedChain chain = issuers_of(leaf->get(), store);
-    if (SSL_CTX_use_cert_and_key(state.context.get(), leaf->get(), key.get(), chain.get(), 1) !=
-        1) {
+  struct Identity {
+    EVP_PKEY* key;
+    std::vector<X509*> chain;
+  };
+  // OpenSSL keeps one key of each kind, the last that it is given: that shall be the store's first
+  // whose certificate is valid.
+  std::deque<Identity> all;
+  for (const KeyEntry& entry : store.keys | std::views::reverse) {
+    std::vector<X509*> chain = chain_of(entry, store);
+    if (chain.empty()) return refuse("it has no certificate for the key");
+    const auto place = is_valid_now(chain[0]) ? all.end() : all.begin();
+    all.insert(place, {entry.key.get(), std::move(chain)});
+  }
+  ERR_clear_error();
+  for (const auto& [key, chain] : all) {
+    const BorrowedChain issuers(sk_X509_new_null());
+    for (X509* issuer : chain | std::views::drop(1)) sk_X509_push(issuers.get(), issuer);
+    if (SSL_CTX_use_cert_and_key(state.context.get(), chain[0], key, issuers.get(), 1) != 1) {
       return refuse("the key or a signature is too weak, or of a kind that TLS does not use (" +
                     take_openssl_error() + "); use RSA of 2048 bits or more, or EC, with SHA-256");
     }
-    state.facts.own = {describe_certificate(leaf->get())};
-    for (int i = 0; i < sk_X509_num(chain.get()); ++i) {
-      state.facts.own.push_back(describe_certificate(sk_X509_value(chain.get(), i)));
-    }
-    state.facts.distrust = distrust_of(state.context.get(), leaf->get(), chain.get());
+    state.facts.own.clear();
+    for (const X509* each : chain) state.facts.own.push_back(describe_certificate(each));
+    state.facts.distrust = distrust_of(state.context.get(), chain[0], issuers.get());
   }
   return {};
 }
@@ -117,32 +114,22 @@ TlsStep use_identity(OpenSslContext::State& state, const rt::TlsStore& identity,
 TlsStep use_trust(OpenSslContext::State& state, const rt::TlsStore& trust) {
   const KeyStore store =
       TRY(open_store(trust, {.password = {}, .key_password = {}, .wants_keys = false}));
+  // A listener may have lost its last authority on purpose, and must then not keep it.
   if (store.certificates.empty()) {
-    return std::unexpected("cannot use " + trust.name() + ": it has no certificate");
+    if (state.role == rt::TlsRole::kClient) {
+      return std::unexpected("cannot use " + trust.name() + ": it has no certificate");
+    }
+    state.no_trust = trust.name() + " has no certificate, so every client's is refused";
+    state.facts.warnings.push_back(state.no_trust);
   }
-  // Their names tell a client which of its certificates to show; many would not fit a message.
-  constexpr std::size_t kNamedAuthoritiesMax = 64;
-  const bool named =
-      state.role == rt::TlsRole::kServer && store.certificates.size() <= kNamedAuthoritiesMax;
-  X509_STORE* anchors = SSL_CTX_get_cert_store(state.context.get());
-  for (const OwnedCertificate& certificate : store.certificates) {
-    X509_STORE_add_cert(anchors, certificate.get());
-    if (named) SSL_CTX_add_client_CA(state.context.get(), certificate.get());
-    state.facts.trusted.push_back(describe_certificate(certificate.get()));
+  if (store.leaves_issuers_out) {
+    state.facts.warnings.push_back(
+        trust.name() +
+        " has only keys: their own certificates are trusted, and their issuers are not; add an "
+        "authority with `keytool -importcert`, or name its PEM file");
   }
-  // As in Java, every certificate of the store is an anchor, also one that is not a root.
-  X509_STORE_set_flags(anchors, X509_V_FLAG_PARTIAL_CHAIN);
+  trust_certificates(state, store);
   return {};
-}
-
-// The library's own paths are those of the system that it was built on.
-void use_system_trust(SSL_CTX* context) {
-  SSL_CTX_set_default_verify_paths(context);
-  if (::access(X509_get_default_cert_file(), R_OK) == 0) return;
-  for (const char* bundle : {"/etc/ssl/certs/ca-certificates.crt",
-                             "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"}) {
-    if (SSL_CTX_load_verify_file(context, bundle) == 1) return;
-  }
 }
 
 int verify_mode(const rt::TlsSettings& settings) {
@@ -163,11 +150,13 @@ TlsStep configure_context(OpenSslContext::State& state, const rt::TlsSettings& s
   SSL_CTX_set_security_level(context, 2);
   SSL_CTX_set_dh_auto(context, 1);
   SSL_CTX_set_verify(context, verify_mode(settings), nullptr);
-  TRY(choose_ciphers(context, settings));
+  TRY(choose_ciphers(state, settings));
   if (settings.trust) {
     TRY(use_trust(state, *settings.trust));
   } else if (settings.role == rt::TlsRole::kClient) {
-    use_system_trust(context);
+    trust_system(state);
+  } else {
+    state.no_trust = "the listener has no ssl.truststore.location";
   }
   if (settings.identity) TRY(use_identity(state, *settings.identity, settings));
   return {};

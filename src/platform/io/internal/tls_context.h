@@ -20,6 +20,7 @@ class OpenSslContext final : public rt::TlsContext {
     Owned<SSL_CTX, SSL_CTX_free> context;
     rt::TlsRole role = rt::TlsRole::kClient;
     bool check_host = true;
+    std::string no_trust;  // why it trusts nobody, and what to do; empty when it trusts somebody
     rt::TlsFacts facts;
   };
 

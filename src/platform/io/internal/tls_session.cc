@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include "io/internal/certificate.h"
+#include "io/internal/tls_trust.h"
 #include "rt/net.h"
 
 namespace moldau::io::internal {
@@ -29,15 +30,6 @@ std::string_view advice_for_alert(int alert) {
     default:
       return {};
   }
-}
-
-std::string listed_names(const rt::Certificate& certificate) {
-  constexpr std::size_t kNamesShownMax = 8;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(certificate.names.size(), kNamesShownMax); ++i) {
-    text += (i == 0 ? "" : ", ") + certificate.names[i];
-  }
-  return text.empty() ? "it has no alternative names" : "it is for " + text;
 }
 
 }  // namespace
@@ -74,27 +66,11 @@ const BIO_METHOD* TlsSession::buffers() {
 }
 
 int TlsSession::note_refusal(int accepted, X509_STORE_CTX* check) {
-  if (accepted == 1) return 1;
   const auto* ssl =
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto& session = *static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
-  constexpr std::size_t kNameShownMax = 200;
-  const rt::Certificate shown = describe_certificate(X509_STORE_CTX_get0_cert(check));
-  const int error = X509_STORE_CTX_get_error(check);
-  std::string why = X509_verify_cert_error_string(error);
-  if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-    why += ": " + listed_names(shown);
-  } else if (error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-             error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
-             error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT) {
-    why = "its issuer " + shown.issuer.substr(0, kNameShownMax) + " is not trusted here";
-  } else if (error == X509_V_ERR_INVALID_PURPOSE) {
-    why = SSL_is_server(ssl) == 1 ? "its extended key usage lacks clientAuth"
-                                  : "its extended key usage lacks serverAuth";
-  }
-  session.refusal_ =
-      "the certificate of " + shown.subject.substr(0, kNameShownMax) + " is refused: " + why;
-  return 0;
+  session.refusal_ = objection_to(check, accepted == 1, *session.state_);
+  return accepted == 1 && session.refusal_.empty() ? 1 : 0;
 }
 
 bool TlsSession::open(const OpenSslContext::State& state, const std::string& host) {
@@ -127,6 +103,7 @@ bool TlsSession::open(const OpenSslContext::State& state, const std::string& hos
 TlsSession::Progress TlsSession::shake_hands(const OpenSslContext::State& state,
                                              const std::string& host) {
   ERR_clear_error();
+  state_ = &state;
   if (!ssl_ && !open(state, host)) {
     peer.failure = "cannot begin TLS with the host \"" + host + "\": " + take_openssl_error();
     return Progress::kFailed;

@@ -49,6 +49,7 @@ class TlsSession {
   static int note_refusal(int accepted, X509_STORE_CTX* check);
 
   Owned<SSL, SSL_free> ssl_;
+  const OpenSslContext::State* state_ = nullptr;  // only within shake_hands()
   bool starved_ = false;
   std::string refusal_;  // of the peer's certificate
 };
