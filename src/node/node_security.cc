@@ -15,16 +15,21 @@ constexpr base::Duration kExpiryLook = std::chrono::hours(1);
 constexpr base::Duration kExpiryWarningPause = std::chrono::hours(24);
 constexpr std::int64_t kDayMilliseconds = 86'400'000;
 
-rt::Task<NodeSecurity::Result<rt::TlsSettings>> read_listener_tls(rt::Loop* loop,
-                                                                  const config::Layers* layers,
-                                                                  config::Listener listener,
-                                                                  rt::TlsRole role) {
+// With `key_of`, the key and its certificates are not read but taken from there.
+rt::Task<NodeSecurity::Result<rt::TlsSettings>> read_listener_tls(
+    rt::Loop* loop, const config::Layers* layers, config::Listener listener, rt::TlsRole role,
+    const rt::TlsSettings* key_of = nullptr) {
   const auto lookup = [layers, &listener](std::string_view key) -> std::optional<client::TlsKey> {
     auto found = config::listener_value(*layers, listener, key);
     if (!found) return std::nullopt;
     return client::TlsKey{.name = std::move(found->name), .value = std::move(found->value)};
   };
   rt::TlsSettings settings = CO_TRY(client::tls_settings_of(lookup, role));
+  if (key_of != nullptr) {
+    settings.identity = key_of->identity;
+    settings.key = key_of->key;
+    settings.key_password = key_of->key_password;
+  }
   co_return co_await rt::read_tls_stores(&loop->disk(), std::move(settings));
 }
 
@@ -127,7 +132,8 @@ rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::use(
   added.listener = std::move(listener);
   added.role = role;
   added.tls = tls;
-  added.tried = std::move(*settings);
+  added.taken = std::move(*settings);
+  tell_warnings(added);
   warn_of_expiry(added);
   waiting_.notify_all();
   co_return tls;
@@ -192,34 +198,60 @@ rt::Task<NodeSecurity::Result<rt::TlsContextRef>> NodeSecurity::successor(
   co_return context;
 }
 
+rt::Task<NodeSecurity::Result<bool>> NodeSecurity::take_new(Use* of, bool keeps_key) {
+  rt::TlsSettings settings = CO_TRY(co_await read_listener_tls(
+      loop_, &layers(), of->listener, of->role, keeps_key ? &of->taken : nullptr));
+  if (settings == of->taken) co_return false;
+  const rt::TlsContextRef context = CO_TRY(co_await successor(of, settings));
+  of->tls->context->adopt(*context);
+  of->taken = std::move(settings);
+  tell_warnings(*of);
+  co_return true;
+}
+
+// What was refused is tried again each time: it may have become valid meanwhile.
 rt::Task<> NodeSecurity::reload(Use* of) {
-  auto settings = co_await read_listener_tls(loop_, &layers(), of->listener, of->role);
-  // What was refused may have become valid meanwhile.
-  if (settings && *settings == of->tried && of->trouble.empty()) co_return;
-  Result<rt::TlsContextRef> context = std::unexpected(settings ? "" : settings.error());
-  if (settings) {
-    of->tried = *settings;
-    context = co_await successor(of, std::move(*settings));
-  }
+  const Result<bool> whole = co_await take_new(of, false);
   // Both roles of a listener have the same stores: one line is enough.
   const bool tells =
       of->role == rt::TlsRole::kServer || std::ranges::none_of(uses_, [of](auto& u) {
         return u.role == rt::TlsRole::kServer && u.listener.name == of->listener.name;
       });
-  if (!context) {
-    if (std::exchange(of->trouble, context.error()) == context.error() || !tells) co_return;
-    LOG_ERROR(loop_->log(), "network", "listener {listener} keeps its old certificates: {error}",
-              of->listener.name, context.error());
+  if (!whole) {
+    if (std::exchange(of->trouble, whole.error()) != whole.error() && tells) {
+      LOG_ERROR(loop_->log(), "network", "listener {listener} keeps its old certificates: {error}",
+                of->listener.name, whole.error());
+    }
+    // An authority that was removed must not stay trusted because of a renewal that went wrong.
+    const Result<bool> rest = co_await take_new(of, true);
+    if (rest.value_or(false) && tells) {
+      LOG_INFO(loop_->log(), "network",
+               "listener {listener} has read its trust store and settings anew, and keeps its key",
+               of->listener.name);
+    }
     co_return;
   }
-  of->tls->context->adopt(**context);
-  of->trouble.clear();
+  const bool mended = !std::exchange(of->trouble, {}).empty();
+  if (!*whole && !mended) co_return;
   of->warned = base::kNever;
   if (!tells) co_return;
-  const rt::TlsFacts facts = (*context)->facts();
+  const rt::TlsFacts facts = of->tls->context->facts();
   LOG_INFO(loop_->log(), "network",
            "listener {listener} has read its stores anew; its certificate has the serial {serial}",
            of->listener.name, facts.own.empty() ? "none" : facts.own.front().serial);
+}
+
+// Each once, though both roles of a listener have them.
+void NodeSecurity::tell_warnings(const Use& of) const {
+  const rt::TlsFacts facts = of.tls->context->facts();
+  for (const std::string& warning : facts.warnings) {
+    const bool told = std::ranges::any_of(uses_, [&](const Use& other) {
+      return &other != &of && other.listener.name == of.listener.name &&
+             std::ranges::count(other.tls->context->facts().warnings, warning) > 0;
+    });
+    if (told) continue;
+    LOG_WARN(loop_->log(), "network", "listener {listener}: {warning}", of.listener.name, warning);
+  }
 }
 
 rt::Task<NodeSecurity::Result<void>> NodeSecurity::try_out(config::Layers layers) {
@@ -231,7 +263,7 @@ rt::Task<NodeSecurity::Result<void>> NodeSecurity::try_out(config::Layers layers
     };
     auto settings = co_await read_listener_tls(loop_, &layers, each.listener, each.role);
     if (!settings) co_return refuse(settings.error());
-    if (*settings == each.tried && each.trouble.empty()) continue;
+    if (*settings == each.taken) continue;
     const auto context = co_await successor(&each, std::move(*settings));
     if (!context) co_return refuse(context.error());
   }

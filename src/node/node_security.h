@@ -1,7 +1,7 @@
 // NodeSecurity holds the keys and certificates of a node: those of its listeners, and those that it
 // shows to other nodes. It takes new ones when their files or their stored settings change, and
-// keeps the old ones when the new ones are unfit. A node without TLS loads nothing. Loop 0, but for
-// peers(). Source: SslFactory.java (4.4).
+// keeps the old ones when the new ones are unfit; an unfit key holds no new trust store up. A node
+// without TLS loads nothing. Loop 0, but for peers(). Source: SslFactory.java (4.4).
 #pragma once
 
 #include <expected>
@@ -60,8 +60,8 @@ class NodeSecurity final : public ListenerSecurity {
     config::Listener listener;
     rt::TlsRole role = rt::TlsRole::kServer;
     std::shared_ptr<ListenerTls> tls;
-    rt::TlsSettings tried;  // last, with the content of its stores
-    std::string trouble;    // why those are not in use
+    rt::TlsSettings taken;  // with the content of its stores
+    std::string trouble;    // why newer ones are not in use
     base::Instant warned = base::kNever;
   };
 
@@ -72,7 +72,10 @@ class NodeSecurity final : public ListenerSecurity {
   rt::Task<Result<rt::TlsContextRef>> towards(std::string listener,
                                               config::SecurityProtocol protocol);
   rt::Task<Result<rt::TlsContextRef>> successor(const Use* of, rt::TlsSettings settings);
+  // True when something was new. With `keeps_key` all is taken but the key and its certificates.
+  rt::Task<Result<bool>> take_new(Use* of, bool keeps_key);
   rt::Task<> reload(Use* of);
+  void tell_warnings(const Use& of) const;
   void warn_of_expiry(Use& of);
   void forget_closed_listeners();
 
