@@ -1,7 +1,6 @@
 #include "io/internal/tls_trust.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <ctime>
 
 #include <openssl/x509v3.h>
@@ -116,20 +115,17 @@ void trust_system(OpenSslContext::State& state) {
   };
   // These are SSL_CERT_FILE and SSL_CERT_DIR, else the paths of the system that built the library.
   SSL_CTX_set_default_verify_paths(context);
-  const char* named = std::getenv(X509_get_default_cert_file_env());
   for (const char* bundle :
        {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
         "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem",
         "/etc/ssl/cert.pem"}) {
-    if (named == nullptr && !found()) SSL_CTX_load_verify_file(context, bundle);
+    if (!found()) SSL_CTX_load_verify_file(context, bundle);
   }
   if (found()) return;
-  state.no_trust = "no trust store is set, and ";
-  state.no_trust += named != nullptr
-                        ? "SSL_CERT_FILE names no bundle of authorities; correct it"
-                        : "this system has no bundle of authorities, such as "
-                          "/etc/ssl/certs/ca-certificates.crt; install ca-certificates";
-  state.no_trust += ", or set ssl.truststore.location (--tls-ca for a command)";
+  state.no_trust =
+      "no trust store is set, and this system has no bundle of authorities, such as "
+      "/etc/ssl/certs/ca-certificates.crt; install ca-certificates, or set ssl.truststore.location "
+      "(--tls-ca for a command)";
   state.facts.warnings.push_back(state.no_trust);
 }
 
