@@ -192,6 +192,9 @@ class Admin {
   [[nodiscard]] virtual std::size_t batch_bytes_max(const base::TopicName& topic) = 0;
   // Clients are served; a node without a broker takes part in its quorum.
   [[nodiscard]] virtual bool ready() const = 0;
+  // This node's replicas that are out of sync with a leader that they can follow. One that a
+  // reassignment adds does not count.
+  [[nodiscard]] virtual std::size_t replicas_behind() const = 0;
   // What the node is at until then: "opening the data directories".
   [[nodiscard]] virtual std::string_view stage() const = 0;
   // Name of an API for a label; empty when there is none with that key. From any thread.

@@ -1,5 +1,6 @@
 #include "node/node_admin.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 
@@ -164,6 +165,21 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   node.limits = limits_of(*broker_, node);
   node.tls = broker_->security().states();
   co_return node;
+}
+
+std::size_t NodeAdmin::replicas_behind() const {
+  const auto has_self = [self = broker_->node_id()](const auto& brokers) {
+    return std::ranges::find(brokers, self) != brokers.end();
+  };
+  std::size_t behind = 0;
+  const ImagePtr image = broker_->image();
+  for (const auto& [id, topic] : image->topics()) {
+    for (const auto& [index, partition] : topic->partitions) {
+      if (!partition.has_leader() || !has_self(partition.replicas)) continue;
+      if (!has_self(partition.isr) && !has_self(partition.adding_replicas)) ++behind;
+    }
+  }
+  return behind;
 }
 
 rt::Task<TopicsSnapshot> NodeAdmin::topics() { co_return co_await read_topics(*broker_); }

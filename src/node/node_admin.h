@@ -17,6 +17,7 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] rt::Task<MetricFamilies> feature_metrics() override;
   [[nodiscard]] rt::Task<Health> health() override { co_return co_await broker_->health(); }
   [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
+  [[nodiscard]] std::size_t replicas_behind() const override;
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
   [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                               std::vector<HttpRight> rights) override;

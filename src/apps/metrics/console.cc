@@ -34,6 +34,7 @@ Console::Console(broker::Admin& admin, rt::Loop& loop, ConsoleOptions options)
       server_(admin, loop, {options_.endpoint, options_.tls, options_.limits}) {
   server_.add({"GET", "/healthz", &serve_health}, true);
   server_.add({"GET", "/readyz", {this, &Console::readiness}}, true);
+  server_.add({"GET", "/readyz/in-sync", {this, &Console::rollout_readiness}}, true);
   server_.add({"GET", "/metrics", {this, &Console::metrics}}, true);
   server_.add({"GET", "/v1/whoami", &serve_whoami}, false);
 }
@@ -71,6 +72,19 @@ rt::Task<Outcome> Console::metrics(Exchange* exchange) {
   if (!text) co_return last_words(400, "names is one of: moldau, kafka, both");
   co_return Response{
       .content_type = std::string(kMetrics), .body = std::move(*text) + more.take(), .close = true};
+}
+
+// Only this node's replicas count, so a dead peer keeps nobody unready. They count only until they
+// were in sync once: a follower that falls behind later must not empty a load balancer.
+rt::Task<Outcome> Console::rollout_readiness(Exchange*) {
+  if (!admin_->ready()) {
+    co_return last_words(503, "not ready: the node is " + std::string(admin_->stage()));
+  }
+  if (const std::size_t behind = was_in_sync_ ? 0 : admin_->replicas_behind(); behind > 0) {
+    co_return last_words(503, "not ready: replicas that catch up: " + std::to_string(behind));
+  }
+  was_in_sync_ = true;
+  co_return last_words(200, "ready");
 }
 
 rt::Task<Outcome> Console::readiness(Exchange*) {

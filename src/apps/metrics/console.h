@@ -1,8 +1,8 @@
 // Console is the node's HTTP side. Its own routes are /metrics in Prometheus' text form (with
 // ?names=kafka under the names that dashboards for Kafka know), /healthz (the process answers),
-// /readyz (clients are served; if not, what the node is at) and /v1/whoami; other modules add
-// theirs. It is there before the node and ends before it, and knows it only through node/admin.h.
-// Loop 0.
+// /readyz (clients are served; if not, what the node is at), /readyz/in-sync (and its replicas have
+// caught up since the start) and /v1/whoami; other modules add theirs. It is there before the node
+// and ends before it, and knows it only through node/admin.h. Loop 0.
 #pragma once
 
 #include <expected>
@@ -48,11 +48,13 @@ class Console {
  private:
   rt::Task<Outcome> metrics(Exchange* exchange);
   rt::Task<Outcome> readiness(Exchange* exchange);
+  rt::Task<Outcome> rollout_readiness(Exchange* exchange);
 
   broker::Admin* admin_;
   rt::Loop* loop_;
   ConsoleOptions options_;
   RecentLoad recent_;
+  bool was_in_sync_ = false;
   std::vector<std::function<void(MetricsText&)>> sources_;
   HttpServer server_;
 };

@@ -68,6 +68,20 @@ class ConsoleTest : public testing::Test {
   bool stopped_ = false;
 };
 
+TEST_F(ConsoleTest, ARolloutWaitsUntilTheReplicasWereInSyncOnce) {
+  EXPECT_TRUE(get("/readyz/in-sync").starts_with("HTTP/1.1 503 "));
+  admin_.is_ready = true;
+  admin_.behind = 2;
+  EXPECT_TRUE(get("/readyz/in-sync").ends_with("not ready: replicas that catch up: 2\n"));
+  EXPECT_TRUE(get("/readyz").starts_with("HTTP/1.1 200 "));
+  admin_.behind = 0;
+  EXPECT_TRUE(get("/readyz/in-sync").starts_with("HTTP/1.1 200 "));
+  admin_.behind = 1;
+  EXPECT_TRUE(get("/readyz/in-sync").starts_with("HTTP/1.1 200 "));
+  admin_.is_ready = false;
+  EXPECT_TRUE(get("/readyz/in-sync").starts_with("HTTP/1.1 503 "));
+}
+
 TEST_F(ConsoleTest, SaysWhatAStartIsAt) {
   EXPECT_TRUE(get("/healthz").starts_with("HTTP/1.1 200 "));
   const std::string starting = get("/readyz");

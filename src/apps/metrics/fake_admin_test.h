@@ -26,10 +26,12 @@ class FakeAdmin final : public broker::Admin {
   }
   std::size_t batch_bytes_max(const base::TopicName&) override { return std::size_t{1} << 20; }
   [[nodiscard]] bool ready() const override { return is_ready; }
+  [[nodiscard]] std::size_t replicas_behind() const override { return behind; }
   [[nodiscard]] std::string_view stage() const override { return "recovering its logs"; }
   [[nodiscard]] std::string_view api_name(std::int16_t) const override { return "Produce"; }
 
   bool is_ready = false;
+  std::size_t behind = 0;
   broker::HttpCaller asked;
   std::vector<broker::LocalClient> clients;
   broker::HttpAdmission admission;
