@@ -19,6 +19,7 @@ use_pch(moldau cli_pch)
 add_executable(moldau_start EXCLUDE_FROM_ALL
   testing/start_only.cc node/start.cc node/node_options.cc node/settings_file.cc
   node/local_cluster.cc node/local_nodes.cc node/child_process.cc node/security_files.cc
+  node/image_mounts.cc
   node/key_route.cc common/time_text.cc common/client_security.cc common/profiles.cc
   common/output.cc common/text_escape.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")

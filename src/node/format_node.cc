@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "controller/bootstrap.h"
+#include "node/first_request.h"
 #include "node/random_uuid.h"
 #include "quorum/named_nodes.h"
 #include "raft/snapshot.h"
@@ -64,18 +65,6 @@ std::expected<raft::VoterSet, std::string> initial_voters(const config::BrokerCo
                            ": add it, or format with --no-initial-controllers");
   }
   return voters;
-}
-
-std::string needs_cluster_id(const config::BrokerConfig& config, const NamedNode& other) {
-  return "the data directories are empty and the settings name another node, " +
-         other.address.to_string() +
-         ", so this node does not found a cluster by itself. Start it with --cluster-id ID, or run "
-         "moldau storage format --cluster-id ID: the id that moldau storage info shows on a node "
-         "of the cluster, or for a new cluster one from moldau storage random-uuid on all nodes" +
-         (config.quorum.voters.empty()
-              ? ". A new cluster needs its first voters too: format with --standalone or "
-                "--initial-controllers"
-              : "");
 }
 
 raft::VoterNode own_voter(const config::BrokerConfig& config, base::DirectoryId directory) {
@@ -265,7 +254,9 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
 }
 
 rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
-    rt::Loop& loop, const config::BrokerConfig& config, std::optional<std::string> cluster_id) {
+    rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first,
+    rt::StopToken token) {
+  const std::optional<std::string> cluster_id = first.cluster_id;
   // One whose disk does not answer may be left out of the start, or end it with the reason.
   std::string unreadable;
   for (const std::string& directory : data_directories(config)) {
@@ -273,10 +264,11 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     if (meta && meta->has_value()) {
       const std::optional<std::string>& has = (*meta)->cluster_id;
       if (!cluster_id || !has || *has == *cluster_id) co_return FormatOutcome{};
-      const std::string other = "data directory " + directory + " belongs to cluster " + *has +
-                                ", not to " + *cluster_id +
-                                ": correct --cluster-id or CLUSTER_ID, or name another directory "
-                                "in log.dirs";
+      const std::string other =
+          "data directory " + directory + " belongs to cluster " + *has + ", not to " +
+          *cluster_id +
+          ": correct --cluster-id, CLUSTER_ID or KAFKA_CLUSTER_ID, or name another directory "
+          "in log.dirs";
       if (!(co_await other_named_nodes(&loop, &config)).empty()) co_return std::unexpected(other);
       // A container may have had CLUSTER_ID all along, and a lone node disagrees with nobody.
       LOG_WARN(loop.log(), "server", "{}", other);
@@ -285,10 +277,6 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     if (!meta) unreadable = meta.error().message;
   }
   if (!unreadable.empty()) co_return std::unexpected(std::move(unreadable));
-  const std::vector<NamedNode> others = co_await other_named_nodes(&loop, &config);
-  if (!others.empty() && !cluster_id) {
-    co_return std::unexpected(needs_cluster_id(config, others.front()));
-  }
   {
     const auto locks = CO_TRY(co_await lock_directories(loop, data_directories(config)));
     for (const std::string& directory : data_directories(config)) {
@@ -301,10 +289,9 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
           "in log.dirs");
     }
   }
-  FormatRequest request{.cluster_id = cluster_id ? *cluster_id : random_cluster_id(loop)};
-  request.standalone = config.quorum.voters.empty() && config.is_controller && others.empty();
-  request.no_initial_controllers = config.quorum.voters.empty() && !request.standalone;
-  co_return co_await format_node(loop, config, std::move(request));
+  auto request = CO_TRY(co_await first_request(&loop, &config, std::move(first), token));
+  if (!request) co_return FormatOutcome{};
+  co_return co_await format_node(loop, config, std::move(*request));
 }
 
 }  // namespace moldau::broker

@@ -13,7 +13,9 @@
 #include <vector>
 
 #include "config/broker_config.h"
+#include "config/environment.h"
 #include "rt/loop.h"
+#include "rt/stop.h"
 #include "rt/task.h"
 #include "wire/user_scram_credential_record.h"
 
@@ -40,13 +42,12 @@ struct FormatOutcome {
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_node(
     rt::Loop& loop, const config::BrokerConfig& config, FormatRequest request);
 
-// What a start does first: formats the data directories when all are empty. A node whose settings
-// name no other founds a cluster; any other needs the cluster's id, and founds nothing. Nothing (an
-// empty outcome) when one of them is formatted. An error when none is and one holds something: a
-// node is not made over old data that has lost its identity.
+// What a start does first: formats the data directories when all are empty, as first_request.h
+// decides. Nothing (an empty outcome) when one of them is formatted, or after a stop. An error when
+// none is and one holds something: a node is not made over old data that has lost its identity.
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
-    rt::Loop& loop, const config::BrokerConfig& config,
-    std::optional<std::string> cluster_id = std::nullopt);
+    rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first = {},
+    rt::StopToken token = {});
 
 // All data directories, the metadata log's included, each once.
 [[nodiscard]] std::vector<std::string> data_directories(const config::BrokerConfig& config);

@@ -157,10 +157,10 @@ TEST_F(FormatNode, AFirstStartAmongOtherNodesFoundsNothing) {
     const std::string directory = node.metadata_log.dir;
     EXPECT_REFUSED(first_start(node), "--cluster-id");
     EXPECT_FALSE(exists(directory));
-    ASSERT_TRUE(run(format_first_start(loop(), node, kCluster)).has_value());
+    ASSERT_TRUE(run(format_first_start(loop(), node, {.cluster_id = kCluster})).has_value());
     EXPECT_EQ(meta(directory)->cluster_id, kCluster);
     EXPECT_FALSE(exists(directory + snapshot));
-    const auto again = run(format_first_start(loop(), node, "another"));
+    const auto again = run(format_first_start(loop(), node, {.cluster_id = "another"}));
     EXPECT_REFUSED(again, "belongs to cluster the-cluster, not to another");
   }
 }

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/text_file.h"
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/image_mounts.h"
 #include "cmd/moldau/node/settings_file.h"
 #include "config/environment.h"
 #include "io/runtime.h"
@@ -16,40 +17,26 @@ namespace {
 
 // The file, over it the variables, over them the command line.
 struct Gathered {
+  std::string file;  // empty for none
   config::Properties properties;
   config::AppliedEnvironment environment;
 };
 
-// The file that Kafka's start scripts are given in KAFKA_OPTS; empty for none.
-std::string jaas_file_of(const config::Values& environment) {
-  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
-  const auto options = environment.find("KAFKA_OPTS");
-  const std::size_t at =
-      options == environment.end() ? std::string::npos : options->second.rfind(kOption);
-  if (at == std::string::npos) return {};
-  std::string path = options->second.substr(at + kOption.size());
-  path.resize(std::min(path.find_first_of(" \t\r\n"), path.size()));
-  // Java also takes a second `=`, and a URL.
-  if (path.starts_with('=')) path.erase(0, 1);
-  if (path.starts_with("file:")) path.erase(0, path.starts_with("file:///") ? 7 : 5);
-  return path;
-}
-
 std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
-                                                     const config::Values& environment) {
+                                                     const config::ProviderSources& sources) {
   Gathered gathered;
   config::Properties& properties = gathered.properties;
   properties = options.config_file.empty() ? config::default_properties("data")
                                            : TRY(read_settings_file(options.config_file));
-  gathered.environment = config::apply_environment(environment, properties);
+  const std::string own_dirs(properties.get("log.dirs").value_or(""));
+  const std::string mounted = TRY(use_mounted_file(properties));
+  gathered.file = mounted.empty() ? options.config_file : mounted;
+  gathered.environment = config::apply_environment(sources, properties);
+  if (options.data_dir.empty()) choose_data_directories(own_dirs, properties, gathered.environment);
   const auto set = [&](const std::string& key, const std::string& value) {
     properties.set(key, value);
     gathered.environment.variables.erase(key);
   };
-  const std::string jaas_file = jaas_file_of(environment);
-  if (!jaas_file.empty() && !properties.contains("moldau.sasl.jaas.file")) {
-    set("moldau.sasl.jaas.file", jaas_file);
-  }
   if (!options.data_dir.empty()) set("log.dirs", options.data_dir);
   for (const std::string& pair : options.overrides) {
     const auto equals = pair.find('=');
@@ -112,7 +99,7 @@ void NodeOptions::add_to(CLI::App& command) {
       ->type_name("KEY=VALUE");
 }
 
-std::expected<config::LoadedConfig, int> NodeOptions::load() const {
+std::expected<config::LoadedConfig, int> NodeOptions::load(config::FirstFormat* first) const {
   bool json = false;
   const auto refuse = [&](const std::string& why) {
     if (json) {
@@ -124,7 +111,7 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
     return std::unexpected(kExitUsage);
   };
   const config::ProviderSources sources = process_sources();
-  auto gathered = gather_settings(*this, sources.environment);
+  auto gathered = gather_settings(*this, sources);
   if (!gathered) return refuse(gathered.error());
   config::Properties& properties = gathered->properties;
   const config::Values& variables = gathered->environment.variables;
@@ -132,11 +119,14 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
   config::LoadedConfig loaded;
   loaded.problems = config::resolve_references(properties, sources);
   if (loaded.ok()) {
-    std::vector<std::string> notes = std::move(gathered->environment.hints);
+    std::vector<std::string> notes = gathered->environment.hints;
     follow_encoded_directories(properties, notes);
     loaded = config::load(properties);
     loaded.notes = std::move(notes);
   }
+  const auto& of_variables = gathered->environment.problems;
+  loaded.problems.insert(loaded.problems.begin(), of_variables.begin(), of_variables.end());
+  if (first != nullptr) *first = std::move(gathered->environment.first_format);
   // The built-in bootstrap server stands for the node itself, wherever its listener is moved.
   const bool servers_given = variables.contains("controller.quorum.bootstrap.servers") ||
                              std::ranges::any_of(overrides, [](const std::string& pair) {
@@ -146,11 +136,14 @@ std::expected<config::LoadedConfig, int> NodeOptions::load() const {
   if (loaded.ok() && (!strict || loaded.problems.empty())) return loaded;
   for (const config::Problem& problem : loaded.problems) {
     if (!strict && problem.kind != config::Problem::Kind::kError) continue;
-    std::string where = config_file.empty() ? "settings" : config_file;
+    const bool of_variable =
+        std::ranges::count(of_variables, problem.key, &config::Problem::key) > 0;
+    std::string where = gathered->file.empty() || of_variable ? "settings" : gathered->file;
     if (problem.line > 0) where += ":" + std::to_string(problem.line);
     if (const auto at = variables.find(problem.key); at != variables.end()) where = at->second;
     static_cast<void>(refuse(where + ": " + problem.message));
   }
+  for (const std::string& hint : gathered->environment.hints) static_cast<void>(refuse(hint));
   return std::unexpected(kExitUsage);
 }
 

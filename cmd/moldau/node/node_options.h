@@ -10,6 +10,7 @@
 #include <CLI/CLI.hpp>
 
 #include "config/broker_config.h"
+#include "config/environment.h"
 
 namespace moldau::cmd {
 
@@ -22,8 +23,10 @@ struct NodeOptions {
 
   void add_to(CLI::App& command);
   // Reads and checks the settings; prints what is wrong with them. Nothing when the node must not
-  // start. Warnings are in the result, for the log.
-  [[nodiscard]] std::expected<config::LoadedConfig, int> load() const;
+  // start. Warnings are in the result, for the log. `first` gets what the variables say about empty
+  // directories.
+  [[nodiscard]] std::expected<config::LoadedConfig, int> load(
+      config::FirstFormat* first = nullptr) const;
 };
 
 }  // namespace moldau::cmd

@@ -59,19 +59,34 @@ struct StartOptions {
   std::optional<std::uint16_t> first_port;
 };
 
-rt::Task<bool> format_first_time(rt::Loop& loop, const config::BrokerConfig& config,
-                                 std::optional<std::string> cluster_id) {
-  const auto formatted = co_await broker::format_first_start(loop, config, std::move(cluster_id));
+rt::Task<> stop_at_signal(io::Runtime* runtime, rt::Scope* scope) {
+  co_await runtime->wait_for_signal(scope->token());
+  scope->stop();
+}
+
+// The exit code, if the node does not go on. An empty voter may wait long for the others.
+rt::Task<std::optional<int>> format_first_time(io::Runtime& runtime,
+                                               const config::BrokerConfig& config,
+                                               config::FirstFormat first) {
+  rt::Loop& loop = runtime.loop(0);
+  rt::Scope scope(loop);
+  scope.spawn(stop_at_signal(&runtime, &scope));
+  const auto formatted =
+      co_await broker::format_first_start(loop, config, std::move(first), scope.token());
+  const bool stopped = scope.stop_requested();
+  co_await scope.stop_and_join();
   if (!formatted) {
     LOG_ERROR(loop.log(), "server", "{}", formatted.error());
-    co_return false;
+    co_return kExitFailed;
   }
   for (const std::string& directory : formatted->formatted) {
     LOG_INFO(loop.log(), "server",
              "formatted the empty data directory {directory} for the new cluster {cluster_id}",
              directory, formatted->cluster_id);
   }
-  co_return true;
+  if (!stopped) co_return std::nullopt;
+  LOG_INFO(loop.log(), "server", "stopped while starting");
+  co_return kExitDone;
 }
 
 // Ends with the first of: a signal, a failure that the node cannot go on with.
@@ -225,13 +240,15 @@ void set_stop_deadline(bool json_log, int exit_code) {
 }
 
 rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
-                       std::optional<std::string> cluster_id, int permanent_exit_code) {
+                       config::FirstFormat first, int permanent_exit_code) {
   rt::Loop& loop = runtime.loop(0);
   for (const config::Problem& problem : loaded.problems) {
     LOG_WARN(loop.log(), "config", "{}", problem.message);
   }
   for (const std::string& note : loaded.notes) LOG_WARN(loop.log(), "config", "{}", note);
-  if (!co_await format_first_time(loop, loaded.config, cluster_id)) co_return kExitFailed;
+  if (const auto code = co_await format_first_time(runtime, loaded.config, std::move(first))) {
+    co_return *code;
+  }
   broker::Broker node(
       runtime.loops(), loaded.config, {},
       storage::within_file_limit(io::process_stats().open_files_max, runtime.loops().size()));
@@ -266,8 +283,10 @@ int start_cluster(const StartOptions& options) {
 
 int start(const StartOptions& options) {
   if (options.cluster_nodes > 0) return start_cluster(options);
-  auto loaded = options.node.load();
+  config::FirstFormat first;
+  auto loaded = options.node.load(&first);
   if (!loaded) return loaded.error();
+  if (options.cluster_id) first.cluster_id = options.cluster_id;
   io::RuntimeOptions runtime_options;
   runtime_options.cores =
       options.cores != 0 ? options.cores : static_cast<std::size_t>(loaded->config.cores);
@@ -292,7 +311,7 @@ int start(const StartOptions& options) {
   std::error_code unknown;
   loaded->config.log.working_directory = std::filesystem::current_path(unknown).string();
   return (*runtime)->run(
-      run_node(**runtime, *loaded, options.cluster_id, options.permanent_exit_code));
+      run_node(**runtime, *loaded, std::move(first), options.permanent_exit_code));
 }
 
 // An option that is short for an override.

@@ -160,7 +160,8 @@ std::string waiting_text(const QuorumStanding& own, std::span<const PeerReport> 
     text +=
         ". This node is no voter and knows of none. If the cluster is new, no node was formatted "
         "as a voter: empty one controller's directories and run moldau storage format "
-        "--standalone there, or format all first voters with --initial-controllers. Do neither "
+        "--standalone there, or format all first voters with --initial-controllers, which is "
+        "KAFKA_INITIAL_CONTROLLERS in a container. Do neither "
         "if the cluster has run before";
   }
   return text;

@@ -106,6 +106,10 @@ TEST(HttpAccess, WithoutLoginsDataStaysOnThisMachine) {
   EXPECT_EQ(admitted_as(node, caller), "403");
   TestNode giving(1, {{"moldau.http.data", "true"}});
   EXPECT_EQ(admitted_as(giving, caller), "ANONYMOUS");
+  TestNode container(1, {{"moldau.http.data.localhost", "true"}});
+  EXPECT_EQ(admitted_as(container, caller), "ANONYMOUS");
+  caller.host = "rebound.example:9644";
+  EXPECT_EQ(admitted_as(container, caller), "403");
 }
 
 }  // namespace

@@ -1,24 +1,51 @@
-// Settings from environment variables, named as the container images of Apache Kafka (KAFKA_*) and
-// Bitnami (KAFKA_CFG_*) name them: `_` is a dot, `__` an underscore, `___` a hyphen. Pure.
+// Settings from environment variables, named as the container images of Apache Kafka, Confluent
+// (KAFKA_*) and Bitnami (KAFKA_CFG_*) name them: `_` is a dot, `__` an underscore, `___` a hyphen.
+// image_variables.h has those that name no key. Pure: the caller reads the files.
 // Source: KafkaDockerWrapper.scala, docker/resources/common-scripts/configure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/secret.h"
 #include "config/properties.h"
+#include "config/providers.h"
 #include "config/value.h"
 
 namespace moldau::config {
 
+struct FirstUser {
+  std::string mechanism;  // of SCRAM
+  std::string name;
+  base::Secret password;
+
+  friend bool operator==(const FirstUser&, const FirstUser&) = default;
+};
+
+// What the variables say about formatting empty data directories.
+struct FirstFormat {
+  std::optional<std::string> cluster_id;
+  std::string initial_controllers;  // id@host:port:directory-id,...
+  // Without an id, the static voters may stand in for one: Apache's image needs none either.
+  bool id_from_voters = false;
+  bool forbidden = false;
+  std::vector<FirstUser> users;
+
+  friend bool operator==(const FirstFormat&, const FirstFormat&) = default;
+};
+
 struct AppliedEnvironment {
   Values variables;  // for each key that was set, the variable's name
-  // About variables that were ignored and look like a misspelt setting.
+  // Their keys are variables, and their messages begin with those.
+  std::vector<Problem> problems;
+  // About variables that may be misspelt or missing. They stop no start.
   std::vector<std::string> hints;
+  FirstFormat first_format;
 };
 
 // Sets the keys that the variables name. A KAFKA_* variable that names no broker setting is
 // ignored: Kafka's scripts, clients and Kubernetes use that prefix too.
-AppliedEnvironment apply_environment(const Values& environment, Properties& properties);
+AppliedEnvironment apply_environment(const ProviderSources& sources, Properties& properties);
 
 }  // namespace moldau::config

@@ -12,7 +12,7 @@ Properties with_variables(const Values& environment) {
   Properties properties = default_properties("data");
   properties.set("advertised.listeners", "PLAINTEXT://localhost:9092");
   properties.set("num.partitions", "2");
-  apply_environment(environment, properties);
+  apply_environment({.environment = environment, .read_file = {}}, properties);
   return properties;
 }
 
@@ -30,14 +30,16 @@ TEST(Environment, BothImagesNamesHoldAboveTheFile) {
 
 TEST(Environment, OtherVariablesDoNoHarm) {
   Properties properties = default_properties("data");
-  const AppliedEnvironment applied = apply_environment({{"KAFKA_OPTS", "-Dx"},
-                                                        {"KAFKA_HEAP_OPTS", "-Xmx1G"},
-                                                        {"KAFKA_PORT", "tcp://10.0.0.1:9092"},
-                                                        {"KAFKA_PORT_9092_TCP_PORT", "9092"},
-                                                        {"KAFKA_CFG_SERVICE_HOST", "10.0.0.1"},
-                                                        {"KAFKA_", ""},
-                                                        {"KAFKA_NUM_PARTITONS", "3"}},
-                                                       properties);
+  const AppliedEnvironment applied =
+      apply_environment({.environment = {{"KAFKA_OPTS", "-Dx"},
+                                         {"KAFKA_HEAP_OPTS", "-Xmx1G"},
+                                         {"KAFKA_PORT", "tcp://10.0.0.1:9092"},
+                                         {"KAFKA_PORT_9092_TCP_PORT", "9092"},
+                                         {"KAFKA_CFG_SERVICE_HOST", "10.0.0.1"},
+                                         {"KAFKA_", ""},
+                                         {"KAFKA_NUM_PARTITONS", "3"}},
+                         .read_file = {}},
+                        properties);
   EXPECT_EQ(properties.to_text(), default_properties("data").to_text());
   EXPECT_EQ(applied.hints,
             std::vector<std::string>{"KAFKA_NUM_PARTITONS names no broker setting "

@@ -25,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& [key, property] : parsed->entries()) sources.environment[key] = property.value;
   sources.read_file = [&](const std::string&) { return parsed->to_text(); };
   Properties settings = *parsed;
-  moldau::config::apply_environment(sources.environment, settings);
+  moldau::config::apply_environment(sources, settings);
   static_cast<void>(moldau::config::resolve_references(settings, sources));
   static_cast<void>(moldau::config::load(settings).ok());
   return 0;

@@ -1,0 +1,169 @@
+#include "node/empty_voters.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "rt/scope.h"
+#include "rt/sleep.h"
+
+namespace moldau::broker {
+namespace {
+
+// After so long without a greeting, whoever accepted the connection is formatted.
+constexpr base::Duration kGreetingWait = std::chrono::seconds(5);
+constexpr base::Duration kKnockPause = std::chrono::milliseconds(200);
+constexpr base::Duration kMeetingReport = std::chrono::seconds(30);
+constexpr std::size_t kGreetingBytesMax = 512;
+constexpr std::size_t kGreetingsAtOnceMax = 64;
+
+rt::Task<> close_if_silent(rt::Loop* loop, rt::Connection* connection, bool* silent,
+                           rt::StopToken token) {
+  *silent = co_await rt::sleep_for(*loop, kGreetingWait, token);
+  if (*silent) connection->close();
+}
+
+// What the peer has sent up to a newline; nothing when it stayed connected and silent.
+rt::Task<std::optional<std::string>> read_greeting(rt::Loop* loop, rt::Connection* connection) {
+  bool silent = false;
+  rt::Scope timer(*loop);
+  timer.spawn(close_if_silent(loop, connection, &silent, timer.token()));
+  std::string text;
+  std::array<std::byte, kGreetingBytesMax> piece{};
+  while (!text.ends_with('\n') && text.size() < kGreetingBytesMax) {
+    const auto count = co_await connection->receive(piece);
+    if (!count) break;
+    text += base::as_text(base::Bytes(piece).first(*count));
+  }
+  co_await timer.stop_and_join();
+  if (silent && text.empty()) co_return std::nullopt;
+  co_return text;
+}
+
+// One exchange of greetings tells both sides, so a voter that goes on leaves nobody behind.
+class EmptyVoter {
+ public:
+  EmptyVoter(rt::Loop& loop, VoterMeeting meeting)
+      : loop_(&loop), meeting_(std::move(meeting)), scope_(loop) {}
+
+  rt::Task<MetVoters> meet(rt::Listener* listener, rt::StopToken token) {
+    scope_.spawn(accept_all(listener));
+    for (const NamedNode& other : meeting_.others) scope_.spawn(knock_until_met(other));
+    base::Instant report_at = loop_->now() + 2 * kGreetingWait;
+    while (!outcome() && co_await rt::sleep_for(*loop_, kKnockPause / 4, token)) {
+      if (loop_->now() < report_at) continue;
+      LOG_WARN(loop_->log(), "server", "{}", waiting_for());
+      report_at = loop_->now() + kMeetingReport;
+    }
+    const MetVoters met = outcome().value_or(MetVoters::kStopped);
+    co_await scope_.stop_and_join();
+    co_return met;
+  }
+
+ private:
+  [[nodiscard]] std::string greeting_of(base::BrokerId id) const {
+    return "moldau-empty-voter 1 " + meeting_.cluster_id + " " + std::to_string(id.value()) + "\n";
+  }
+
+  [[nodiscard]] std::optional<MetVoters> outcome() const {
+    if (formatted_.size() >= meeting_.formatted_min) return MetVoters::kFormatted;
+    if (empty_.size() == meeting_.others.size()) return MetVoters::kAllEmpty;
+    return std::nullopt;
+  }
+
+  [[nodiscard]] std::string waiting_for() const {
+    std::string text =
+        "the data directories are empty, and are formatted for a new cluster only when all voters "
+        "run and are empty";
+    for (const NamedNode& other : meeting_.others) {
+      const auto state = states_.find(other.id.value_or(base::kNoBroker));
+      if (state != states_.end()) text += "; " + other.to_string() + " " + state->second;
+    }
+    return text + ". " + meeting_.remedy;
+  }
+
+  void note_empty(base::BrokerId id) {
+    empty_.insert(id);
+    formatted_.erase(id);
+    states_[id] = "is empty";
+  }
+
+  rt::Task<> accept_all(rt::Listener* listener) {
+    while (!scope_.stop_requested()) {
+      auto connection = co_await listener->accept(scope_.token());
+      if (!connection) {
+        co_await rt::sleep_for(*loop_, kKnockPause, scope_.token());
+      } else if (scope_.size() < meeting_.others.size() + kGreetingsAtOnceMax) {
+        scope_.spawn(greet(std::move(*connection)));
+      }
+    }
+  }
+
+  rt::Task<> greet(rt::ConnectionPtr connection) {
+    const rt::CloseOnStop<rt::Connection> closing(*connection, scope_.token());
+    const std::string own = greeting_of(meeting_.self);
+    if (!co_await connection->send(base::as_bytes(own))) co_return;
+    const auto heard = co_await read_greeting(loop_, connection.get());
+    for (const NamedNode& other : meeting_.others) {
+      if (other.id && heard == greeting_of(*other.id)) note_empty(*other.id);
+    }
+  }
+
+  rt::Task<> knock(base::BrokerId id, rt::Endpoint address) {
+    auto connection = co_await loop_->net().connect(address, kGreetingWait, scope_.token());
+    std::optional<std::string> heard = "";
+    if (connection) {
+      const rt::CloseOnStop<rt::Connection> closing(**connection, scope_.token());
+      heard = co_await read_greeting(loop_, connection->get());
+      const std::string own = greeting_of(meeting_.self);
+      if (heard == greeting_of(id) && co_await (*connection)->send(base::as_bytes(own))) {
+        note_empty(id);
+      }
+    }
+    if (empty_.contains(id)) co_return;
+    if (!heard) {
+      formatted_.insert(id);
+      states_[id] = "is formatted";
+      co_return;
+    }
+    formatted_.erase(id);
+    states_[id] = heard->empty() ? "cannot be reached" : "has another cluster id or node id";
+  }
+
+  rt::Task<> knock_until_met(NamedNode other) {
+    const base::BrokerId id = other.id.value_or(base::kNoBroker);
+    while (!empty_.contains(id) && !scope_.stop_requested()) {
+      co_await knock(id, other.address);
+      co_await rt::sleep_for(*loop_, kKnockPause, scope_.token());
+    }
+  }
+
+  rt::Loop* loop_;
+  VoterMeeting meeting_;
+  std::set<base::BrokerId> empty_;
+  std::set<base::BrokerId> formatted_;
+  std::map<base::BrokerId, std::string> states_;  // for the log
+  rt::Scope scope_;
+};
+
+}  // namespace
+
+rt::Task<std::expected<MetVoters, std::string>> meet_voters(rt::Loop* loop, VoterMeeting meeting,
+                                                            rt::StopToken token) {
+  if (meeting.others.empty()) co_return MetVoters::kAllEmpty;
+  const auto listener = co_await loop->net().listen(meeting.listener);
+  if (!listener) {
+    co_return std::unexpected("cannot listen on " + meeting.listener.to_string() + ": " +
+                              listener.error().to_string());
+  }
+  LOG_INFO(loop->log(), "server", "the data directories are empty: looking for the other voters");
+  EmptyVoter voter(*loop, std::move(meeting));
+  const MetVoters met = co_await voter.meet(listener->get(), token);
+  (*listener)->close();
+  co_return met;
+}
+
+}  // namespace moldau::broker

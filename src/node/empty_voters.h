@@ -1,0 +1,37 @@
+// Empty voters meet before they format themselves from a container's variables. Those variables are
+// the same at every start, so they do not tell a new cluster from one whose disks were lost; only
+// the other voters can. Until it has met them, an empty voter listens on its controller port and
+// greets whoever connects. A formatted node, of Moldau or Kafka, never speaks first. One loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "quorum/named_nodes.h"
+#include "rt/loop.h"
+#include "rt/stop.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+struct VoterMeeting {
+  std::string cluster_id;
+  base::BrokerId self;
+  rt::Endpoint listener;
+  std::vector<NamedNode> others;  // each with its id
+  // With so many formatted voters, those that are empty cannot elect one of themselves.
+  std::size_t formatted_min = 1;
+  std::string remedy;  // a sentence for the log, while the node waits
+};
+
+enum class MetVoters : std::uint8_t { kAllEmpty, kFormatted, kStopped };
+
+// Waits as long as it takes. The error is a sentence.
+[[nodiscard]] rt::Task<std::expected<MetVoters, std::string>> meet_voters(rt::Loop* loop,
+                                                                          VoterMeeting meeting,
+                                                                          rt::StopToken token);
+
+}  // namespace moldau::broker

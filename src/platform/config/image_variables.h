@@ -1,0 +1,31 @@
+// The variables that the start scripts of the images of Apache Kafka, Confluent and Bitnami read,
+// other than those that spell a key. Each may also be given as NAME_FILE, the path of its value.
+// Pure; any loop. Source: their scripts `configure`, `kafka-env.sh` and `libkafka.sh`.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+namespace moldau::config {
+
+enum class VariableUse : std::uint8_t {
+  kKey,          // its value is that of the key `target`
+  kOtherName,    // it stands for the variable `target`
+  kSecretsPath,  // it names a file of /etc/kafka/secrets, whose path is the value of `target`
+  kSecretsText,  // the same, and the file's text is the value
+  kCommand,      // a shell would run it to learn the value of `target`
+  kTls,          // internal/environment_tls.cc reads it
+  kLogins,       // internal/environment_logins.cc reads it
+  kCluster,      // internal/environment_cluster.cc reads it
+};
+
+struct ImageVariable {
+  std::string_view name;
+  VariableUse use;
+  std::string_view target = {};
+};
+
+[[nodiscard]] std::span<const ImageVariable> image_variables();
+
+}  // namespace moldau::config
