@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node http metrics logformat intake edge sql io sim)
+  server survey web node http metrics logformat intake edge sql io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
@@ -25,7 +25,7 @@ add_executable(moldau_start EXCLUDE_FROM_ALL
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  survey web node http metrics logformat intake io)
+  server survey web node http metrics logformat intake io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 

@@ -5,9 +5,11 @@
 #include <iostream>
 #include <memory>
 
+#include "base/secret.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/describe.h"
+#include "server/config_keys.h"
 #include "survey/check_facts.h"
 #include "survey/units.h"
 
@@ -50,6 +52,10 @@ std::string reason_without_effect(const Settings& explained, const client::Setti
   return std::string(config::reason_without_effect(setting->documentation.value_or("")));
 }
 
+bool is_secret(ConfigResource kind, std::string_view key) {
+  return broker::may_be_secret(static_cast<broker::ConfigType>(kind), key);
+}
+
 // Says what becomes of each key: "retention.ms: 604800000 (7d) -> 3600000 (1h)".
 rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& options,
                               std::vector<client::SettingChange> changes) {
@@ -72,16 +78,21 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
     const Setting* setting = find_setting(*before, change.name);
     const auto old = setting == nullptr ? std::nullopt : setting->value;
     const std::string no_effect = reason_without_effect(explained, change);
+    // Of other kinds the cluster may know more keys than this release, and none is a secret.
+    const bool hidden =
+        change.value && kind == ConfigResource::kBroker && is_secret(kind, change.name);
+    const auto value = hidden ? std::optional(std::string(base::kHidden)) : change.value;
     documents.push_back(json::object{{"key", change.name},
                                      {"before", value_document(old)},
-                                     {"value", value_document(change.value)},
+                                     {"value", value_document(value)},
                                      {"done", !options.dry_run},
                                      {"no_effect", no_effect}});
     if (options.client.json) continue;
     std::cout << (options.dry_run ? "would set " : "") << change.name << ": "
               << (setting == nullptr ? "not set" : printable(value_text(*setting))) << " -> "
-              << printable(change.value ? survey::explained_value(change.name, *change.value)
-                                        : value_behind(kind, name, setting))
+              << printable(hidden  ? "(hidden)"
+                           : value ? survey::explained_value(change.name, *value)
+                                   : value_behind(kind, name, setting))
               << "\n";
     if (!no_effect.empty()) std::cout << "  without effect: " << no_effect << "\n";
   }
@@ -94,7 +105,10 @@ rt::Task<int> set_settings(client::Cluster& cluster, const ConfigOptions& option
   for (const std::string& pair : options.items) {
     const std::size_t equals = pair.find('=');
     if (equals == std::string::npos || equals == 0) {
-      print_error(pair + ": write it as key=value, for example retention.ms=7d");
+      // It may be the rest of a password that the shell has split.
+      const bool hidden = !changes.empty() && is_secret(options.resource(), changes.back().name);
+      print_error((hidden ? "the word after " + changes.back().name : pair) +
+                  ": write it as key=value, for example retention.ms=7d");
       co_return kExitUsage;
     }
     const std::string key = pair.substr(0, equals);

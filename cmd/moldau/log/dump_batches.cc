@@ -7,12 +7,13 @@
 #include <fmt/core.h>
 
 #include "base/endian.h"
+#include "base/secret.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/records/record_json.h"
-#include "config/link_settings.h"
 #include "record/control.h"
 #include "record/reader.h"
+#include "server/config_keys.h"
 #include "wire/printer.h"
 #include "wire/reader.h"
 #include "wire/record_frame.h"
@@ -69,12 +70,18 @@ std::string print_control(base::Bytes key, const base::SharedBytes& value) {
 
 std::string print_metadata(const base::SharedBytes& value) {
   auto record = wire::decode_metadata_value(value);
-  if (!record) return undecodable(value.span(), to_string(record.error()));
-  // Dumps are passed around, and these are the keys to another cluster.
+  // Dumps are passed around. What follows a record's type and version may be a password.
+  if (!record) {
+    constexpr std::size_t kFrameBytes = 3;
+    return undecodable(value.span().first(std::min(value.size(), kFrameBytes)),
+                       to_string(record.error())) +
+           fmt::format("... ({} bytes)", value.size());
+  }
   if (auto* setting = std::get_if<wire::ConfigRecord>(&record->record);
-      setting != nullptr && setting->resource_type == config::kLinkResourceType && setting->value &&
-      (setting->name.starts_with("sasl.") || setting->name.starts_with("tls."))) {
-    setting->value = "[hidden]";
+      setting != nullptr && setting->value &&
+      broker::may_be_secret(static_cast<broker::ConfigType>(setting->resource_type),
+                            setting->name)) {
+    setting->value = base::kHidden;
   }
   std::string text;
   wire::Printer printer(text);

@@ -14,4 +14,8 @@ using ConfigType = metadata::ResourceType;
 // a secret.
 [[nodiscard]] const config::Key* find_config_key(ConfigType type, std::string_view name);
 
+// Whether traces, dumps, commands and the audit trail hide the value of a setting. `type` may be
+// that of links.
+[[nodiscard]] bool may_be_secret(ConfigType type, std::string_view name);
+
 }  // namespace moldau::broker

@@ -1,29 +1,44 @@
 #include "server/request_trace.h"
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/secret.h"
+#include "config/link_settings.h"
 #include "server/config_keys.h"
 #include "wire/alter_configs_request.h"
+#include "wire/change_links_request.h"
 #include "wire/create_topics_request.h"
 #include "wire/frame.h"
 #include "wire/incremental_alter_configs_request.h"
+#include "wire/manage_link_request.h"
 #include "wire/printer.h"
 #include "wire/registry.h"
+#include "wire/stage_fork_request.h"
 
 namespace moldau::broker {
 namespace {
 
+constexpr auto kTracedLink = static_cast<ConfigType>(config::kLinkResourceType);
+
 template <class Configs>
 void hide_secrets(ConfigType type, Configs& configs) {
   for (auto& config : configs) {
-    const config::Key* key = find_config_key(type, config.name);
-    const bool may_be_secret = key == nullptr || key->sensitive();
-    if (config.value && may_be_secret && type != ConfigType::kBrokerLogger) {
-      config.value = "[hidden]";
-    }
+    const bool has_value = std::optional<std::string>(config.value).has_value();
+    if (has_value && may_be_secret(type, config.name)) config.value = std::string(base::kHidden);
   }
 }
+void hide_secrets(wire::ManageLinkRequest& request) { hide_secrets(kTracedLink, request.settings); }
+void hide_secrets(wire::ChangeLinksRequest& request) {
+  for (auto& change : request.changes) {
+    const ConfigType type = change.of_link ? kTracedLink : ConfigType::kTopic;
+    hide_secrets(type, change.expected);
+    hide_secrets(type, change.settings);
+  }
+}
+void hide_secrets(wire::StageForkRequest& request) { request.secret = {}; }
 void hide_secrets(wire::CreateTopicsRequest& request) {
   for (auto& topic : request.topics) hide_secrets(ConfigType::kTopic, topic.configs);
 }
@@ -44,19 +59,27 @@ bool print_without_secrets(std::int16_t version, wire::Reader& in, wire::Printer
   return true;
 }
 
+struct HidingPrinter {
+  wire::ApiKey key;
+  bool (*print)(std::int16_t version, wire::Reader& in, wire::Printer& out);
+};
+template <class Request>
+constexpr HidingPrinter kHiding{Request::kApiKey, &print_without_secrets<Request>};
+
+// The requests that can have a secret in a text. No response has one.
+constexpr HidingPrinter kHidingPrinters[] = {kHiding<wire::CreateTopicsRequest>,
+                                             kHiding<wire::AlterConfigsRequest>,
+                                             kHiding<wire::IncrementalAlterConfigsRequest>,
+                                             kHiding<wire::ManageLinkRequest>,
+                                             kHiding<wire::ChangeLinksRequest>,
+                                             kHiding<wire::StageForkRequest>};
+
 bool print_message(const wire::MessageInfo& info, std::int16_t version, wire::Reader& in,
                    wire::Printer& out) {
-  if (info.kind == wire::MessageKind::kRequest) {
-    switch (static_cast<wire::ApiKey>(info.key)) {
-      case wire::ApiKey::kCreateTopics:
-        return print_without_secrets<wire::CreateTopicsRequest>(version, in, out);
-      case wire::ApiKey::kAlterConfigs:
-        return print_without_secrets<wire::AlterConfigsRequest>(version, in, out);
-      case wire::ApiKey::kIncrementalAlterConfigs:
-        return print_without_secrets<wire::IncrementalAlterConfigsRequest>(version, in, out);
-      default:
-        break;
-    }
+  const auto* hiding =
+      std::ranges::find(kHidingPrinters, static_cast<wire::ApiKey>(info.key), &HidingPrinter::key);
+  if (info.kind == wire::MessageKind::kRequest && hiding != std::end(kHidingPrinters)) {
+    return hiding->print(version, in, out);
   }
   return info.print(in, version, out).has_value();
 }

@@ -1,5 +1,6 @@
 #include "config/properties.h"
 
+#include <algorithm>
 #include <charconv>
 #include <system_error>
 #include <utility>
@@ -178,6 +179,23 @@ void append_escaped(std::string& out, std::string_view text, bool is_key) {
   }
 }
 
+// Bounds the time that continues_pem() takes for a file.
+constexpr std::size_t kLoosePemBytesMax = std::size_t{32} << 10;
+
+// A PEM text whose lines lack their backslashes. Read as Java does, each line of a private key
+// would be the name of a setting, and warnings and DescribeConfigs would print it.
+bool continues_pem(std::string_view value, std::string_view line) {
+  const std::size_t begin = value.rfind("-----BEGIN ");
+  if (begin == std::string_view::npos) return false;
+  if (line.starts_with("-----BEGIN ") || line.starts_with("-----END ")) return true;
+  if (value.substr(begin).contains("-----END ")) return false;
+  line = line.substr(0, line.find_last_not_of("= \t") + 1);
+  return std::ranges::all_of(line, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '+' ||
+           c == '/';
+  });
+}
+
 }  // namespace
 
 std::expected<Properties, PropertiesError> Properties::parse(std::string_view text) {
@@ -195,8 +213,13 @@ std::expected<Properties, PropertiesError> Properties::parse(std::string_view te
   LineReader lines(*decoded);
   std::string logical;
   int line = 0;
+  std::string* open = nullptr;  // the value of the line before
   while (lines.next(logical, line)) {
     const std::string_view whole = logical;
+    if (open != nullptr && open->size() < kLoosePemBytesMax && continues_pem(*open, whole)) {
+      open->append("\n").append(whole);
+      continue;
+    }
     const std::size_t end = key_end(whole);
     std::string key;
     std::string value;
@@ -205,6 +228,7 @@ std::expected<Properties, PropertiesError> Properties::parse(std::string_view te
           .line = line, .message = "\\u must be followed by four hexadecimal digits"});
     }
     properties.set(key, value, line);
+    open = &properties.entries_.find(key)->second.value;
   }
   return properties;
 }

@@ -1,6 +1,8 @@
 // The words of ManageLink and DescribeLinks that both a broker and its client know (frozen).
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string_view>
 
@@ -15,6 +17,8 @@ enum class LinkCommand : std::int8_t {
   kCancelSwitchover = 5,
   kFailover = 6,
   kForget = 7,  // its name is the id of a cluster
+  kEncrypt = 8,
+  kDecrypt = 9,
 };
 
 // A link's settings. Those of its login begin with "sasl." and are those of a Kafka client.
@@ -35,7 +39,25 @@ inline constexpr std::string_view kTlsIdentity = "tls.identity";
 inline constexpr std::string_view kTlsKey = "tls.key";
 inline constexpr std::string_view kPassword = ".password";
 inline constexpr std::string_view kTlsKeySecret = "tls.key.secret";
+inline constexpr std::string_view kMechanism = "sasl.mechanism";
+inline constexpr std::string_view kMechanisms = "sasl.mechanisms";  // as librdkafka calls it
+// Brokers set these. The last one says how the credentials are encrypted, and with which key.
+inline constexpr std::string_view kId = "id";
+inline constexpr std::string_view kPaused = "paused";
+inline constexpr std::string_view kEncrypted = "encrypted";
+
+// Every setting that is not known to be harmless is hidden, and encrypted.
+[[nodiscard]] constexpr bool is_credential(std::string_view name) {
+  constexpr std::array kOpen = {kMode,      kSource,     kTopics, kGroups,     kRegion,
+                                kConflicts, kSkipLost,   kTls,    kTlsAnyHost, kOwnSettings,
+                                kMechanism, kMechanisms, kId,     kPaused,     kEncrypted};
+  return std::ranges::find(kOpen, name) == kOpen.end();
+}
 }  // namespace link_setting
+
+// On a topic of VisitSource, without content: the link begins to copy it, or begins again. The
+// source's audit trail says so.
+inline constexpr std::uint32_t kCopyingBeginsTag = 19'880;
 
 // What a link does with a topic.
 namespace link_word {
