@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/audit_topic.h"
 #include "config/stored_checks.h"
 #include "coordinator/group_host.h"
 #include "metadata/kafka_tier.h"
@@ -163,9 +164,11 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
   }
   const ImagePtr current = image();
   const auto& values = current->configs(metadata::ResourceType::kTopic, topic.name.view());
-  if (values.empty()) return defaults_;
-  auto config = std::make_shared<const config::TopicConfig>(
-      config::resolve_topic(layers_, {values.begin(), values.end()}));
+  const bool of_audit = topic.name.view() == config::kAuditTopic;
+  if (values.empty() && !of_audit) return defaults_;
+  config::TopicConfig resolved = config::resolve_topic(layers_, {values.begin(), values.end()});
+  if (of_audit) resolved = config::within_audit_bounds(std::move(resolved));
+  auto config = std::make_shared<const config::TopicConfig>(std::move(resolved));
   overrides_.emplace(topic.id, config);
   if (values.contains(config->unreadable_key)) {
     LOG_ERROR(

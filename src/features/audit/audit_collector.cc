@@ -28,11 +28,7 @@ wire::CreateTopicsRequest audit_topic_request(const config::BrokerConfig& config
   topic.name = base::TopicName(std::string(kAuditTopic));
   topic.num_partitions = 1;
   topic.replication_factor = static_cast<std::int16_t>(config.offsets.topic_replication_factor);
-  for (const auto& [name, value] : {std::pair{"cleanup.policy", "delete"},
-                                    {"retention.ms", "31536000000"},
-                                    {"retention.bytes", "4294967296"},
-                                    {"segment.bytes", "134217728"},
-                                    {"max.message.bytes", "1048588"}}) {
+  for (const auto& [name, value] : config::audit_topic_settings()) {
     auto& setting = topic.configs.emplace_back();
     setting.name = name;
     setting.value = value;

@@ -68,6 +68,7 @@ rt::Task<> AuditTrail::run() {
 
 rt::Task<> AuditTrail::flush() {
   if (!started_) co_return;
+  next_report_ = {};
   co_await gather();
   const base::Instant deadline = std::min(loop_->now(), asked_) + kAuditFlushTimeMax;
   while (!waiting_.empty() && loop_->now() < deadline) {
@@ -98,44 +99,62 @@ rt::Task<> AuditTrail::gather() {
                        &AuditEntry::time);
     entries = std::move(both);
   }
-  add_report_of_drops(entries);
-  if (entries.empty()) co_return;
-  const bool has_file = !broker_->config().access.audit_file.empty();
+  const Drops reported_before = reported_in_file_;
+  std::optional<AuditEntry> gap_of_file;
+  if (loop_->now() >= next_report_) {
+    Drops dropped = counts().dropped;
+    // The count of a gap waits for room, and is never dropped itself.
+    std::optional<AuditEntry> gap;
+    if (waiting_bytes_ < kAuditWaitingBytesMax) gap = report_gap(dropped, reported_in_topic_);
+    if (gap) wait_for_topic(*gap);
+    for (std::size_t kind = 0; kind < dropped.size(); ++kind) {
+      dropped[kind] = dropped[kind] - lost_.dropped[kind] + unwritten_[kind];
+    }
+    gap_of_file = report_gap(dropped, reported_in_file_);
+    if (gap || gap_of_file) next_report_ = loop_->now() + kAuditReportPeriod;
+  }
   std::string lines;
-  for (AuditEntry& entry : entries) {
-    if (has_file) lines += entry.json + "\n";
+  if (!broker_->config().access.audit_file.empty()) {
+    if (gap_of_file) lines += gap_of_file->json + "\n";
+    for (const AuditEntry& entry : entries) lines += entry.json + "\n";
+  }
+  for (const AuditEntry& entry : entries) {
     if (waiting_bytes_ >= kAuditWaitingBytesMax / (entry.kind == AuditKind::kChange ? 1 : 2)) {
       ++lost_.dropped[static_cast<std::size_t>(entry.kind)];
-      continue;
+    } else {
+      wait_for_topic(entry);
     }
-    waiting_bytes_ += entry.json.size();
-    waiting_.push_back(std::move(entry));
   }
+  if (lines.empty()) co_return;
   if (const auto written = co_await append_to_file(std::move(lines)); !written) {
     lost_.not_in_file += entries.size();
+    for (const AuditEntry& entry : entries) ++unwritten_[static_cast<std::size_t>(entry.kind)];
+    reported_in_file_ = reported_before;
     log_.write(base::LogLevel::kError, "{error}", {written.error()});
   }
 }
 
-// The trail itself says where it has gaps.
-void AuditTrail::add_report_of_drops(std::vector<AuditEntry>& entries) {
-  if (loop_->now() < next_report_) return;
-  const AuditCounts now = counts();
+void AuditTrail::wait_for_topic(AuditEntry entry) {
+  waiting_bytes_ += entry.json.size();
+  waiting_.push_back(std::move(entry));
+}
+
+std::optional<AuditEntry> AuditTrail::report_gap(const Drops& dropped, Drops& reported) const {
   std::string detail;
+  std::uint64_t count = 0;
   for (std::size_t kind = 0; kind < kAuditKindNames.size(); ++kind) {
-    const std::uint64_t dropped = now.dropped[kind] - reported_.dropped[kind];
-    if (dropped == 0) continue;
-    detail += (detail.empty() ? "" : ", ") + std::to_string(dropped) + " " +
+    const std::uint64_t more = dropped[kind] - std::exchange(reported[kind], dropped[kind]);
+    if (more == 0) continue;
+    count += more;
+    detail += (detail.empty() ? "" : ", ") + std::to_string(more) + " " +
               std::string(kAuditKindNames[kind]);
   }
-  if (detail.empty()) return;
-  reported_ = now;
-  next_report_ = loop_->now() + kAuditReportPeriod;
+  if (count == 0) return std::nullopt;
   const base::Timestamp time = loop_->wall_now();
-  entries.push_back({.kind = AuditKind::kChange,
-                     .time = time,
-                     .json = audit_json(time, broker_->config().node_id,
-                                        {{"event", "dropped"}, {"detail", detail}})});
+  std::string json =
+      audit_json(time, broker_->config().node_id, {{"event", "dropped"}, {"detail", detail}});
+  json.insert(json.size() - 1, R"(,"count":)" + std::to_string(count));
+  return AuditEntry{.kind = AuditKind::kChange, .time = time, .json = std::move(json)};
 }
 
 // Opened each time, so that the file may be moved away while the node runs.

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,7 +62,10 @@ class AuditTrail {
  private:
   rt::Task<> run();
   rt::Task<> gather();
-  void add_report_of_drops(std::vector<AuditEntry>& entries);
+  using Drops = std::array<std::uint64_t, kAuditKindNames.size()>;
+  // The entry about a gap, if there is one since `reported`, which it brings up to date.
+  [[nodiscard]] std::optional<AuditEntry> report_gap(const Drops& dropped, Drops& reported) const;
+  void wait_for_topic(AuditEntry entry);
   rt::Task<std::expected<void, std::string>> append_to_file(std::string text);
 
   BrokerServices* broker_;
@@ -70,7 +74,10 @@ class AuditTrail {
   std::size_t waiting_bytes_ = 0;
   base::Offset first_{0};  // the number of the first one that waits
   AuditCounts lost_;       // here, after a loop had noted them
-  AuditCounts reported_;
+  // The file also has the entries that found no room here, so its gaps are smaller.
+  Drops reported_in_topic_{};
+  Drops reported_in_file_{};
+  Drops unwritten_{};  // the file could not be written
   base::Instant next_report_;
   base::Instant asked_;     // when a collector last asked
   base::Instant progress_;  // when nothing waited, or a collector last stored something

@@ -40,6 +40,9 @@ class ForkStagings {
   // once; the next call begins anew.
   rt::Task<Status> stage(base::TopicIdPartition source, storage::ForkTerms terms,
                          base::Instant deadline);
+  [[nodiscard]] bool has_begun(const base::TopicIdPartition& fork) const {
+    return jobs_.contains(fork);
+  }
   // When it is done, nothing of the staging is left.
   rt::Task<Status> cancel(base::TopicIdPartition source, storage::ForkTerms terms);
   // Once, on one loop, when the image has caught up.

@@ -2,6 +2,7 @@
 #include "fork/forks.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -114,6 +115,7 @@ struct StageTerms {
   storage::ForkTerms fork;
   bool cancel = false;
   base::Instant deadline;
+  std::atomic<bool>* begins = nullptr;  // set when this request begins some partition's staging
 };
 
 rt::Task<StagedPart> stage_fork_here(ApiContext* shard, base::TopicIdPartition source,
@@ -124,6 +126,9 @@ rt::Task<StagedPart> stage_fork_here(ApiContext* shard, base::TopicIdPartition s
   if (terms.cancel) {
     status = co_await stagings.cancel(source, std::move(terms.fork));
   } else {
+    if (!stagings.has_begun({.topic_id = terms.fork.id, .partition = source.partition})) {
+      terms.begins->store(true);
+    }
     status = co_await stagings.stage(source, std::move(terms.fork), terms.deadline);
   }
   part.total_bytes = static_cast<std::int64_t>(status.progress.total_bytes);
@@ -151,7 +156,7 @@ wire::ErrorCode check_staging(const ApiContext& shard, const RequestContext& con
     return kTopicAuthorizationFailed;
   }
   if (controller::topic_name_problem(request.name.view()) ||
-      is_internal_topic(request.name.view())) {
+      is_internal_topic(request.name.view()) || request.name.view() == kAuditTopic) {
     return kInvalidTopicException;
   }
   // Who may not read the source from where it is may not have a copy whose rule it could lift.
@@ -185,6 +190,7 @@ rt::Task<wire::StageForkResponse> stage_fork(PerLoop<ForkStagings>* stagings, Ap
       refusal == wire::ErrorCode::kNone ? image->topic(request.source_id) : nullptr;
   wire::StageForkResponse response;
   std::vector<PartitionQuestion<StagedPart, StageTerms>> questions;
+  std::atomic<bool> begins = false;
   for (const auto& partition : request.partitions) {
     const auto located = locate(*shard, source, refusal, partition.partition_index);
     if (!located) {
@@ -206,7 +212,8 @@ rt::Task<wire::StageForkResponse> stage_fork(PerLoop<ForkStagings>* stagings, Ap
                                             .abort_time = request.abort_time,
                                             .forced = request.forced},
                                    .cancel = request.cancel,
-                                   .deadline = shard->loop().now() + kStageForkWait}});
+                                   .deadline = shard->loop().now() + kStageForkWait,
+                                   .begins = &begins}});
   }
   if (!questions.empty()) {
     // Before the leases are renewed, so that the receipt expires first.
@@ -216,6 +223,12 @@ rt::Task<wire::StageForkResponse> stage_fork(PerLoop<ForkStagings>* stagings, Ap
     response.unknown_tags.push_back(wire::fork_receipts_tag({receipt}));
   }
   questions = co_await ask_partitions(*shard, std::move(questions), &stage_fork_here);
+  // The entry about the new topic does not name its source.
+  if (begins) {
+    shard->audit().change(
+        AuditKind::kChange, context,
+        "began to fork topic " + request.source.value() + " as " + request.name.value());
+  }
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
   co_return response;
 }

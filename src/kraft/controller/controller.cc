@@ -41,6 +41,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
       .kraft_version = config.quorum.voters.empty() ? std::int16_t{1} : std::int16_t{0}};
   settings.acls_max = config.access.acls_max;
   settings.tokens = config.tokens;
+  settings.audit = config.access.audit;
   for (const auto& voter : config.quorum.voters) settings.voters.push_back(voter.id);
   return settings;
 }

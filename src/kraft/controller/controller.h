@@ -114,6 +114,7 @@ struct Settings {
   std::int16_t kraft_version = 0;
   std::int32_t acls_max = 100'000;
   config::TokenSettings tokens = {};
+  bool audit = false;
 };
 [[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id);
 

@@ -3,7 +3,9 @@
 #include <utility>
 #include <variant>
 
+#include "base/secret.h"
 #include "base/trace.h"
+#include "config/link_settings.h"
 #include "server/config_keys.h"
 
 namespace moldau::broker {
@@ -17,6 +19,7 @@ std::string created(const metadata::Topic& topic) {
 
 std::string owner_of(const wire::ConfigRecord& record) {
   const std::string& name = record.resource_name;
+  if (record.resource_type == config::kLinkResourceType) return "link " + name;
   switch (static_cast<ConfigType>(record.resource_type)) {
     case ConfigType::kTopic:
       return "topic " + name;
@@ -62,6 +65,14 @@ std::string password_of(const Record& record) {
          (" password of user " + record.name);
 }
 
+// What a running link stores every few seconds is no change of an operator's.
+bool is_link_progress(const wire::ConfigRecord& record, const metadata::Image& before) {
+  const std::string& key = record.name;
+  if (key == config::kLinkSyncedKey || key == config::kLinkSettledKey) return true;
+  return record.value && key.starts_with(config::kLinkPeerPrefix) &&
+         before.configs(ConfigType::kTopic, record.resource_name).contains(key);
+}
+
 // Records about the same thing follow each other, and make one change.
 class ChangeReader {
  public:
@@ -79,10 +90,11 @@ class ChangeReader {
     add("deleted topic " + before_->topic(record.topic_id)->name.value());
   }
   void read(const wire::ConfigRecord& record) {
-    static const std::string kHidden = "[hidden]";
+    static const std::string kHidden(base::kHidden);
     const auto type = static_cast<ConfigType>(record.resource_type);
+    if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
     const config::Key* key = find_config_key(type, record.name);
-    const bool hidden = key == nullptr || key->sensitive();
+    const bool hidden = may_be_secret(type, record.name);
     const std::string* value = record.value ? hidden ? &kHidden : &*record.value : nullptr;
     const bool of_new_topic =
         type == ConfigType::kTopic && before_->topic(record.resource_name) == nullptr;
@@ -148,6 +160,25 @@ void AdminChanges::add(std::string change) {
   (told.size() < kToldMax ? told : others).push_back(std::move(change));
 }
 
+void AdminChanges::mark_unconfirmed() {
+  constexpr std::string_view kDoubt = " (its commit was not confirmed)";
+  for (std::string& change : told) change += kDoubt;
+  for (std::string& change : others) change += kDoubt;
+}
+
+AdminChanges partition_changes_of(std::span<const metadata::Record> records,
+                                  const metadata::Image& image) {
+  AdminChanges changes;
+  for (const metadata::Record& record : records) {
+    const auto* change = std::get_if<wire::PartitionChangeRecord>(&record.record);
+    const metadata::Topic* topic = change == nullptr ? nullptr : image.topic(change->topic_id);
+    if (topic == nullptr) continue;
+    changes.add("changed the leader or the replicas of " + topic->name.value() + "-" +
+                std::to_string(change->partition_id.value()));
+  }
+  return changes;
+}
+
 AdminChanges changes_of(std::span<const metadata::Record> records, const metadata::Image& before,
                         const metadata::Image& after) {
   ChangeReader reader(before, after);
@@ -194,14 +225,18 @@ AdminChanges changes_of(const wire::AlterPartitionReassignmentsRequest& request,
   return changes;
 }
 
+void audit_only(AdminLog& log, const RequestContext& context, const AdminChanges& changes) {
+  for (const std::string& change : changes.told) log.audit->change(log.kind, context, change);
+  for (const std::string& change : changes.others) log.audit->change(log.kind, context, change);
+}
+
 void tell(AdminLog& log, const RequestContext& context, const AdminChanges& changes) {
+  audit_only(log, context, changes);
   for (const std::string& change : changes.told) {
-    log.audit->change(log.kind, context, change);
     log.lines.write(base::LogLevel::kInfo, "client \"{client}\" at {peer} {change}",
                     {context.client_id, context.peer.host, change});
   }
   if (changes.others.empty()) return;
-  for (const std::string& change : changes.others) log.audit->change(log.kind, context, change);
   log.lines.write(
       base::LogLevel::kInfo,
       "client \"{client}\" at {peer} changed {changes} more things with the same request",

@@ -24,6 +24,8 @@ struct AdminChanges {
   static constexpr std::size_t kToldMax = 10;
 
   void add(std::string change);
+  // They are in the metadata log, and nobody has seen them committed.
+  void mark_unconfirmed();
 
   std::vector<std::string> told;
   std::vector<std::string> others;
@@ -34,12 +36,18 @@ struct AdminChanges {
 [[nodiscard]] AdminChanges changes_of(std::span<const metadata::Record> records,
                                       const metadata::Image& before, const metadata::Image& after);
 
+// Of elections and reassignments whose response tells nothing, because their commit did not come.
+[[nodiscard]] AdminChanges partition_changes_of(std::span<const metadata::Record> records,
+                                                const metadata::Image& image);
+
 // By the answer to ElectLeaders, and the type of election that was asked for.
 [[nodiscard]] AdminChanges changes_of(const wire::ElectLeadersResponse& response,
                                       std::int8_t election_type);
 [[nodiscard]] AdminChanges changes_of(const wire::AlterPartitionReassignmentsRequest& request,
                                       const wire::AlterPartitionReassignmentsResponse& response);
 
+// Only for the audit trail.
+void audit_only(AdminLog& log, const RequestContext& context, const AdminChanges& changes);
 // One line a change, with who asked for it.
 void tell(AdminLog& log, const RequestContext& context, const AdminChanges& changes);
 

@@ -62,7 +62,7 @@ class ControllerDriver final : public RaftListener {
   // node does not lead, or lost the lead before the commit; kRecordListTooLarge when the decision
   // does not fit into one batch; kRequestTimedOut when the client's time was over before the
   // decision, or before the commit: then the change may still come.
-  // The quota, if any, outlives the call, and so does `changes`, which gets what was committed.
+  // The quota, if any, outlives the call, and so does `changes`, which gets what was appended.
   template <class Request, class Response = ResponseOf<Request>>
   rt::Task<Response> serve(Request request, security::MutationQuota* quota = nullptr,
                            AdminChanges* changes = nullptr, RequestRoute route = {});
@@ -159,8 +159,16 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
   if (!decision.records.empty()) last = append(decision.records, appended);
   if (!last) co_return refuse_all(request, last.error());
   const auto committed = co_await raft_->wait_committed(epoch, *last, deadline);
-  if (!committed) co_return refuse_all(request, committed.error());
+  if (!committed) {
+    // The change may still come, and a short timeout must not keep it out of the audit trail.
+    if constexpr (std::is_same_v<Request, wire::ElectLeadersRequest> ||
+                  std::is_same_v<Request, wire::AlterPartitionReassignmentsRequest>) {
+      appended = partition_changes_of(decision.records, core_.image());
+    }
+    appended.mark_unconfirmed();
+  }
   if (changes != nullptr) *changes = std::move(appended);
+  if (!committed) co_return refuse_all(request, committed.error());
   pause_.notify_all();
   if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
     add_session_tags(decision.response);

@@ -3,12 +3,42 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <list>
 
 #include "base/json_text.h"
 #include "wire/registry.h"
 
 namespace moldau::broker {
 namespace {
+
+constexpr std::size_t kCommittersMax = 10'000;
+constexpr base::Duration kCommitterPauseMax = std::chrono::minutes(10);
+
+std::size_t committer_hash(const RequestContext& context, std::string_view group) {
+  return std::hash<std::string>()(context.peer.to_string() + "\n" + context.principal.to_string() +
+                                  "\n" + std::string(context.client_id) + "\n" +
+                                  std::string(group));
+}
+
+// Each part ends after an item of a list, or else before a whole character.
+std::vector<std::string_view> parts_of_detail(std::string_view detail) {
+  std::vector<std::string_view> parts;
+  while (detail.size() > kAuditDetailBytesMax) {
+    std::size_t end = detail.rfind(", ", kAuditDetailBytesMax - 2);
+    if (end != std::string_view::npos) {
+      end += 2;
+    } else {
+      end = kAuditDetailBytesMax;
+      for (int i = 0; i < 3 && (static_cast<unsigned char>(detail[end]) & 0xc0U) == 0x80U; ++i)
+        --end;
+    }
+    parts.push_back(detail.substr(0, end));
+    detail.remove_prefix(end);
+  }
+  parts.push_back(detail);
+  return parts;
+}
 
 void append_padded(std::string& out, std::int64_t number, std::size_t digits, char after) {
   const std::string text = std::to_string(number);
@@ -42,9 +72,8 @@ std::string audit_json(base::Timestamp time, base::BrokerId node,
   for (const auto& [name, text] : fields) {
     if (text.empty()) continue;
     json += ",\"" + std::string(name) + "\":";
-    base::append_json_string(json, text.substr(0, kAuditTextBytesMax),
+    base::append_json_string(json, text,
                              {.short_escapes = "", .escape_delete = true, .escape_c1 = true});
-    if (text.size() > kAuditTextBytesMax) json.insert(json.size() - 1, "...");
   }
   return json + "}";
 }
@@ -65,7 +94,27 @@ void AuditLog::denial(const RequestContext& context, std::string_view operation,
 }
 
 void AuditLog::change(AuditKind kind, const RequestContext& context, std::string_view what) {
-  note(kind, context, {{"detail", what}});
+  const std::vector<std::string_view> parts = parts_of_detail(what);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    const std::string part =
+        parts.size() == 1 ? "" : std::to_string(i + 1) + "/" + std::to_string(parts.size());
+    note(kind, context, {{"part", part}, {"detail", parts[i]}});
+  }
+}
+
+void AuditLog::offsets_set(const RequestContext& context, std::string_view group,
+                           std::string_view offsets) {
+  change(AuditKind::kOffsets, context,
+         "set the offsets of group " + std::string(group) + ": " + std::string(offsets));
+  if (committers_.size() >= kCommittersMax) committers_.clear();
+  committers_[committer_hash(context, group)] = loop_->now();
+}
+
+bool AuditLog::keeps_committing(const RequestContext& context, std::string_view group) {
+  const auto known = committers_.find(committer_hash(context, group));
+  if (known == committers_.end() || loop_->now() - known->second > kCommitterPauseMax) return false;
+  known->second = loop_->now();
+  return true;
 }
 
 void AuditLog::note(AuditKind kind, const RequestContext& context,
@@ -77,7 +126,8 @@ void AuditLog::note(AuditKind kind, const RequestContext& context,
   const double passed = std::chrono::duration<double>(now - std::exchange(state.at, now)).count();
   state.spent = std::max(0.0, state.spent - std::max(passed, 0.0) * rate);
   const std::size_t room = kAuditLoopBytesMax / (kind == AuditKind::kChange ? 1 : 2);
-  if (state.spent + 1 > rate * kAuditBurstSeconds || bytes_ >= room) {
+  const bool over_rate = kind != AuditKind::kChange && state.spent + 1 > rate * kAuditBurstSeconds;
+  if (over_rate || bytes_ >= room) {
     ++state.dropped;
     return;
   }
@@ -97,6 +147,12 @@ void AuditLog::note(AuditKind kind, const RequestContext& context,
       {"client", context.client_id},
       {"request", api == nullptr ? std::string_view() : std::string_view(api->name)}};
   fields.insert(fields.end(), more);
+  std::list<std::string> shortened;
+  for (auto& [name, text] : fields) {
+    const bool whole = kind > AuditKind::kDenial && name == "detail";
+    if (whole || text.size() <= kAuditTextBytesMax) continue;
+    text = shortened.emplace_back(std::string(text.substr(0, kAuditTextBytesMax)) + "...");
+  }
   const base::Timestamp time = loop_->wall_now();
   entries_.push_back(
       {.kind = kind, .time = time, .json = audit_json(time, config_->node_id, fields)});

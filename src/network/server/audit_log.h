@@ -1,7 +1,7 @@
 // AuditLog is where one loop notes logins, denials and admin changes, each as a line of JSON, until
-// the node's AuditTrail takes them. Each kind has its own rate, so that a flood of one hides none
-// of the others; what is over the rate or the memory is dropped and counted. Callers pass no
-// secrets. One loop, but for has_news() and the counts.
+// the node's AuditTrail takes them. Each kind but changes has its own rate, so that a flood of one
+// hides none of the others; what is over the rate or the memory is dropped and counted. Callers
+// pass no secrets. One loop, but for has_news() and the counts.
 #pragma once
 
 #include <array>
@@ -9,12 +9,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/time.h"
+#include "config/audit_topic.h"
 #include "config/broker_config.h"
 #include "rt/loop.h"
 #include "server/paced_log.h"
@@ -22,22 +24,23 @@
 
 namespace moldau::broker {
 
-// Clients read it like any topic; nobody can produce to it.
-inline constexpr std::string_view kAuditTopic = "__moldau_audit";
+using config::kAuditTopic;
 // The listener in entries about HTTP requests.
 inline constexpr std::string_view kHttpListener = "HTTP";
 
-// Streams delete records all the time, so that is a kind of its own.
-enum class AuditKind : std::uint8_t { kLogin, kFailedLogin, kDenial, kDeletion, kChange };
-inline constexpr std::array<std::string_view, 5> kAuditKindNames = {
-    "login", "failed-login", "denial", "records-deleted", "change"};
+// Streams delete records all the time, and consumers set offsets, so these are kinds of their own.
+enum class AuditKind : std::uint8_t { kLogin, kFailedLogin, kDenial, kDeletion, kOffsets, kChange };
+inline constexpr std::array<std::string_view, 6> kAuditKindNames = {
+    "login", "failed-login", "denial", "records-deleted", "offsets-set", "change"};
 
-// A kind may use its rate for so many seconds at once: one request makes up to 10,000 changes.
+// A kind may use its rate for so many seconds at once.
 inline constexpr double kAuditBurstSeconds = 100;
 // Entries that wait on one loop. All but changes stop at half of it.
 inline constexpr std::size_t kAuditLoopBytesMax = std::size_t{8} << 20;
-// Of one text in an entry; the rest is cut.
+// Of one text that any client can choose; the rest is cut.
 inline constexpr std::size_t kAuditTextBytesMax = 2048;
+// Of a change's detail, which holds the longest name. A longer one goes on in further entries.
+inline constexpr std::size_t kAuditDetailBytesMax = std::size_t{64} << 10;
 
 struct AuditEntry {
   AuditKind kind = AuditKind::kChange;
@@ -60,7 +63,11 @@ class AuditLog {
   void denial(const RequestContext& context, std::string_view operation, std::string_view resource,
               std::string_view why);
   void change(AuditKind kind, const RequestContext& context, std::string_view what);
+  void offsets_set(const RequestContext& context, std::string_view group, std::string_view offsets);
+  // Whether that connection has an entry of offsets_set(), and has not paused for long since.
+  [[nodiscard]] bool keeps_committing(const RequestContext& context, std::string_view group);
 
+  [[nodiscard]] bool enabled() const { return config_->access.audit; }
   [[nodiscard]] bool has_news() const { return has_news_.load(std::memory_order_acquire); }
   [[nodiscard]] std::vector<AuditEntry> take();
   [[nodiscard]] std::uint64_t noted(AuditKind kind) const { return of(kind).noted.load(); }
@@ -84,6 +91,7 @@ class AuditLog {
   std::array<Kind, kAuditKindNames.size()> kinds_;
   std::vector<AuditEntry> entries_;
   std::size_t bytes_ = 0;
+  std::map<std::size_t, base::Instant> committers_;  // by a hash of connection and group
   std::atomic<bool> has_news_ = false;
 };
 

@@ -66,6 +66,11 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request) {
     if (outcome.error == wire::ErrorCode::kNone && operation == Operation::kAlter) {
       shard->audit().change(AuditKind::kChange, context,
                             (adds ? "added voter " : "removed voter ") + voter);
+    } else if (outcome.error == wire::ErrorCode::kRequestTimedOut &&
+               operation == Operation::kAlter) {
+      shard->audit().change(AuditKind::kChange, context,
+                            (adds ? "asked to add voter " : "asked to remove voter ") + voter +
+                                " (the request timed out)");
     }
   }
   Answer answered =

@@ -11,6 +11,7 @@
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
 #include "apis/groups/consumer_groups.h"
+#include "apis/groups/group_audit.h"
 #include "apis/handlers.h"
 #include "apis/repeated_entries.h"
 #include "controller_server/admin_changes.h"
@@ -328,7 +329,10 @@ rt::Task<wire::OffsetCommitResponse> handle_offset_commit(ApiContext& shard, Req
   auto refused =
       take_refused_commits(shard, context, request, context.api_version >= kOffsetsByIdVersion);
   wire::OffsetCommitResponse response;
-  if (!request.topics.empty()) {
+  if (!request.topics.empty() && may_be_reset(shard, context, request)) {
+    response = co_await ask_coordinator(shard, context, request);
+    audit_reset(shard, context, request, response);
+  } else if (!request.topics.empty()) {
     response = co_await ask_coordinator(shard, context, std::move(request));
   }
   merge(response.topics, std::move(refused));

@@ -1,6 +1,7 @@
 // JoinGroup, SyncGroup, Heartbeat and LeaveGroup: the life of a member. Order of checks as in
 // KafkaApis.scala (4.4).
 #include "apis/ask_coordinator.h"
+#include "apis/groups/group_audit.h"
 #include "apis/handlers.h"
 
 namespace moldau::broker {
@@ -43,7 +44,11 @@ rt::Task<wire::HeartbeatResponse> handle_heartbeat(ApiContext& shard, RequestCon
 
 rt::Task<wire::LeaveGroupResponse> handle_leave_group(ApiContext& shard, RequestContext context,
                                                       wire::LeaveGroupRequest request) {
-  co_return co_await serve_member(shard, std::move(context), std::move(request));
+  const bool by_admin = removes_others(request);
+  const base::GroupId group = request.group_id;
+  auto response = co_await serve_member(shard, context, std::move(request));
+  if (by_admin) audit_removal(shard, context, group, response);
+  co_return response;
 }
 
 }  // namespace moldau::broker

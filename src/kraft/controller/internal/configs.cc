@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "config/audit_topic.h"
 #include "config/link_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
@@ -189,6 +190,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (resource.type != ResourceType::kTopic) return {};
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;
   if (auto error = check_own_keys(view, next); error.failed()) return error;
+  if (resource.name == config::kAuditTopic) {
+    if (auto valid = config::check_audit_topic(next, before); !valid) return invalid(valid.error());
+  }
   // A link brings the rule that its source has already. Without it this topic would go on passing
   // records to forbidden regions; with it those links are refused, and the report shows the copies.
   if (context.by_link) return {};

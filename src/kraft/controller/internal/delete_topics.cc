@@ -2,6 +2,7 @@
 #include <set>
 #include <utility>
 
+#include "config/audit_topic.h"
 #include "controller/internal/decisions.h"
 
 namespace moldau::controller {
@@ -90,6 +91,12 @@ class Collector {
   }
 
   void remove(const base::TopicId& id, const base::TopicName& name) {
+    if (view_.settings.audit && name.view() == config::kAuditTopic) {
+      answer(name, id, ErrorCode::kPolicyViolation,
+             "The audit trail cannot be deleted while it is on. Restart all nodes with "
+             "moldau.audit.enable=false first.");
+      return;
+    }
     if (!context_.may_change(view_.image().topic(id)->partitions.size())) {
       const ApiError error = over_quota();
       answer(name, id, error.code, error.message);

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "config/audit_topic.h"
 #include "config/describe.h"
 #include "config/replication_floor.h"
 #include "config/topic_config.h"
@@ -118,7 +119,7 @@ std::int32_t replicas_of_new_topic(const View& view, const Context& context,
                                    const config::Residency& rule) {
   const std::string_view name = topic.name.view();
   const bool internal =
-      name == "__consumer_offsets" || name == kTransactionStateTopic || name == "__moldau_audit";
+      name == "__consumer_offsets" || name == kTransactionStateTopic || name == config::kAuditTopic;
   const bool given = topic.replication_factor != -1;
   if (given && !internal && !context.by_link) return topic.replication_factor;
   std::int32_t brokers = 0;
@@ -249,6 +250,10 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   if (auto error = check_link_keys(context, *configs, {}); error.failed()) {
     return std::unexpected(std::move(error));
+  }
+  if (topic.name.view() == config::kAuditTopic) {
+    const auto valid = config::check_audit_topic(*configs, {});
+    if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error());
   }
   const config::Residency rule = config::Residency::of_topic(*configs);
   auto assignments = assignments_of(view, context, layers, topic, rule);
