@@ -147,6 +147,16 @@ rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) 
                                      escaped(options->name));
 }
 
+rt::Task<int> encrypt_credentials(client::Cluster* cluster, const LinkOptions* options) {
+  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kEncrypt),
+                                 "encrypted the credentials of link", "");
+}
+
+rt::Task<int> decrypt_credentials(client::Cluster* cluster, const LinkOptions* options) {
+  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kDecrypt),
+                                 "decrypted the credentials of link", "");
+}
+
 rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
   co_return co_await change_link(cluster, options, std::move(request), "forgot cluster",
@@ -239,6 +249,18 @@ void add_link_create(CLI::App& link, Action& action) {
   add_source_security(command, options);
 }
 
+void add_link_encryption(CLI::App& link, Action& action) {
+  add_link_command<&encrypt_credentials>(
+      link, action, "encrypt", "Encrypt a link's credentials with the brokers' current key",
+      "The key is the first one in moldau.links.key.file. Older records of the metadata log keep "
+      "what they held.\n\nExample:\n  moldau link encrypt from-eu")
+      .takes_name();
+  add_link_command<&decrypt_credentials>(
+      link, action, "decrypt", "Store a link's credentials without encryption, as 0.2.1 needs them",
+      "Example:\n  moldau link decrypt from-eu")
+      .takes_name();
+}
+
 void add_link_promotions(CLI::App& link, Action& action) {
   const LinkSubcommand switchover{
       .command = link.add_subcommand("switchover", "Make mirrors writable, and lose nothing"),
@@ -305,6 +327,7 @@ void add_link(CLI::App& app, Action& action) {
       "--skip-lost", resume.options->flag,
       "Skip records that the source has deleted, until a resume without this option");
   add_link_promotions(link, action);
+  add_link_encryption(link, action);
   add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",
                                  "Example:\n  moldau link delete from-kafka")
       .takes_name();

@@ -1,9 +1,13 @@
 // The answers to DescribeLinks and to the visit of another cluster's link.
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "apis/api_context.h"
+#include "controller_server/admin_changes.h"
 #include "linker/commands.h"
 #include "rt/call_all.h"
+#include "wire/link_commands.h"
 
 namespace moldau::linker {
 namespace {
@@ -18,7 +22,7 @@ rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link) {
     names.push_back(topic.topic().name);
   }
   if (names.empty()) co_return links::EndsByTopic();
-  auto options = co_await source_options(&home->loop(), link, home->caller(link));
+  auto options = co_await home->options_for(link);
   if (!options) co_return links::EndsByTopic();
   options->patience = base::Duration(0);
   BriefSource source(home->loop(), std::move(*options), kAskTimeMax);
@@ -33,6 +37,30 @@ void refuse_visit(wire::VisitSourceResponse::Topic& answer, wire::ErrorCode erro
                   std::string message) {
   answer.error_code = error;
   answer.error_message = std::move(message);
+}
+
+// `change` is what the visit has stored on the topic, if anything.
+void tell_visit(Home& home, const broker::AdmittedVisit& visit,
+                const wire::VisitSourceRequest::Topic& asked, const links::Change* change) {
+  const config::LinkReader& reader = visit.reader;
+  const std::string link = "link " + reader.link + " of cluster " + reader.cluster_id;
+  const std::string& topic = asked.name.value();
+  bool begins = asked.copies && std::ranges::count(asked.unknown_tags, wire::kCopyingBeginsTag,
+                                                   &wire::UnknownTag::tag) > 0;
+  broker::AdminChanges changes;
+  if (change != nullptr) {
+    for (const auto& setting : change->settings) {
+      begins = begins || setting.name == reader.key();
+      if (setting.name != config::kLinkFenceKey) continue;
+      changes.add(setting.value ? "fenced topic " + topic + " for a switchover to " + link
+                                : "lifted the fence of topic " + topic + " for " + link);
+    }
+  }
+  if (begins) {
+    changes.add((reader.merges ? "began to merge topic " : "began to mirror topic ") + topic +
+                " by " + link + (reader.region.empty() ? "" : " in region " + reader.region));
+  }
+  tell(home.broker().shard(0).admin_log(), visit.context, changes);
 }
 
 rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
@@ -55,11 +83,16 @@ rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
       change->expected.back().value = std::string(topic.get(config::kResidencyKey));
       changes.push_back(std::move(*change));
       places.push_back(i);
+    } else {
+      tell_visit(*home, *visit, asked, nullptr);
     }
   }
-  const std::vector<Home::Result> results = co_await home->store(std::move(changes));
+  const std::vector<Home::Result> results = co_await home->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
-    if (results[i].error_code == wire::ErrorCode::kNone) continue;
+    if (results[i].error_code == wire::ErrorCode::kNone) {
+      tell_visit(*home, *visit, visit->topics[places[i]], &changes[i]);
+      continue;
+    }
     refuse_visit(response->topics[places[i]],
                  may_pass(results[i]) ? wire::ErrorCode::kRequestTimedOut : results[i].error_code,
                  may_pass(results[i]) ? "" : results[i].error_message);

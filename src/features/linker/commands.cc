@@ -7,6 +7,8 @@
 
 #include "apis/forward.h"
 #include "base/result.h"
+#include "linker/key_file.h"
+#include "metadata/moldau_version.h"
 #include "rt/sleep.h"
 #include "wire/link_commands.h"
 
@@ -56,6 +58,36 @@ links::Change change_of_link(const std::string& name, std::string_view id) {
   return change;
 }
 
+// A controller of an older release would store the change unnoticed, if it did not have to find
+// this.
+void expect_encrypting_controller(links::Change& change, const links::LinkSpec& link) {
+  if (links::key_id_of(link).empty()) return;
+  change.expected.emplace_back().name = metadata::kMoldauVersionFeature;
+  change.expected.back().value = std::to_string(metadata::kEncryptedLinksLevel);
+}
+
+// `wanted` is the link with its credentials encrypted anew, or decrypted.
+Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkSpec& wanted) {
+  const links::LinkSpec stored = TRY(existing_link(image, wanted.name));
+  links::Change change = change_of_link(wanted.name, wanted.get(links::kLinkIdSetting));
+  expect_encrypting_controller(change, wanted);
+  const auto concerns = [](std::string_view key) {
+    return key == wire::link_setting::kEncrypted || wire::link_setting::is_credential(key);
+  };
+  for (const auto& [key, value] : stored.settings) {
+    if (concerns(key) && !wanted.settings.contains(key)) links::set(change, key, std::nullopt);
+  }
+  for (const auto& [key, value] : wanted.settings) {
+    if (concerns(key)) links::set(change, key, value);
+  }
+  if (change.settings.empty())
+    return refuse_command("The link " + wanted.name + " has no credentials.");
+  // Of two such commands at once, the later one must see which settings the other has left.
+  change.expected.emplace_back().name = wire::link_setting::kEncrypted;
+  change.expected.back().value = std::string(stored.get(wire::link_setting::kEncrypted));
+  return Intent{.changes = {std::move(change)}};
+}
+
 Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpec& link) {
   if (const std::optional<links::LinkSpec> known = links::find_link(image, link.name)) {
     // An earlier try has made it, and its answer was lost.
@@ -66,6 +98,7 @@ Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpe
                           ErrorCode::kDuplicateResource);
   }
   links::Change change = change_of_link(link.name, "");
+  expect_encrypting_controller(change, link);
   for (const auto& [key, value] : link.settings) links::set(change, key, value);
   return Intent{.changes = {std::move(change)}};
 }
@@ -180,10 +213,30 @@ rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
   links::LinkSpec link{.name = request->name};
   for (const auto& setting : request->settings) link.settings[setting.name] = setting.value;
   if (auto valid = link.check(); !valid) co_return refuse_command(std::move(valid.error()));
-  const auto options = co_await source_options(&home->loop(), link, home->caller(link));
+  const auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
   link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string());
-  co_return link;
+  // A broker that was forgotten when the others got their key file must not store them as they are.
+  const config::BrokerConfig* node = &home->broker().config();
+  const bool encrypts = !node->access.link_key_file.empty() ||
+                        std::ranges::any_of(links::links_in(*home->broker().image()),
+                                            [](const links::LinkSpec& other) {
+                                              return !links::key_id_of(other).empty();
+                                            });
+  if (!encrypts) co_return link;
+  auto encrypted = co_await encrypt_link(&home->loop(), node, std::move(link));
+  if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
+  co_return std::move(*encrypted);
+}
+
+rt::Task<Planned<links::LinkSpec>> with_new_encryption(Home* home, std::string name,
+                                                       bool encrypts) {
+  const config::BrokerConfig* node = &home->broker().config();
+  links::LinkSpec stored = CO_TRY(existing_link(*home->broker().image(), name));
+  auto link = co_await decrypt_link(&home->loop(), node, std::move(stored));
+  if (link && encrypts) link = co_await encrypt_link(&home->loop(), node, std::move(*link));
+  if (!link) co_return refuse_command(std::move(link.error()));
+  co_return std::move(*link);
 }
 
 rt::Task<Planned<links::EndsByTopic>> quiet_ends_at(client::Cluster* source,
@@ -229,7 +282,7 @@ rt::Task<Planned<links::EndsByTopic>> probe_source(Home* home,
     co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
                              link.name);
   }
-  auto options = co_await source_options(&home->loop(), link, home->caller(link));
+  auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
   BriefSource source(home->loop(), std::move(*options), kProbeTimeMax);
   auto ends = co_await quiet_ends_at(source.get(), std::move(names));
@@ -238,10 +291,13 @@ rt::Task<Planned<links::EndsByTopic>> probe_source(Home* home,
 }
 
 Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLinkRequest& request,
-                             const links::LinkSpec& created, const links::EndsByTopic& quiet) {
+                             const links::LinkSpec& wanted, const links::EndsByTopic& quiet) {
   switch (static_cast<LinkCommand>(request.command)) {
     case LinkCommand::kCreate:
-      return plan_creation(image, created);
+      return plan_creation(image, wanted);
+    case LinkCommand::kEncrypt:
+    case LinkCommand::kDecrypt:
+      return plan_encryption(image, wanted);
     case LinkCommand::kDelete:
     case LinkCommand::kPause:
     case LinkCommand::kResume:
@@ -263,18 +319,28 @@ rt::Task<Planned<std::vector<base::TopicName>>> carry_out_command(
     co_return refuse_command("A name has up to 64 letters, digits, '.', '_' and '-'.");
   }
   co_await broker::catch_up(&home->broker());
-  links::LinkSpec created;
+  links::LinkSpec wanted;
   links::EndsByTopic quiet;
-  if (command == LinkCommand::kCreate) created = CO_TRY(co_await checked_link(home, request));
+  if (command == LinkCommand::kCreate) wanted = CO_TRY(co_await checked_link(home, request));
+  if (command == LinkCommand::kEncrypt || command == LinkCommand::kDecrypt) {
+    wanted =
+        CO_TRY(co_await with_new_encryption(home, request->name, command == LinkCommand::kEncrypt));
+  }
   if (command == LinkCommand::kSwitchover) quiet = CO_TRY(co_await probe_source(home, request));
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = home->broker().image();
-    Intent intent = CO_TRY(plan_command(*image, *request, created, quiet));
+    Intent intent = CO_TRY(plan_command(*image, *request, wanted, quiet));
     const std::vector<Home::Result> results = co_await home->store(std::move(intent.changes));
     const auto failed = std::ranges::find_if(
         results, [](const Home::Result& result) { return result.error_code != ErrorCode::kNone; });
     if (failed == results.end()) co_return std::move(intent.topics);
-    if (failed->error_code != ErrorCode::kInvalidUpdateVersion || tries == kCommandTriesMax) {
+    const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
+    if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
+      co_return refuse_command(
+          "The controller has not taken the encrypted credentials. Upgrade every node to release "
+          "0.3.0 or later, and try again.");
+    }
+    if (!stale || tries == kCommandTriesMax) {
       co_return refuse_command(failed->error_message, failed->error_code);
     }
   }

@@ -37,6 +37,11 @@ config::LinkCaller Home::caller(const links::LinkSpec& link) const {
   return {.link = link.name, .region = links::declared_region(link, *broker_->image())};
 }
 
+rt::Task<std::expected<client::ClusterOptions, std::string>> Home::options_for(
+    links::LinkSpec link) {
+  co_return co_await source_options(&loop(), &broker_->config(), link, caller(link));
+}
+
 rt::Task<wire::ReportLinksResponse> Home::report_of(base::BrokerId id,
                                                     wire::ReportLinksRequest request) {
   if (id == broker_->node_id()) co_return co_await node_->report(std::move(request));

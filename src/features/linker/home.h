@@ -29,6 +29,7 @@ class Home {
   [[nodiscard]] links::Situation situation(const metadata::Image& image,
                                            const links::Reports& reports) const;
   [[nodiscard]] config::LinkCaller caller(const links::LinkSpec& link) const;
+  rt::Task<std::expected<client::ClusterOptions, std::string>> options_for(links::LinkSpec link);
 
   // From all brokers that respond.
   rt::Task<links::Reports> gather(wire::ReportLinksRequest request);

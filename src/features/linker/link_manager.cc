@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "links/link_keys.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -94,11 +95,19 @@ rt::Task<> LinkManager::run() {
 
 rt::Task<std::string> LinkManager::take_round(Round* round) {
   if (source_ == nullptr) {
-    auto options = co_await source_options(loop_, link_, caller_);
+    auto options = co_await source_options(loop_, &home_->broker().config(), link_, caller_);
     if (!options) co_return options.error();
     if (scope_.stop_requested()) co_return "";
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
+    if (!home_->broker().config().access.link_key_file.empty() && links::has_credentials(link_) &&
+        links::key_id_of(link_).empty()) {
+      log_.write(base::LogLevel::kWarn,
+                 "the credentials of link {link} are stored without encryption; run: moldau link "
+                 "encrypt {}",
+                 {link_.name, link_.name});
+    }
   }
+  if (link_.paused()) announced_.clear();
   std::string problem = co_await find_topics(round);
   if (problem.empty() && !link_.paused()) problem = co_await learn_settings(round);
   if (problem.empty() && !link_.paused()) {

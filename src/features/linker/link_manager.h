@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,7 @@ class LinkManager {
   broker::PacedLog log_;
   std::map<base::TopicName, KnownSettings> settings_;
   std::map<base::TopicName, HeardEnds> ends_;
+  std::set<base::TopicId> announced_;  // the source has heard that their copying begins
   GroupCopier copier_;
   base::Instant groups_forgotten_;
   std::optional<links::LinkNote> note_;

@@ -149,6 +149,9 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
     places[topic.name] = request.topics.size();
     auto& asked = request.topics.emplace_back(links::visit_for(*round->image, link_, topic));
     asked.copies = (asked.copies || link_.merges()) && !round->plans.contains(topic.name);
+    if (asked.copies && !announced_.contains(topic.id)) {
+      asked.unknown_tags.push_back({.tag = wire::kCopyingBeginsTag, .bytes = {}});
+    }
   }
   auto told =
       co_await source_->call_any<wire::VisitSourceResponse>(request, source_->default_deadline());
@@ -158,12 +161,14 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
                              : "";
   }
   if (!told) co_return "The source does not respond: " + told.error().message;
+  announced_.clear();
   for (wire::VisitSourceResponse::Topic& answer : told->topics) {
     const auto place = places.extract(answer.name);
     if (place.empty()) continue;
     links::SourceTopic& topic = round->topics[place.mapped()];
     topic.is_moldau = true;
     if (answer.error_code == wire::ErrorCode::kNone) {
+      if (request.topics[place.mapped()].copies) announced_.insert(topic.id);
       take_visit(topic, answer, request.topics[place.mapped()], request.cluster_id, request.merges);
     } else if (wire::is_retriable(answer.error_code)) {
       round->plans.try_emplace(topic.name, postponed_plan(std::move(answer.error_message)));

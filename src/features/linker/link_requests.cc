@@ -29,29 +29,34 @@ rt::Task<Response> with_cluster_right(ApiContext* shard, RequestContext context,
   co_return response;
 }
 
-// Checkpoints come every few seconds, so this tells neither the log nor the audit trail.
+// The manager of a link has its own lines in the log.
 rt::Task<wire::ChangeLinksResponse> decide_link_changes(BrokerServices* broker,
+                                                        RequestContext context,
                                                         wire::ChangeLinksRequest request) {
   co_await broker->controller().take_turn();
-  co_return co_await broker->controller().serve(std::move(request));
+  AdminChanges changes;
+  auto response = co_await broker->controller().serve(std::move(request), nullptr, &changes);
+  audit_only(broker->shard(0).admin_log(), context, changes);
+  co_return response;
 }
 
 std::string link_change_text(const wire::ManageLinkRequest& request) {
   // By the number of the command.
-  constexpr std::array<std::string_view, 8> kDone = {"created link ",
-                                                     "deleted link ",
-                                                     "paused link ",
-                                                     "resumed link ",
-                                                     "began a switchover of link ",
-                                                     "cancelled the switchover of link ",
-                                                     "began a failover of link ",
-                                                     "forgot the copies in cluster "};
+  constexpr std::array<std::string_view, 10> kDone = {"created link ",
+                                                      "deleted link ",
+                                                      "paused link ",
+                                                      "resumed link ",
+                                                      "began a switchover of link ",
+                                                      "cancelled the switchover of link ",
+                                                      "began a failover of link ",
+                                                      "forgot the copies in cluster ",
+                                                      "encrypted the credentials of link ",
+                                                      "decrypted the credentials of link "};
   const auto command = static_cast<std::size_t>(request.command);
   std::string text = std::string(command < kDone.size() ? kDone.at(command) : "") + request.name;
   for (const auto& setting : request.settings) {
-    if (setting.name == wire::link_setting::kMode || setting.name == wire::link_setting::kSource) {
-      text += ", " + setting.name + "=" + setting.value;
-    }
+    if (wire::link_setting::is_credential(setting.name)) continue;
+    text += ", " + setting.name + "=" + setting.value;
   }
   return text;
 }
@@ -59,11 +64,16 @@ std::string link_change_text(const wire::ManageLinkRequest& request) {
 rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiContext* shard,
                                                    RequestContext context,
                                                    wire::ManageLinkRequest request) {
-  AdminChanges changes;
-  changes.add(link_change_text(request));
+  const std::string text = link_change_text(request);
   auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
                                               links->manage(std::move(request)));
-  if (response.error_code == wire::ErrorCode::kNone) tell(shard->admin_log(), context, changes);
+  if (response.error_code != wire::ErrorCode::kNone) co_return response;
+  AdminChanges changes;
+  if (response.topics.empty()) changes.add(text);
+  for (const base::TopicName& topic : response.topics) {
+    changes.add(text + " for topic " + topic.value());
+  }
+  tell(shard->admin_log(), context, changes);
   co_return response;
 }
 
@@ -74,7 +84,8 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
   const ResidencyGate gate(*shard, context, *image);
   const config::LinkCaller caller =
       config::LinkCaller::of(context.client_id).value_or(config::LinkCaller());
-  AdmittedVisit visit{.reader = {.cluster_id = std::move(request.cluster_id),
+  AdmittedVisit visit{.context = context,
+                      .reader = {.cluster_id = std::move(request.cluster_id),
                                  .merges = request.merges,
                                  .link = caller.link,
                                  .region = gate.client_region().value_or("")}};
@@ -109,8 +120,9 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
 
 rt::Task<wire::ChangeLinksResponse> handle_change_links(ApiContext* shard, RequestContext context,
                                                         wire::ChangeLinksRequest request) {
-  co_return co_await with_cluster_right(shard, std::move(context), Operation::kClusterAction,
-                                        decide_link_changes(&shard->broker(), std::move(request)));
+  co_return co_await with_cluster_right(
+      shard, context, Operation::kClusterAction,
+      decide_link_changes(&shard->broker(), context, std::move(request)));
 }
 
 rt::Task<wire::DescribeLinksResponse> handle_describe_links(linker::LinkNode* links,

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/link_settings.h"
+#include "server/request_context.h"
 #include "wire/change_links_request.h"
 #include "wire/change_links_response.h"
 #include "wire/describe_links_request.h"
@@ -28,6 +29,7 @@ class ApiTable;
 
 // A visit with only the topics that the link may read.
 struct AdmittedVisit {
+  RequestContext context;
   config::LinkReader reader;
   std::vector<wire::VisitSourceRequest::Topic> topics;
   std::vector<bool> may_alter;  // for each of them

@@ -119,7 +119,7 @@ rt::Task<> Puller::connect() {
   if (!link_.settings.empty()) {
     const config::LinkCaller caller{
         .link = link_.name, .region = region_, .skips_imports = kind_ == PullKind::kUnion};
-    options = co_await source_options(loop_, link_, caller);
+    options = co_await source_options(loop_, &replicas_->node().config(), link_, caller);
   } else if (std::optional<client::ClusterOptions> own = own_options(*replicas_)) {
     options = std::move(*own);
   }

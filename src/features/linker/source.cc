@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/result.h"
 #include "client/login.h"
+#include "linker/key_file.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/link_commands.h"
@@ -94,7 +95,9 @@ void take_offsets(const wire::ListOffsetsResponse& response, links::EndsByTopic&
 }  // namespace
 
 rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
-    rt::Loop* loop, links::LinkSpec link, config::LinkCaller caller) {
+    rt::Loop* loop, const config::BrokerConfig* node, links::LinkSpec link,
+    config::LinkCaller caller) {
+  link = CO_TRY(co_await decrypt_link(loop, node, std::move(link)));
   client::ClusterOptions options;
   set_link_timeouts(options);
   options.channel.client_id = caller.client_id();

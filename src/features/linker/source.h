@@ -17,9 +17,10 @@
 
 namespace moldau::linker {
 
-// The error is a sentence without a secret. No file of this node is read for it.
+// The error is a sentence without a secret. Of this node's files only the key file is read.
 rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
-    rt::Loop* loop, links::LinkSpec link, config::LinkCaller caller);
+    rt::Loop* loop, const config::BrokerConfig* node, links::LinkSpec link,
+    config::LinkCaller caller);
 
 // As this node, on the inter-broker listener; nothing while the node is not registered.
 [[nodiscard]] std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replicas);

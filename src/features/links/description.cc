@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/residency.h"
+#include "links/link_keys.h"
 #include "links/plan.h"
 #include "wire/link_commands.h"
 
@@ -143,10 +144,12 @@ class LinkTeller {
 };
 
 std::string security_of(const LinkSpec& link) {
-  std::string_view mechanism = link.get("sasl.mechanism");
-  if (mechanism.empty()) mechanism = link.get("sasl.mechanisms");
-  const std::string transport = link.is_on(wire::link_setting::kTls) ? "TLS" : "plaintext";
-  return mechanism.empty() ? transport : transport + ", " + std::string(mechanism);
+  std::string_view mechanism = link.get(wire::link_setting::kMechanism);
+  if (mechanism.empty()) mechanism = link.get(wire::link_setting::kMechanisms);
+  std::string text = link.is_on(wire::link_setting::kTls) ? "TLS" : "plaintext";
+  if (!mechanism.empty()) text += ", " + std::string(mechanism);
+  const std::string key(key_id_of(link));
+  return key.empty() ? text : text + ", credentials encrypted with key " + key;
 }
 
 void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {

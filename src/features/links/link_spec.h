@@ -12,6 +12,7 @@
 
 #include "config/value.h"
 #include "metadata/image.h"
+#include "wire/link_commands.h"
 
 namespace re2 {
 class RE2;
@@ -22,8 +23,8 @@ namespace moldau::links {
 inline constexpr std::size_t kLinkSettingsMax = 64;
 inline constexpr std::size_t kPatternBytesMax = 4096;
 // Tells a link from an earlier one of its name; brokers set it.
-inline constexpr std::string_view kLinkIdSetting = "id";
-inline constexpr std::string_view kPausedSetting = "paused";
+inline constexpr std::string_view kLinkIdSetting = wire::link_setting::kId;
+inline constexpr std::string_view kPausedSetting = wire::link_setting::kPaused;
 
 // A regular expression of RE2 that whole names are held against. The empty one matches nothing.
 class Pattern {
@@ -42,7 +43,7 @@ struct Address {
 
 struct LinkSpec {
   std::string name;
-  config::Values settings;  // with the credentials
+  config::Values settings;  // with the credentials, which may be encrypted (link_keys.h)
 
   [[nodiscard]] std::string_view get(std::string_view key) const [[clang::lifetimebound]];
   [[nodiscard]] bool is_on(std::string_view key) const { return get(key) == "true"; }

@@ -3,10 +3,13 @@
 // releases cannot read needs a further level. docs/formats.md has the rules.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 namespace moldau::metadata {
 
 inline constexpr std::string_view kMoldauVersionFeature = "moldau.version";
+// From this level on, links may have encrypted credentials. Release 0.2.1 serves up to 1.
+inline constexpr std::int16_t kEncryptedLinksLevel = 2;
 
 }  // namespace moldau::metadata

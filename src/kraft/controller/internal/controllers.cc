@@ -22,7 +22,7 @@ Decision<wire::ControllerRegistrationResponse> register_controller(
     // To a controller, UNSUPPORTED_VERSION would mean that it need not register.
     decision.response.error_code = ErrorCode::kInvalidRegistration;
     decision.response.error_message =
-        "This cluster needs the feature moldau.version on every node.";
+        "This cluster needs its level of the feature moldau.version on every node.";
     return decision;
   }
   wire::RegisterControllerRecord record;

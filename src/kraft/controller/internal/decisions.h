@@ -185,6 +185,9 @@ Decision<wire::ListPartitionReassignmentsResponse> list_reassignments(
     const View& view, const wire::ListPartitionReassignmentsRequest& request);
 
 // --- features.cc ---
+// Everyone who would have to follow the level must know it: this node, brokers, other controllers.
+std::optional<std::string> reason_not_supported(const View& view, std::string_view feature,
+                                                std::int16_t level);
 Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
                                                        const wire::UpdateFeaturesRequest& request);
 

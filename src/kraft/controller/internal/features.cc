@@ -44,7 +44,8 @@ metadata::FeatureRange range_of(const metadata::Features& features, std::string_
   return at == features.end() ? metadata::FeatureRange{} : at->second;
 }
 
-// Everyone who would have to follow the level must know it: this node, brokers, other controllers.
+}  // namespace
+
 std::optional<std::string> reason_not_supported(const View& view, std::string_view feature,
                                                 std::int16_t level) {
   const std::string self = "Local controller " + std::to_string(view.settings.node_id.value());
@@ -72,6 +73,8 @@ std::optional<std::string> reason_not_supported(const View& view, std::string_vi
   }
   return std::nullopt;
 }
+
+namespace {
 
 ApiError update_metadata_version(const View& view, std::int16_t level, UpgradeType type,
                                  std::vector<metadata::Record>& records) {
@@ -139,6 +142,9 @@ ApiError update_one(const View& view, const Update& update,
     return refuse_level(update.feature, level, "Feature " + update.feature + " not found.");
   }
   if (update.feature == metadata::kMoldauVersionFeature) {
+    if (level > 0 && level < metadata::kEncryptedLinksLevel) {
+      if (ApiError error = check_no_encrypted_link(view); error.failed()) return error;
+    }
     if (level > 0) {
       clear_upgrade_marks(view, records);
     } else if (*type != UpgradeType::kUpgrade) {

@@ -8,6 +8,8 @@
 #include "config/link_settings.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
+#include "metadata/moldau_version.h"
+#include "wire/link_commands.h"
 
 namespace moldau::controller {
 namespace {
@@ -21,6 +23,8 @@ constexpr auto kLinkResource = static_cast<metadata::ResourceType>(config::kLink
 
 bool finds_expected(const LinkChange& change, const config::Values& stored) {
   return std::ranges::all_of(change.expected, [&](const auto& expected) {
+    // No link stores this one, so a controller that predates encryption refuses such a change.
+    if (change.of_link && expected.name == metadata::kMoldauVersionFeature) return true;
     return config::text_at(stored, expected.name) == expected.value.value_or("");
   });
 }
@@ -43,6 +47,12 @@ LinkRecords change_link_itself(const View& view, const LinkChange& change) {
   const config::Values& stored = view.image().configs(kLinkResource, change.name);
   if (!finds_expected(change, stored)) return changed_meanwhile();
   if (auto error = check_new_link(view); error.failed()) return std::unexpected(std::move(error));
+  const bool encrypts = std::ranges::any_of(change.settings, [](const auto& setting) {
+    return setting.name == wire::link_setting::kEncrypted && setting.value;
+  });
+  if (auto error = encrypts ? check_encrypted_link(view) : ApiError(); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
   if (stored.empty() && count_links(view) >= kLinksInClusterMax) {
     return refuse(wire::ErrorCode::kPolicyViolation,
                   "The cluster has " + std::to_string(kLinksInClusterMax) +

@@ -10,6 +10,7 @@
 #include "config/link_settings.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
+#include "wire/link_commands.h"
 
 namespace moldau::controller {
 namespace {
@@ -88,6 +89,38 @@ ApiError check_first_state(const View& view, const std::string& what) {
                      "it from the cluster."};
 }
 
+bool is_encryption_mark(const metadata::Record& record, bool set) {
+  const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
+  return setting != nullptr && setting->resource_type == config::kLinkResourceType &&
+         setting->name == wire::link_setting::kEncrypted && setting->value.has_value() == set;
+}
+
+// Their names, with commas between.
+std::string encrypted_links(const metadata::Image& image) {
+  std::string names;
+  for (const auto& [resource, values] : image.configs()) {
+    if (std::to_underlying(resource.type) != config::kLinkResourceType ||
+        !values->contains(wire::link_setting::kEncrypted)) {
+      continue;
+    }
+    names += (names.empty() ? "" : ", ") + resource.name;
+  }
+  return names;
+}
+
+// `decrypts`: the decision that leads to `after` takes away the encrypted credentials of a link.
+std::int16_t level_for(const View& view, const metadata::Image& after, bool decrypts) {
+  const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
+  if (!has_own_state(after)) return 0;
+  if (!encrypted_links(after).empty()) return metadata::kEncryptedLinksLevel;
+  if (now > 0 && !decrypts) return now;
+  // The directory of a node that is alone still opens in Kafka.
+  const NodeCensus census = census_of(view.settings, after);
+  const bool stays_open =
+      census.nodes.size() < 2 || census.kafka || census.may_roll_back || census.voter_unknown;
+  return stays_open ? 0 : 1;
+}
+
 bool may_raise_level(const metadata::Record& record) {
   if (const auto* set = std::get_if<wire::ConfigRecord>(&record.record)) {
     return set->value &&
@@ -112,6 +145,23 @@ bool removes_own_state(const metadata::Image& image, const metadata::Record& rec
 
 ApiError check_new_link(const View& view) { return check_first_state(view, "A link"); }
 
+ApiError check_encrypted_link(const View& view) {
+  const auto why =
+      reason_not_supported(view, kMoldauVersionFeature, metadata::kEncryptedLinksLevel);
+  if (!why) return {};
+  return {.code = wire::ErrorCode::kInvalidConfig,
+          .message = "Encrypted credentials need moldau.version 2. " + *why +
+                     ". Upgrade every node to release 0.3.0 or later first."};
+}
+
+ApiError check_no_encrypted_link(const View& view) {
+  const std::string names = encrypted_links(view.image());
+  if (names.empty()) return {};
+  return {.code = wire::ErrorCode::kInvalidUpdateVersion,
+          .message = "These links have encrypted credentials, which need moldau.version 2: " +
+                     names + ". Run moldau link decrypt for each, or delete them."};
+}
+
 ApiError check_own_keys(const View& view, const config::Values& topic_settings) {
   for (const auto& [key, value] : topic_settings) {
     if (is_own_key(metadata::ResourceType::kTopic, key)) return check_first_state(view, key);
@@ -120,8 +170,11 @@ ApiError check_own_keys(const View& view, const config::Values& topic_settings) 
 }
 
 bool admits_node(const View& view, const metadata::Features& features) {
-  if (features.contains(kMoldauVersionFeature)) return true;
-  if (view.image().feature_level(kMoldauVersionFeature) > 0) return false;
+  const std::int16_t level = view.image().feature_level(kMoldauVersionFeature);
+  if (const auto own = features.find(kMoldauVersionFeature); own != features.end()) {
+    return own->second.max >= level;
+  }
+  if (level > 0) return false;
   if (!runs_kafka(features) || !has_own_state(view.image())) return true;
   // Release 0.1.0 has let the two meet, and the nodes of such a cluster must be able to restart.
   return census_of(view.settings, view.image()).kafka.has_value();
@@ -139,29 +192,24 @@ void mark_if_upgraded(const View& view, wire::RegisterControllerRecord& record) 
 }
 
 void add_own_level(const View& view, std::vector<metadata::Record>& records) {
-  const bool finalized = view.image().feature_level(kMoldauVersionFeature) > 0;
+  const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
   const auto matters = [&](const metadata::Record& record) {
-    return finalized ? removes_own_state(view.image(), record) : may_raise_level(record);
+    return is_encryption_mark(record, true) ||
+           (now > 0 ? removes_own_state(view.image(), record) : may_raise_level(record));
   };
   if (std::ranges::none_of(records, matters)) return;
   metadata::Delta delta(view.image());
   for (const metadata::Record& record : records) {
     if (!delta.apply(record)) return;  // The replay of the decision reports it.
   }
-  const metadata::Image after = delta.take_image();
-  if (has_own_state(after) == finalized) return;
+  const bool decrypts = std::ranges::any_of(
+      records, [](const metadata::Record& record) { return is_encryption_mark(record, false); });
+  const std::int16_t wanted = level_for(view, delta.take_image(), decrypts);
+  if (wanted == now) return;
   wire::FeatureLevelRecord level;
   level.name = kMoldauVersionFeature;
-  if (finalized) {
-    records.push_back(view.record(std::move(level)));
-    return;
-  }
-  // The directory of a node that is alone still opens in Kafka.
-  const NodeCensus census = census_of(view.settings, after);
-  if (census.nodes.size() < 2 || census.kafka || census.may_roll_back || census.voter_unknown)
-    return;
-  level.feature_level = 1;
-  records.insert(records.begin(), view.record(std::move(level)));
+  level.feature_level = wanted;
+  records.insert(wanted > now ? records.begin() : records.end(), view.record(std::move(level)));
 }
 
 void clear_upgrade_marks(const View& view, std::vector<metadata::Record>& records) {

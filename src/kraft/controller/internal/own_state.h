@@ -12,6 +12,9 @@ namespace moldau::controller {
 // An error when this would be the first own state of a cluster that has a node of Apache Kafka.
 [[nodiscard]] ApiError check_new_link(const View& view);
 [[nodiscard]] ApiError check_own_keys(const View& view, const config::Values& topic_settings);
+// An error when some node could not read encrypted credentials; when some link has such.
+[[nodiscard]] ApiError check_encrypted_link(const View& view);
+[[nodiscard]] ApiError check_no_encrypted_link(const View& view);
 
 // Whether a node that lists these features may register.
 [[nodiscard]] bool admits_node(const View& view, const metadata::Features& features);
