@@ -98,6 +98,21 @@ TEST(OtlpTest, ReadsProtobufInAnyOrder) {
   }
 }
 
+// Regression: 16 MB of control characters in an array were escaped twice, and measured afterwards.
+TEST(OtlpTest, MeasuresTextsAsTheyWillBeWritten) {
+  const auto with_body = [](const std::string& value) {
+    return otlp_of(field(1, field(2, field(2, field(5, value)))), OtlpEncoding::kProtobuf);
+  };
+  const auto in_array = [](const std::string& value) { return field(5, field(1, value)); };
+  const std::string zeros = field(1, std::string(1500, '\0'));
+  EXPECT_TRUE(with_body(zeros).starts_with("{"));
+  EXPECT_TRUE(with_body(field(1, std::string(9000, 'a'))).starts_with("{"));
+  EXPECT_TRUE(with_body(in_array(zeros)).starts_with("large: "));
+  // The array is refused before the damage behind it is read.
+  const std::string twice = field(5, field(1, zeros) + field(1, zeros) + "\xff");
+  EXPECT_TRUE(with_body(twice).starts_with("large: "));
+}
+
 TEST(OtlpTest, RefusesWhatIsMalformedOrGrowsTooMuch) {
   const std::vector<std::pair<std::string, std::string>> cases{
       {"{\n\"resourceLogs\":[", "line 2"},

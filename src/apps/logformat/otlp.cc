@@ -1,13 +1,16 @@
 // Makes entries of OTLP's records, and its responses.
 #include "logformat/otlp.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <initializer_list>
 #include <utility>
 
 #include "base/json_text.h"
 #include "base/result.h"
+#include "base/utf8.h"
 #include "logformat/internal/otlp_entries.h"
 
 namespace moldau::logformat {
@@ -22,6 +25,44 @@ std::optional<Severity> severity_of(const OtlpRecord& record) {
     return severity_named(record.severity_text);
   }
   return kByFour[(record.severity - 1) / 4];
+}
+
+// Of the text as a string of JSON, without making it: a control character grows sixfold.
+std::size_t escaped_bytes(std::string_view text) {
+  std::size_t bytes = 2;
+  for (std::size_t at = 0; at < text.size();) {
+    const auto c = static_cast<unsigned char>(text[at]);
+    const std::size_t size = c < 0x80 ? 1 : base::utf8_character_bytes(text.substr(at));
+    if (c == '"' || c == '\\' || c == '\n' || c == '\r' || c == '\t') {
+      bytes += 2;
+    } else if (c < ' ') {
+      bytes += std::string_view("\\u0000").size();
+    } else {
+      bytes += size > 0 ? size : base::kUtf8Replacement.size();
+    }
+    at += std::max<std::size_t>(size, 1);
+  }
+  return bytes;
+}
+
+std::unexpected<BodyProblem> entries_too_large(std::size_t bytes_max) {
+  return std::unexpected(BodyProblem{true, "As entries these logs have more than " +
+                                               std::to_string(bytes_max) +
+                                               " bytes. Send fewer in one request."});
+}
+
+// Whether the texts of a record, as an entry has them, take more than `room`.
+bool outgrows(const std::map<std::string_view, const OtlpValue*>& attributes,
+              std::initializer_list<std::string_view> texts, std::size_t room) {
+  constexpr std::size_t kGrowthMax = 6;
+  std::size_t bytes = 0;
+  for (const std::string_view text : texts) bytes += text.size();
+  for (const auto& [name, value] : attributes) bytes += name.size() + value->text.size();
+  if (bytes * kGrowthMax <= room) return false;
+  bytes = 0;
+  for (const std::string_view text : texts) bytes += escaped_bytes(text);
+  for (const auto& [name, value] : attributes) bytes += escaped_bytes(name) + value->json_bytes();
+  return bytes > room;
 }
 
 // Takes a string out of the attributes.
@@ -40,7 +81,7 @@ std::unexpected<BodyProblem> malformed_otlp(const std::string& what) {
   return std::unexpected(BodyProblem{false, "The body is no OTLP logs request: " + what + "."});
 }
 
-OtlpResult<void> check_otlp_depth(std::size_t depth) {
+OtlpResult<void> OtlpNesting::check_depth() const {
   if (depth <= kOtlpDepthMax) return {};
   return malformed_otlp("a value is nested more than " + std::to_string(kOtlpDepthMax) + " deep");
 }
@@ -61,13 +102,19 @@ void OtlpValue::append_json(std::string& out) const {
   }
 }
 
-void OtlpContainer::add(std::string_view key, const OtlpValue& value) {
+std::size_t OtlpValue::json_bytes() const { return is_string ? escaped_bytes(text) : text.size(); }
+
+OtlpResult<void> OtlpContainer::add(std::string_view key, const OtlpValue& value) {
+  if (json_.size() + escaped_bytes(key) + value.json_bytes() > bytes_max_) {
+    return entries_too_large(bytes_max_);
+  }
   if (json_.size() > 1) json_ += ',';
   if (json_.front() == '{') {
     base::append_json_string(json_, key);
     json_ += ':';
   }
   value.append_json(json_);
+  return {};
 }
 
 OtlpValue OtlpContainer::finish() {
@@ -98,6 +145,12 @@ OtlpResult<void> OtlpEntries::add(const OtlpAttributes& resource, const OtlpScop
                  .severity = severity_of(record),
                  .message = has_body ? std::string_view(record.body.text) : std::string_view()};
   if (entry.host.empty()) entry.host = request_->source;
+  if (outgrows(attributes,
+               {entry.host, entry.app, entry.message, record.event_name, record.severity_text,
+                scope.name, scope.version},
+               request_->bytes_max - bytes_)) {
+    return entries_too_large(request_->bytes_max);
+  }
   OtlpEntry& made = entries_.emplace_back(std::string(entry.host), std::string());
   EntryWriter writer(made.json, entry);
   const auto add_own = [&](std::string_view name, std::string_view text) {
@@ -122,9 +175,7 @@ OtlpResult<void> OtlpEntries::add(const OtlpAttributes& resource, const OtlpScop
   writer.finish();
   bytes_ += sizeof made + made.host.size() + made.json.size();
   if (bytes_ <= request_->bytes_max) return {};
-  return std::unexpected(BodyProblem{true, "As entries these logs have more than " +
-                                               std::to_string(request_->bytes_max) +
-                                               " bytes. Send fewer in one request."});
+  return entries_too_large(request_->bytes_max);
 }
 
 }  // namespace internal

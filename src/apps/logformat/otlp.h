@@ -17,6 +17,8 @@ namespace moldau::logformat {
 inline constexpr std::size_t kOtlpAttributesMax = 4096;  // of a record, a scope or a resource
 inline constexpr std::size_t kOtlpDepthMax = 32;         // of arrays and maps in a value
 inline constexpr std::size_t kOtlpJsonValuesMax = 2'000'000;
+// Fewer are taken when they would need more memory than the entries may, but always so many.
+inline constexpr std::size_t kOtlpJsonValuesMin = 100'000;
 
 enum class OtlpEncoding : std::uint8_t { kProtobuf, kJson };
 

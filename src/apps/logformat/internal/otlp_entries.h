@@ -17,7 +17,15 @@ using OtlpResult = std::expected<T, BodyProblem>;
 
 // `what` is a clause.
 [[nodiscard]] std::unexpected<BodyProblem> malformed_otlp(const std::string& what);
-[[nodiscard]] OtlpResult<void> check_otlp_depth(std::size_t depth);
+
+// Where a value stands, and how large its JSON may become.
+struct OtlpNesting {
+  std::size_t bytes_max = 0;
+  std::size_t depth = 0;
+
+  [[nodiscard]] OtlpNesting deeper() const { return {bytes_max, depth + 1}; }
+  [[nodiscard]] OtlpResult<void> check_depth() const;
+};
 
 // An AnyValue: a string as it is, anything else as JSON.
 struct OtlpValue {
@@ -26,18 +34,21 @@ struct OtlpValue {
 
   [[nodiscard]] static OtlpValue of_double(double number);
   void append_json(std::string& out) const;
+  [[nodiscard]] std::size_t json_bytes() const;
 };
 
 // Builds the JSON of an array or a map.
 class OtlpContainer {
  public:
-  explicit OtlpContainer(bool is_map) : json_(is_map ? "{" : "[") {}
+  OtlpContainer(bool is_map, std::size_t bytes_max)
+      : json_(is_map ? "{" : "["), bytes_max_(bytes_max) {}
   // An array ignores the key.
-  void add(std::string_view key, const OtlpValue& value);
+  [[nodiscard]] OtlpResult<void> add(std::string_view key, const OtlpValue& value);
   [[nodiscard]] OtlpValue finish();
 
  private:
   std::string json_;
+  std::size_t bytes_max_;
 };
 
 class OtlpAttributes {
@@ -74,6 +85,7 @@ class OtlpEntries {
 
   [[nodiscard]] OtlpResult<void> add(const OtlpAttributes& resource, const OtlpScope& scope,
                                      const OtlpRecord& record);
+  [[nodiscard]] OtlpNesting top() const { return {.bytes_max = request_->bytes_max}; }
   [[nodiscard]] std::vector<OtlpEntry> take() { return std::move(entries_); }
 
  private:

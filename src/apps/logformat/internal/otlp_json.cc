@@ -55,21 +55,21 @@ OtlpResult<Number> json_number(const json::value* parent, std::string_view name)
   return malformed_otlp(std::string(name) + " is no number of its kind");
 }
 
-OtlpResult<OtlpValue> json_value(const json::value* any, std::size_t depth);
+OtlpResult<OtlpValue> json_value(const json::value* any, OtlpNesting nesting);
 
-OtlpResult<OtlpValue> json_container(const json::value* holder, bool is_map, std::size_t depth) {
-  TRY(check_otlp_depth(depth));
-  OtlpContainer container(is_map);
+OtlpResult<OtlpValue> json_container(const json::value* holder, bool is_map, OtlpNesting nesting) {
+  TRY(nesting.check_depth());
+  OtlpContainer container(is_map, nesting.bytes_max);
   for (const json::value& element : TRY(json_list(holder, "values"))) {
     const std::string_view key = is_map ? TRY(json_text_of(&element, "key")) : std::string_view();
     const json::value* any = is_map ? TRY(json_field(&element, "value")) : &element;
-    const OtlpValue value = TRY(json_value(any, depth));
-    container.add(key, value);
+    const OtlpValue value = TRY(json_value(any, nesting));
+    TRY(container.add(key, value));
   }
   return container.finish();
 }
 
-OtlpResult<OtlpValue> json_value(const json::value* any, std::size_t depth) {
+OtlpResult<OtlpValue> json_value(const json::value* any, OtlpNesting nesting) {
   for (const std::string_view name : {"stringValue", "bytesValue"}) {
     if (TRY(json_field(any, name)) == nullptr) continue;
     const std::string_view text = TRY(json_text_of(any, name));
@@ -87,20 +87,20 @@ OtlpResult<OtlpValue> json_value(const json::value* any, std::size_t depth) {
     return OtlpValue::of_double(TRY(json_number<double>(any, "doubleValue")));
   }
   if (const json::value* array = TRY(json_field(any, "arrayValue"))) {
-    return json_container(array, false, depth + 1);
+    return json_container(array, false, nesting.deeper());
   }
   if (const json::value* map = TRY(json_field(any, "kvlistValue"))) {
-    return json_container(map, true, depth + 1);
+    return json_container(map, true, nesting.deeper());
   }
   return OtlpValue{};
 }
 
-OtlpResult<OtlpAttributes> json_attributes(const json::value* holder) {
+OtlpResult<OtlpAttributes> json_attributes(const json::value* holder, OtlpNesting nesting) {
   OtlpAttributes attributes;
   for (const json::value& pair : TRY(json_list(holder, "attributes"))) {
     const std::string_view key = TRY(json_text_of(&pair, "key"));
     const json::value* any = TRY(json_field(&pair, "value"));
-    OtlpValue value = TRY(json_value(any, 0));
+    OtlpValue value = TRY(json_value(any, nesting));
     TRY(attributes.set(key, std::move(value)));
   }
   return attributes;
@@ -132,14 +132,14 @@ OtlpResult<void> json_severity(const json::value* from, OtlpRecord& record) {
   return {};
 }
 
-OtlpResult<OtlpRecord> json_record(const json::value* from) {
+OtlpResult<OtlpRecord> json_record(const json::value* from, OtlpNesting nesting) {
   OtlpRecord record;
   record.time_ns = TRY(json_number<std::uint64_t>(from, "timeUnixNano"));
   record.observed_ns = TRY(json_number<std::uint64_t>(from, "observedTimeUnixNano"));
   TRY(json_severity(from, record));
   const json::value* body = TRY(json_field(from, "body"));
-  record.body = TRY(json_value(body, 0));
-  record.attributes = TRY(json_attributes(from));
+  record.body = TRY(json_value(body, nesting));
+  record.attributes = TRY(json_attributes(from, nesting));
   record.trace_id = TRY(json_id(from, "traceId"));
   record.span_id = TRY(json_id(from, "spanId"));
   record.event_name = TRY(json_text_of(from, "eventName"));
@@ -148,15 +148,15 @@ OtlpResult<OtlpRecord> json_record(const json::value* from) {
 
 OtlpResult<void> json_resource_logs(const json::value* logs, OtlpEntries& entries) {
   const json::value* described = TRY(json_field(logs, "resource"));
-  const OtlpAttributes resource = TRY(json_attributes(described));
+  const OtlpAttributes resource = TRY(json_attributes(described, entries.top()));
   for (const json::value& scope_logs : TRY(json_list(logs, "scopeLogs"))) {
     const json::value* named = TRY(json_field(&scope_logs, "scope"));
     OtlpScope scope;
     scope.name = TRY(json_text_of(named, "name"));
     scope.version = TRY(json_text_of(named, "version"));
-    scope.attributes = TRY(json_attributes(named));
+    scope.attributes = TRY(json_attributes(named, entries.top()));
     for (const json::value& each : TRY(json_list(&scope_logs, "logRecords"))) {
-      const OtlpRecord record = TRY(json_record(&each));
+      const OtlpRecord record = TRY(json_record(&each, entries.top()));
       TRY(entries.add(resource, scope, record));
     }
   }
@@ -169,7 +169,9 @@ OtlpResult<void> read_otlp_json(std::string_view body, OtlpEntries& entries) {
   // Each value of the document takes 24 bytes, and may have only two in the body.
   const auto values =
       std::ranges::count_if(body, [](char c) { return c == ',' || c == '[' || c == '{'; });
-  if (std::cmp_greater(values, kOtlpJsonValuesMax)) {
+  const std::size_t fitting =
+      std::max(entries.top().bytes_max / sizeof(json::value), kOtlpJsonValuesMin);
+  if (std::cmp_greater(values, std::min(kOtlpJsonValuesMax, fitting))) {
     return std::unexpected(
         BodyProblem{true, "The body has too many JSON values. Send fewer logs in one request."});
   }

@@ -70,38 +70,39 @@ class ProtobufFields {
   std::string_view bytes_;
 };
 
-OtlpResult<OtlpValue> protobuf_value(std::string_view message, std::size_t depth);
+OtlpResult<OtlpValue> protobuf_value(std::string_view message, OtlpNesting nesting);
 
 OtlpResult<std::pair<std::string_view, OtlpValue>> protobuf_pair(std::string_view message,
-                                                                 std::size_t depth) {
+                                                                 OtlpNesting nesting) {
   std::pair<std::string_view, OtlpValue> pair;
   ProtobufFields fields(message);
   while (TRY(fields.next())) {
     if (fields.is_bytes(1)) pair.first = fields.bytes();
-    if (fields.is_bytes(2)) pair.second = TRY(protobuf_value(fields.bytes(), depth));
+    if (fields.is_bytes(2)) pair.second = TRY(protobuf_value(fields.bytes(), nesting));
   }
   return pair;
 }
 
 // An ArrayValue or a KeyValueList.
-OtlpResult<OtlpValue> protobuf_container(std::string_view message, bool is_map, std::size_t depth) {
-  TRY(check_otlp_depth(depth));
-  OtlpContainer container(is_map);
+OtlpResult<OtlpValue> protobuf_container(std::string_view message, bool is_map,
+                                         OtlpNesting nesting) {
+  TRY(nesting.check_depth());
+  OtlpContainer container(is_map, nesting.bytes_max);
   ProtobufFields fields(message);
   while (TRY(fields.next())) {
     if (!fields.is_bytes(1)) continue;
     if (is_map) {
-      const auto pair = TRY(protobuf_pair(fields.bytes(), depth));
-      container.add(pair.first, pair.second);
+      const auto pair = TRY(protobuf_pair(fields.bytes(), nesting));
+      TRY(container.add(pair.first, pair.second));
     } else {
-      const OtlpValue element = TRY(protobuf_value(fields.bytes(), depth));
-      container.add({}, element);
+      const OtlpValue element = TRY(protobuf_value(fields.bytes(), nesting));
+      TRY(container.add({}, element));
     }
   }
   return container.finish();
 }
 
-OtlpResult<OtlpValue> protobuf_value(std::string_view message, std::size_t depth) {
+OtlpResult<OtlpValue> protobuf_value(std::string_view message, OtlpNesting nesting) {
   OtlpValue value;
   ProtobufFields fields(message);
   while (TRY(fields.next())) {
@@ -110,15 +111,16 @@ OtlpResult<OtlpValue> protobuf_value(std::string_view message, std::size_t depth
     if (fields.is_varint(3)) value = {std::to_string(static_cast<std::int64_t>(fields.number()))};
     if (fields.is_fixed(4)) value = OtlpValue::of_double(std::bit_cast<double>(fields.number()));
     if (fields.is_bytes(5) || fields.is_bytes(6)) {
-      value = TRY(protobuf_container(fields.bytes(), fields.is_bytes(6), depth + 1));
+      value = TRY(protobuf_container(fields.bytes(), fields.is_bytes(6), nesting.deeper()));
     }
     if (fields.is_bytes(7)) value = {base::to_base64(fields.bytes()), true};
   }
   return value;
 }
 
-OtlpResult<void> protobuf_attribute(std::string_view message, OtlpAttributes& into) {
-  auto pair = TRY(protobuf_pair(message, 0));
+OtlpResult<void> protobuf_attribute(std::string_view message, OtlpAttributes& into,
+                                    OtlpNesting nesting) {
+  auto pair = TRY(protobuf_pair(message, nesting));
   return into.set(pair.first, std::move(pair.second));
 }
 
@@ -128,15 +130,15 @@ std::string protobuf_id(std::string_view bytes) {
   return base::to_hex(base::as_bytes(bytes));
 }
 
-OtlpResult<OtlpRecord> protobuf_record(std::string_view message) {
+OtlpResult<OtlpRecord> protobuf_record(std::string_view message, OtlpNesting nesting) {
   OtlpRecord record;
   ProtobufFields fields(message);
   while (TRY(fields.next())) {
     if (fields.is_fixed(1)) record.time_ns = fields.number();
     if (fields.is_varint(2)) record.severity = fields.number();
     if (fields.is_bytes(3)) record.severity_text = fields.bytes();
-    if (fields.is_bytes(5)) record.body = TRY(protobuf_value(fields.bytes(), 0));
-    if (fields.is_bytes(6)) TRY(protobuf_attribute(fields.bytes(), record.attributes));
+    if (fields.is_bytes(5)) record.body = TRY(protobuf_value(fields.bytes(), nesting));
+    if (fields.is_bytes(6)) TRY(protobuf_attribute(fields.bytes(), record.attributes, nesting));
     if (fields.is_bytes(9)) record.trace_id = protobuf_id(fields.bytes());
     if (fields.is_bytes(10)) record.span_id = protobuf_id(fields.bytes());
     if (fields.is_fixed(11)) record.observed_ns = fields.number();
@@ -156,13 +158,14 @@ OtlpResult<void> protobuf_scope_logs(std::string_view message, const OtlpAttribu
     while (TRY(fields.next())) {
       if (fields.is_bytes(1)) scope.name = fields.bytes();
       if (fields.is_bytes(2)) scope.version = fields.bytes();
-      if (fields.is_bytes(3)) TRY(protobuf_attribute(fields.bytes(), scope.attributes));
+      if (fields.is_bytes(3))
+        TRY(protobuf_attribute(fields.bytes(), scope.attributes, entries.top()));
     }
   }
   ProtobufFields records(message);
   while (TRY(records.next())) {
     if (!records.is_bytes(2)) continue;
-    const OtlpRecord record = TRY(protobuf_record(records.bytes()));
+    const OtlpRecord record = TRY(protobuf_record(records.bytes(), entries.top()));
     TRY(entries.add(resource, scope, record));
   }
   return {};
@@ -175,7 +178,7 @@ OtlpResult<void> protobuf_resource_logs(std::string_view message, OtlpEntries& e
     if (!heads.is_bytes(1)) continue;
     ProtobufFields fields(heads.bytes());
     while (TRY(fields.next())) {
-      if (fields.is_bytes(1)) TRY(protobuf_attribute(fields.bytes(), resource));
+      if (fields.is_bytes(1)) TRY(protobuf_attribute(fields.bytes(), resource, entries.top()));
     }
   }
   ProtobufFields scopes(message);
