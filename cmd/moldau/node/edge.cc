@@ -7,6 +7,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/node/settings_file.h"
+#include "io/memory_limit.h"
 #include "io/runtime.h"
 
 namespace moldau::cmd {
@@ -50,7 +51,7 @@ std::expected<edge::EdgeSettings, std::vector<config::Problem>> read_edge_settin
   }
   if (problems.empty()) problems = config::resolve_references(file, process_sources());
   if (!problems.empty()) return std::unexpected(std::move(problems));
-  return edge::edge_settings_of(file);
+  return edge::edge_settings_of(file, io::memory_limit());
 }
 
 int start_edge(const EdgeOptions& options) {

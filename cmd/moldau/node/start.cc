@@ -146,10 +146,21 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
   co_return !failed;
 }
 
-console::HttpLimits http_limits(const config::IntakeSettings& intake) {
-  return {.connections_max = static_cast<std::size_t>(intake.http_connections_max),
-          .body_bytes_max = static_cast<std::size_t>(intake.http_body_bytes_max),
-          .queued_bytes_max = static_cast<std::size_t>(intake.http_queued_bytes_max)};
+console::HttpLimits http_limits(const config::BrokerConfig& config) {
+  // A body, its records with what they repeat, and their places in the response.
+  constexpr std::size_t kBodiesOfRequest = 8;
+  const config::IntakeSettings& intake = config.intake;
+  console::HttpLimits limits{
+      .connections_max = static_cast<std::size_t>(intake.http_connections_max),
+      .body_bytes_max = static_cast<std::size_t>(intake.http_body_bytes_max),
+      .queued_bytes_max = static_cast<std::size_t>(intake.http_queued_bytes_max)};
+  if (!config::memory_limit(config.layers)) return limits;
+  limits.idle_clients_max = std::min(limits.idle_clients_max, limits.connections_max / 4);
+  limits.request_bytes_max =
+      std::max(limits.body_bytes_max * kBodiesOfRequest, 2 * limits.queued_bytes_max);
+  limits.response_bytes_max = static_cast<std::size_t>(
+      config::limit_for(config.layers, config::MemoryUse::kHttpConnections, INT64_MAX));
+  return limits;
 }
 
 // The routes of other modules. Their handlers own what they need.
@@ -177,6 +188,12 @@ rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions opt
     co_return false;
   }
   options.tls = *tls;
+  if (const config::Layers& layers = node->config().layers; config::memory_limit(layers)) {
+    options.idle_clients_max =
+        static_cast<std::size_t>(options.settings->syslog_connections_max) / 4;
+    options.unfinished_bytes_max = static_cast<std::size_t>(
+        config::limit_for(layers, config::MemoryUse::kSyslogMessages, INT64_MAX));
+  }
   intake::SyslogServer syslog(std::move(options));
   const auto listening = co_await syslog.start();
   if (!listening) LOG_ERROR(loop.log(), "server", "cannot start: {error}", listening.error());
@@ -209,7 +226,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .metric_names = node.config().metric_names,
                                             .process = process,
                                             .tls = *tls,
-                                            .limits = http_limits(node.config().intake)});
+                                            .limits = http_limits(node.config())});
     add_routes(*console, node);
     intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();

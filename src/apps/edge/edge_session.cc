@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/endian.h"
 #include "server/client_connection.h"
 #include "wire/api_versions_request.h"
 #include "wire/frame.h"
@@ -39,8 +40,11 @@ struct Carried {
 };
 
 rt::Task<> read_responses(EdgeProcessor* edge, Uplinks* uplinks, std::shared_ptr<Carried> carried) {
-  while (auto frame = co_await carried->stream->next_frame()) {
-    if (carried->waiters.empty()) break;
+  for (;;) {
+    broker::AnswerBudget::Hold hold(edge->answer_budget());
+    auto frame = co_await carried->stream->next_frame(
+        [&](std::size_t bytes) { return edge->take_relayed(hold, bytes); });
+    if (!frame || carried->waiters.empty()) break;
     if (Carried::Waiter* waiter = carried->waiters.front()) {
       *waiter = {.response = std::move(frame), .done = true};
     }
@@ -68,6 +72,35 @@ bool has_response(const broker::Request& request) {
   wire::Reader in(request.frame.slice(request.body_from));
   static_cast<void>(in.string(wire::request_header_version(key, context.api_version) == 2, true));
   return in.i16() != 0 || !in.ok();
+}
+
+// A broker knows nothing of the edge's memory, so in a container a fetch asks for less. From
+// version 3 on it begins with the replica's id, until version 14, then max_wait_ms, min_bytes and
+// max_bytes.
+base::ByteChain within_memory(const broker::Request& request, EdgeProcessor& edge) {
+  constexpr std::int16_t kWithoutReplicaFrom = 15;
+  constexpr std::size_t kField = sizeof(std::int32_t);
+  constexpr std::int32_t kShortWaitMs = 500;
+  const std::int16_t version = request.context.api_version;
+  const std::size_t at = request.body_from + (version < kWithoutReplicaFrom ? kField : 0);
+  if (request.context.api_key != wire::ApiKey::kFetch || version < 3 ||
+      !edge.limits().in_container || request.frame.size() < at + 3 * kField) {
+    return base::ByteChain(request.frame);
+  }
+  base::ByteBuffer head(at + 3 * kField);
+  head.append(request.frame.span().first(at + 3 * kField));
+  const auto lower = [fields = head.mutable_span().subspan(at)](std::size_t field,
+                                                                std::size_t most) {
+    std::byte* place = &fields[field * kField];
+    if (std::cmp_greater(base::load_be<std::int32_t>(place), most)) {
+      base::store_be(place, static_cast<std::int32_t>(most));
+    }
+  };
+  if (edge.frame_budget().parked_too_much()) lower(0, kShortWaitMs);
+  lower(2, edge.answer_budget().fetch_bytes_max());
+  base::ByteChain frame(head.freeze());
+  frame.append(request.frame.slice(at + 3 * kField));
+  return frame;
 }
 
 tunnel::Opening opening_for(const broker::RequestContext& context) {
@@ -145,15 +178,15 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   const rt::OnStop guard(context.peer_gone, [edge = edge_, &unread = *stream] {
     if (!edge->stopping()) unread.close();
   });
-  stream->send_frame(base::ByteChain(request.frame));
+  if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
+    request.share->park();
+  }
+  stream->send_frame(within_memory(request, *edge_));
   if (!has_response(request)) {
     // The client may leave at once. A broker that then cannot respond to the introduction would
     // close the stream, and drop the requests behind it.
     while (carried_->awaits_introduction()) co_await carried_->changed.wait();
     co_return co_await stream->drained() ? broker::Answer() : hang_up();
-  }
-  if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
-    request.share->park();
   }
   const base::Instant sent = edge_->loop().now();
   Carried::Waiter waiter;
@@ -165,7 +198,15 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
 }
 
 EdgeProcessor::EdgeProcessor(rt::Loop& loop, const broker::SharedNetwork& network, Uplinks& uplinks)
-    : Processor(loop, network), uplinks_(&uplinks), readers_(loop) {}
+    : Processor(loop, network), uplinks_(&uplinks), readers_(loop) {
+  uplinks.on_new_tunnel([this](tunnel::Tunnel& tunnel) {
+    // The brokers then keep what they have, and read no more than their own memory takes.
+    tunnel.set_brake([this] { return answer_budget().full(); });
+    if (limits().in_container) {
+      tunnel.share_unread_limit(unread_in_tunnels(), limits().tunnel_bytes_max);
+    }
+  });
+}
 
 std::optional<broker::ServedApi> EdgeProcessor::served_api(std::int16_t key,
                                                            broker::ListenerKind) const {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/memory_budget.h"
 #include "config/table.h"
 #include "config/value.h"
 #include "tunnel/tunnel.h"
@@ -22,7 +23,7 @@ constexpr std::string_view kServersKey = "cluster.bootstrap.servers";
 constexpr std::string_view kProtocolMapKey = "listener.security.protocol.map";
 
 // How a node's keys begin that an edge acts on, also behind the prefix of a listener.
-constexpr std::array<std::string_view, 18> kNodeKeyStarts = {"listeners",
+constexpr std::array<std::string_view, 19> kNodeKeyStarts = {"listeners",
                                                              "advertised.listeners",
                                                              kProtocolMapKey,
                                                              "ssl.",
@@ -33,6 +34,7 @@ constexpr std::array<std::string_view, 18> kNodeKeyStarts = {"listeners",
                                                              "socket.",
                                                              "config.providers",
                                                              "moldau.answer.bytes",
+                                                             "moldau.memory.limit.bytes",
                                                              "queued.max.request.bytes",
                                                              "moldau.proxy.",
                                                              "moldau.sasl.",
@@ -157,7 +159,8 @@ config::Properties as_node_file(config::Properties file) {
 
 }  // namespace
 
-std::expected<EdgeSettings, Problems> edge_settings_of(const config::Properties& file) {
+std::expected<EdgeSettings, Problems> edge_settings_of(const config::Properties& file,
+                                                       std::optional<std::int64_t> memory_limit) {
   Problems problems;
   config::Properties rest = file;
   UplinkSettings uplinks = take_uplinks(rest, problems);
@@ -166,6 +169,13 @@ std::expected<EdgeSettings, Problems> edge_settings_of(const config::Properties&
   config::LoadedConfig loaded = config::load(as_node_file(std::move(rest)));
   if (!loaded.ok()) return std::unexpected(std::move(loaded.problems));
   loaded.config.network.broker_listeners.pop_back();
+  config::apply_edge_memory_budget(loaded.config, memory_limit);
+  if (!file.contains("moldau.edge.cache.bytes")) {
+    const auto tunnels = static_cast<std::int64_t>(uplinks.tunnels);
+    const std::int64_t all = config::limit_for(loaded.config.layers, config::MemoryUse::kTailCache,
+                                               uplinks.cache_bytes * tunnels);
+    uplinks.cache_bytes = static_cast<std::uint32_t>(all / tunnels);
+  }
   return EdgeSettings{.clients = std::move(loaded.config),
                       .uplinks = std::move(uplinks),
                       .warnings = std::move(loaded.problems)};

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,7 +32,8 @@ struct EdgeSettings {
   std::vector<config::Problem> warnings;
 };
 
+// `memory_limit` is that of the cgroup.
 [[nodiscard]] std::expected<EdgeSettings, std::vector<config::Problem>> edge_settings_of(
-    const config::Properties& file);
+    const config::Properties& file, std::optional<std::int64_t> memory_limit = std::nullopt);
 
 }  // namespace moldau::edge

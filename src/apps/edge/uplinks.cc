@@ -158,6 +158,7 @@ rt::Task<std::string> Uplinks::run_tunnel(rt::Endpoint server) {
   LOG_INFO(loop_->log(), "edge", "the link to broker {broker} at {server} is open",
            dialled->welcome.node.value(), server.to_string());
   const auto tunnel = tunnels_.emplace(tunnels_.end(), *loop_, hello, stats_);
+  if (prepare_ != nullptr) prepare_(*tunnel);
   rt::Scope asking(*loop_);
   asking.spawn(follow_versions(&*tunnel, asking.token()));
   co_await tunnel->run(dialled->connection.get());

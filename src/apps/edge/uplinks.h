@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <list>
 #include <optional>
 #include <string>
@@ -50,6 +51,11 @@ class Uplinks {
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
   [[nodiscard]] std::size_t cached_bytes() const;
 
+  // Before start(): it is called before each tunnel runs.
+  void on_new_tunnel(std::function<void(tunnel::Tunnel&)> prepare) {
+    prepare_ = std::move(prepare);
+  }
+
  private:
   rt::Task<std::expected<client::ChannelSecurity, std::string>> load_security();
   rt::Task<> keep(std::size_t server);
@@ -66,7 +72,8 @@ class Uplinks {
   tunnel::TunnelStats stats_;
   std::uint64_t failures_ = 0;
   std::list<tunnel::Tunnel> tunnels_;  // in the order in which they are filled
-  rt::Scope scope_;                    // last: its frames use the members above
+  std::function<void(tunnel::Tunnel&)> prepare_;
+  rt::Scope scope_;  // last: its frames use the members above
 };
 
 }  // namespace moldau::edge

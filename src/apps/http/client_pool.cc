@@ -39,7 +39,7 @@ void ClientPool::give_back(Clients::iterator place) {
   idle_.splice(idle_.begin(), lent_, place);
   returned_.notify_all();
   if (scope_.stop_requested()) return;
-  if (idle_.size() > kIdleClientsMax) retire_oldest();
+  if (idle_.size() > idle_max_) retire_oldest();
   if (!std::exchange(sweeping_, true)) scope_.spawn(retire_idle());
 }
 

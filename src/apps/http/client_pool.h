@@ -52,8 +52,8 @@ class ClientPool {
   };
   using Lease = std::unique_ptr<PooledClient, GiveBack>;
 
-  ClientPool(broker::Admin& admin, rt::Loop& loop)
-      : admin_(&admin), loop_(&loop), returned_(loop), scope_(loop) {}
+  ClientPool(broker::Admin& admin, rt::Loop& loop, std::size_t idle_max)
+      : admin_(&admin), loop_(&loop), idle_max_(idle_max), returned_(loop), scope_(loop) {}
 
   // Null on a node without a broker, and after stop().
   [[nodiscard]] Lease take(const broker::LocalClient& who);
@@ -68,6 +68,7 @@ class ClientPool {
 
   broker::Admin* admin_;
   rt::Loop* loop_;
+  std::size_t idle_max_;
   Clients lent_;
   Clients idle_;  // the one that was used last comes first
   Clients retired_;

@@ -19,7 +19,7 @@ HttpServer::HttpServer(broker::Admin& admin, rt::Loop& loop, HttpServerOptions o
     : admin_(&admin),
       loop_(&loop),
       options_(std::move(options)),
-      clients_(admin, loop),
+      clients_(admin, loop, options_.limits.idle_clients_max),
       unpacking_(loop),
       scope_(loop) {}
 

@@ -39,6 +39,10 @@ struct HttpLimits {
   std::size_t connections_max = kConnectionsMax;
   std::size_t body_bytes_max = std::size_t{16} << 20;
   std::size_t queued_bytes_max = std::size_t{64} << 20;
+  // A container lowers these.
+  std::size_t idle_clients_max = kIdleClientsMax;
+  std::size_t request_bytes_max = SIZE_MAX;   // what one request may take, also alone
+  std::size_t response_bytes_max = SIZE_MAX;  // of all large responses to GET that are being sent
 };
 
 struct HttpServerOptions {
@@ -94,6 +98,7 @@ class HttpServer {
   std::size_t busy_ = 0;  // requests of routes that are not vital
   std::size_t streams_ = 0;
   std::size_t queued_bytes_ = 0;
+  std::size_t response_bytes_ = 0;
   rt::Mutex unpacking_;  // a body is counted only once it is unpacked, so one at a time
   base::Instant told_of_tls_ = base::kNever;
   rt::Scope scope_;  // last: its frames use the members above

@@ -3,6 +3,8 @@
 // Called on loop 0.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <string>
@@ -23,6 +25,9 @@ struct SyslogOptions {
   const config::IntakeSettings* settings = nullptr;
   Counters* counters = nullptr;
   std::shared_ptr<broker::ListenerTls> tls = nullptr;
+  // A container lowers these. Both are for all loops together.
+  std::size_t idle_clients_max = SIZE_MAX;
+  std::size_t unfinished_bytes_max = SIZE_MAX;  // of long messages whose end has not come
 };
 
 class SyslogLoop;

@@ -17,7 +17,10 @@ void encode_response_header(const RequestContext& context, wire::Writer& out) {
 std::size_t decoded_bytes_max(const Request& request) {
   const std::size_t dense = kDecodedBytesPerFrameByte * request.frame.size();
   const std::size_t free = request.share == nullptr ? 0 : request.share->free_bytes();
-  return std::min(std::max({dense, free, kDecodedBytesMin}), wire::kDecodedBytesDefault);
+  const std::size_t most = request.share == nullptr
+                               ? wire::kDecodedBytesDefault
+                               : request.share->added_bytes_max(wire::kDecodedBytesDefault);
+  return std::min(std::max({dense, free, kDecodedBytesMin}), most);
 }
 
 bool has_quotas(const ApiContext& shard) { return shard.quotas().enabled(); }

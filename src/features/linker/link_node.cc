@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "config/memory_budget.h"
 #include "config/tls_settings.h"
 #include "linker/commands.h"
 #include "rt/call.h"
@@ -77,8 +78,12 @@ void LinkNode::image_applied() {
 
 void LinkNode::make_loops() {
   broker::BrokerServices& broker = home_.broker();
+  const std::int64_t fetch_bytes =
+      config::limit_for(broker.config().layers, config::MemoryUse::kLinks, INT64_MAX) /
+      static_cast<std::int64_t>(broker.shard_count());
   for (std::size_t i = loops_.size(); i < broker.shard_count(); ++i) {
-    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id()));
+    loops_.push_back(
+        std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id(), fetch_bytes));
   }
 }
 

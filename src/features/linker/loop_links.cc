@@ -54,9 +54,11 @@ struct LoopLinks::Wanted {
   Tables tables;
 };
 
-LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id)
+LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id,
+                     std::int64_t fetch_bytes_max)
     : replicas_(&replicas),
       cluster_id_(std::move(cluster_id)),
+      fetch_bytes_max_(fetch_bytes_max),
       own_(replicas),
       scope_(replicas.loop()) {}
 
@@ -145,6 +147,7 @@ void LoopLinks::keep_pullers(Wanted& wanted) {
       puller = std::make_unique<Puller>(*replicas_, own_, work.link, std::get<PullKind>(key),
                                         std::get<2>(key));
     }
+    puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key));
     puller->follow(std::move(work.link), std::move(work.targets));
   }
 }

@@ -18,7 +18,8 @@ inline constexpr std::size_t kWindowKeysMax = 4'000'000;
 
 class LoopLinks {
  public:
-  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id);
+  // `fetch_bytes_max` is for one fetch of each puller together.
+  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id, std::int64_t fetch_bytes_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
@@ -49,6 +50,7 @@ class LoopLinks {
 
   broker::ReplicaManager* replicas_;
   std::string cluster_id_;
+  std::int64_t fetch_bytes_max_;
   OwnCluster own_;
   Tables tables_;
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;

@@ -14,6 +14,7 @@ namespace moldau::linker {
 namespace {
 
 constexpr base::Milliseconds32 kPullWait{500};
+constexpr std::int32_t kPullBytesMin = 256 << 10;
 constexpr std::int32_t kPullBytesMax = 16 << 20;
 constexpr std::int32_t kPullPartitionBytesMax = 4 << 20;
 // Local writes wait while so much is judged.
@@ -210,7 +211,8 @@ wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
   wire::FetchRequest request;
   request.max_wait_ms = kPullWait;
   request.min_bytes = 1;
-  request.max_bytes = kPullBytesMax;
+  request.max_bytes = static_cast<std::int32_t>(
+      std::clamp<std::int64_t>(fetch_bytes_max_, kPullBytesMin, kPullBytesMax));
   request.isolation_level = kind_ == PullKind::kMirror ? 0 : 1;
   for (const PullRef& pull : pulls) {
     if (request.topics.empty() || request.topics.back().topic != pull->target.source_name) {

@@ -66,6 +66,8 @@ class Puller {
 
   // Only what pauses the link, or lets it skip, may differ from before.
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
+  // Of each fetch, where the memory is short of the usual size.
+  void limit_fetches(std::int64_t bytes) { fetch_bytes_max_ = bytes; }
   // Nothing when it does not pull that partition.
   [[nodiscard]] std::optional<links::PullReport> report(const broker::Partition& partition);
   rt::Task<> stop();
@@ -160,6 +162,7 @@ class Puller {
   OwnCluster* own_;
   links::LinkSpec link_;
   PullKind kind_;
+  std::int64_t fetch_bytes_max_ = INT64_MAX;
   std::string region_;
   broker::PacedLog log_;
   std::map<base::TopicIdPartition, PullRef> pulls_;

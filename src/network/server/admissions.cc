@@ -40,7 +40,9 @@ Admissions::Admissions(rt::Loop& loop, config::ConnectionLimits limits,
       log_full_(loop, "network", 1),
       log_listener_full_(loop, "network", 1),
       log_address_full_(loop, "network", 1),
-      log_address_fast_(loop, "network", 1) {}
+      log_address_fast_(loop, "network", 1) {
+  follow_count();
+}
 
 void Admissions::set_limits(config::ConnectionLimits limits) {
   limits_ = with_plain_addresses(std::move(limits));
@@ -191,6 +193,8 @@ void Admissions::leave(const Arrival& arrival) {
 }
 
 void Admissions::follow_count() {
+  has_count_max_.store(limits_.count_max < std::numeric_limits<std::int32_t>::max(),
+                       std::memory_order_relaxed);
   std::int32_t excess = count_ - limits_.count_max;
   for (const auto& [listener, at] : by_listener_) {
     if (excess > 0 && is_exempt(listener)) excess -= at.count;

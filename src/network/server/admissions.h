@@ -64,6 +64,10 @@ class Admissions {
   }
   // Any loop: connections beyond max.connections, which was lowered; those silent for longest go.
   [[nodiscard]] std::int32_t excess() const { return excess_.load(std::memory_order_relaxed); }
+  // Any loop: max.connections is set.
+  [[nodiscard]] bool has_count_max() const {
+    return has_count_max_.load(std::memory_order_relaxed);
+  }
 
  private:
   struct AtListener {
@@ -93,6 +97,7 @@ class Admissions {
   std::map<std::string, std::int32_t> by_address_;
   std::map<std::string, AtListener> by_listener_;
   std::atomic<std::int32_t> excess_ = 0;
+  std::atomic<bool> has_count_max_ = false;
   rt::Signal changed_;       // one has left, or the limits are others
   base::Instant next_turn_;  // under max.connection.creation.rate
 

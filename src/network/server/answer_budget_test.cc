@@ -1,9 +1,12 @@
 #include "server/answer_budget.h"
 
-#include <optional>
+#include <chrono>
+#include <vector>
 
 #include <gtest/gtest.h>
 
+#include "rt/scope.h"
+#include "rt/sleep.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"
 
@@ -35,9 +38,37 @@ TEST(AnswerBudget, FetchesShareHalfOfIt) {
   // Regression: a few dozen slow clients left every other one a batch a fetch.
   EXPECT_EQ(budget.fetch_bytes_max(), AnswerBudget::kFetchBytesMin);
   budget.add(500 * kMiB);
-  EXPECT_EQ(budget.fetch_bytes_max(), 0U);
+  EXPECT_FALSE(budget.has_room());
   EXPECT_TRUE(budget.full());
   budget.give_back(500 * kMiB + taken);
+}
+
+// Regression: when all was taken, each of 2,000 fetches still read one batch.
+TEST(AnswerBudget, FetchesWaitInLineForOneBatchEach) {
+  constexpr std::size_t kBatch = AnswerBudget::kBatchBytesUsual;
+  sim::Simulation world({.seed = 1});
+  rt::Loop& loop = world.add_node({}).loop(0);
+  AnswerBudget budget(loop, 4 * kBatch);
+  std::vector<int> served;
+  const auto fetch = [&](int name) -> rt::Task<> {
+    AnswerBudget::Hold hold(budget);
+    EXPECT_TRUE(co_await budget.wait_for_batch(&hold, {}));
+    served.push_back(name);
+    budget.add(hold.bytes());
+  };
+  const auto whole = [&]() -> rt::Task<> {
+    rt::Scope scope(loop);
+    for (int name = 0; name < 6; ++name) scope.spawn(fetch(name));
+    co_await rt::sleep_for(loop, std::chrono::seconds(1));
+    EXPECT_EQ(served, (std::vector<int>{0, 1, 2, 3}));
+    EXPECT_TRUE(budget.contended());
+    budget.give_back(2 * kBatch);
+    EXPECT_FALSE(budget.has_room()) << "nobody overtakes the line";
+    co_await scope.join();
+  };
+  sim::run_task(world, loop, whole());
+  EXPECT_EQ(served, (std::vector<int>{0, 1, 2, 3, 4, 5}));
+  EXPECT_EQ(budget.taken(), 4 * kBatch);
 }
 
 }  // namespace

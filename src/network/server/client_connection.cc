@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "server/login_session.h"
 #include "server/processor.h"
 #include "server/proxy_header.h"
+#include "server/request_gate.h"
 #include "server/request_trace.h"
 #include "server/served_tunnel.h"
 #include "tunnel/stream.h"
@@ -45,21 +47,32 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       listener_(&listener),
       connection_(std::move(connection)),
       stream_(stream),
-      frames_(*connection_, processor.frame_budget(), processor.limits().request_bytes_max),
+      frames_(*connection_,
+              listener.kind == ListenerKind::kController ? processor.frame_budget_of_nodes()
+                                                         : processor.frame_budget(),
+              processor.limits().request_bytes_max),
       changed_(processor.loop()),
+      of_cluster_(listener.kind == ListenerKind::kController),
+      gate_(processor.loop()),
       moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
+      opened_at_(moved_at_),
       within_budget_at_(moved_at_),
       scope_(processor.loop()) {
   // The node that relays a frame has counted it already. If it waited here too, two nodes that
   // relay to each other could wait for ever.
-  if (stream != nullptr && stream->opening().hops > 0) frames_.prefer();
+  if (is_relayed()) frames_.prefer(std::numeric_limits<std::size_t>::max());
   if (stream == nullptr && has_sasl(listener.protocol)) {
     login_ = std::make_unique<LoginSession>(processor, listener);
   }
 }
 
 ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
+
+void ClientConnection::expect_nodes(bool only) {
+  frames_.expect_nodes(processor_->frame_budget_of_nodes());
+  only_for_nodes_ = only;
+}
 
 ClientConnection::Look ClientConnection::look(base::Instant now) {
   if (is_link_) return {};
@@ -75,12 +88,14 @@ ClientConnection::Look ClientConnection::look(base::Instant now) {
     progress_bytes_ = moved;
     progress_at_ = now;
   }
-  if (!frames_.over_budget() || !processor_->frame_budget().contended()) within_budget_at_ = now;
+  if (!frames_.over_budget() || !frames_.budget().contended()) within_budget_at_ = now;
   const bool stalls = now - progress_at_ > kStallMax;
   const bool keeps_others = now - within_budget_at_ > kOverBudgetMax;
   return {.idle = now - moved_at_,
           .stalls_in_frame = frames_.waits_for_peer() && (stalls || keeps_others),
-          .stalls_in_answer = sending_ && stalls};
+          .stalls_in_answer = sending_ && stalls,
+          .keeps_spare_seat =
+              only_for_nodes_ && !frames_.claims_node() && now - opened_at_ > kStallMax};
 }
 
 void ClientConnection::close() {
@@ -89,6 +104,7 @@ void ClientConnection::close() {
   if (login_ != nullptr) login_->stop();
   if (stream_ != nullptr && handed_back_) stream_->close_because(tunnel::kHandedBack);
   connection_->close();
+  closed_.request_stop();
   scope_.stop();
   changed_.notify_all();
 }
@@ -122,7 +138,7 @@ rt::Task<> ClientConnection::read_requests() {
     const bool may_pause =
         processor_->quotas().enabled() || muted_until_ > processor_->loop().now();
     if (may_pause && !co_await pause_ends()) co_return;
-    if (is_full()) co_await wait_for_room();
+    while (is_full() && !closing_) co_await changed_.wait();
     if (closing_) co_return;
     if (login_ != nullptr) {
       const std::size_t most = processor_->limits().request_bytes_max;
@@ -140,20 +156,56 @@ rt::Task<> ClientConnection::read_requests() {
   }
 }
 
-bool ClientConnection::is_full() const {
-  return slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax ||
-         processor_->answer_budget().full();
+bool ClientConnection::is_relayed() const {
+  return stream_ != nullptr && stream_->opening().hops > 0;
 }
 
-rt::Task<> ClientConnection::wait_for_room() {
-  while (!closing_ && (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax)) {
-    co_await changed_.wait();
+// Each of these ends with a request of this connection.
+bool ClientConnection::is_full() const {
+  if (slots_.empty()) return false;
+  if (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax) return true;
+  // Small frames wait for nobody, so their number has to be bounded.
+  const FrameBudget& frames = frames_.budget();
+  const bool frames_full = frames.is_tight() && frames.free_bytes() == 0 && !is_relayed();
+  return !of_cluster_ && (processor_->answer_budget().full() || frames_full);
+}
+
+// Only the handler of a fetch can tell a follower from a consumer, and lets the consumer wait.
+bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot) const {
+  return processor_->answer_budget().full() && !of_cluster_ && !slot.brief &&
+         (api.key != wire::ApiKey::kFetch || session_ != nullptr);
+}
+
+// The requests that hold the memory may be routed ones, which wait for relayed ones.
+bool ClientConnection::lacks_frame_room(const Slot& slot) const {
+  return frames_.budget().decoded_too_much() && !of_cluster_ && !slot.brief && !is_relayed();
+}
+
+rt::Semaphore* ClientConnection::gatherings_of(const ServedApi& api) const {
+  if (!processor_->limits().in_container || api.pipelined || !gathers_state(api.key))
+    return nullptr;
+  return &processor_->gatherings(session_ != nullptr);
+}
+
+rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, const Slot* slot,
+                                                 rt::Semaphore* gatherings) {
+  const auto in_order = co_await gate_.lock();
+  if (gatherings != nullptr) co_await gatherings->acquire(1);
+  // A peer that sends no more, or is handed back, may still want its answers.
+  const rt::StopToken token(closed_);
+  while (!closing_) {
+    if (lacks_answer_room(api, *slot)) {
+      co_await processor_->answer_budget().returned(token);
+    } else if (lacks_frame_room(*slot)) {
+      co_await frames_.budget().returned(token);
+    } else {
+      co_return true;
+    }
   }
-  // Controllers and followers never wait for clients.
-  if (listener_->kind == ListenerKind::kController || of_follower_) co_return;
-  while (!closing_ && processor_->answer_budget().full()) {
-    co_await processor_->answer_budget().returned(scope_.token());
-  }
+  // What a producer has sent is written also when it has left.
+  if (api.pipelined) co_return true;
+  if (gatherings != nullptr) gatherings->release(1);
+  co_return false;
 }
 
 rt::Task<bool> ClientConnection::request_alone_ends() {
@@ -254,6 +306,10 @@ std::optional<ServedApi> ClientConnection::read_header(Request& request) {
 
 rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   const base::Instant arrived = processor_->loop().now();
+  if (only_for_nodes_ && !frames_.claims_node()) {
+    processor_->tell_no_seat(peer());
+    co_return false;
+  }
   if (asks_for_link(frame.bytes)) {
     co_await become_link(std::move(frame));
     co_return false;
@@ -283,6 +339,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
                   .began = arrived,
                   .ready = arrived};
   slot.logs_in = verdict == Verdict::kLogIn;
+  slot.brief = slots_.size() == 1 && (slot.logs_in || is_brief(api->key, request.frame.size()));
   request.share = &slot.share;
   if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
@@ -323,6 +380,13 @@ rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& s
 }
 
 rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
+  rt::Semaphore* gatherings = gatherings_of(api);
+  const bool waits = gatherings != nullptr || gate_.locked() || lacks_answer_room(api, slot) ||
+                     lacks_frame_room(slot);
+  if (waits && !co_await wait_for_memory(api, &slot, gatherings)) {
+    slot.answer.close = true;
+    co_return finish(api, slot);
+  }
   slot.request.began = processor_->loop().now();
   base::Logger& log = processor_->loop().log();
   const bool traced = !slot.logs_in && log.enabled(base::LogLevel::kTrace);
@@ -342,7 +406,15 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   if (slot.answer.frame && traced) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
-  if (slot.answer.to_follower && !std::exchange(of_follower_, true)) frames_.prefer();
+  if (gatherings != nullptr) gatherings->release(1);
+  finish(api, slot);
+}
+
+void ClientConnection::finish(const ServedApi& api, Slot& slot) {
+  if (slot.answer.to_follower) {
+    of_cluster_ = true;
+    frames_.prefer(kFollowerFrameBytes);
+  }
   slot.ready = true;
   slot.request.ready = processor_->loop().now();
   slot.request.committing = slot.answer.committing;

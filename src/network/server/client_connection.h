@@ -2,10 +2,11 @@
 // the answers in the order of the requests. A request starts when the one before it is done, as in
 // Kafka, except that requests of pipelined APIs (Produce) overlap up to kPipelinedRequestsMax.
 // Back-pressure is not reading: no further request is read while that many are unanswered, while
-// more than kUnsentBytesMax of answers were not taken by the peer, or while the loop's AnswerBudget
-// is full. Only the first bytes of one more request are read beside a request that others may not
-// overlap: so a client that leaves is noticed while its long poll waits, which then ends. Malformed
-// input closes the connection, with one line in the log. One loop.
+// more than kUnsentBytesMax of answers were not taken by the peer, or while one is unanswered and
+// the loop's memory is used up. A request of a client that has been read waits for that memory
+// before its handler starts. Only the first bytes of one more request are read beside a request
+// that others may not overlap: so a client that leaves is noticed while its long poll waits, which
+// then ends. Malformed input closes the connection, with one line in the log. One loop.
 #pragma once
 
 #include <chrono>
@@ -66,6 +67,8 @@ class ClientConnection {
   void set_authority(std::string name) { authority_ = std::move(name); }
   // The client has logged in to another part of this node. Before run().
   void vouch_for(Principal principal) { vouched_ = std::move(principal); }
+  // The peer may be another node; with `only`, it is closed unless it says so. Before run().
+  void expect_nodes(bool only);
 
   // What the Server sees when it looks, every second.
   struct Look {
@@ -73,6 +76,7 @@ class ClientConnection {
     // The peer holds memory of that kind and does not get on.
     bool stalls_in_frame = false;
     bool stalls_in_answer = false;
+    bool keeps_spare_seat = false;  // and has not said in time that it is a node
   };
   [[nodiscard]] Look look(base::Instant now);
   [[nodiscard]] const rt::Endpoint& peer() const { return connection_->peer(); }
@@ -84,6 +88,7 @@ class ClientConnection {
     FrameBudget::Share share;
     bool ready = false;
     bool logs_in = false;
+    bool brief = false;  // request_gate.h, and the only one of its connection
     Answer answer;
     ServedRequest request;
     [[nodiscard]] std::size_t answer_bytes() const {
@@ -111,8 +116,16 @@ class ClientConnection {
   void speak_for_client(RequestContext& context, bool alone);
   rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
   rt::Task<> serve(ServedApi api, Request request, Slot& slot);
+  // By another node.
+  [[nodiscard]] bool is_relayed() const;
   [[nodiscard]] bool is_full() const;
-  rt::Task<> wait_for_room();
+  [[nodiscard]] bool lacks_answer_room(const ServedApi& api, const Slot& slot) const;
+  [[nodiscard]] bool lacks_frame_room(const Slot& slot) const;
+  [[nodiscard]] rt::Semaphore* gatherings_of(const ServedApi& api) const;
+  // False when the connection closed before there was room; a turn of `gatherings` is taken
+  // otherwise.
+  rt::Task<bool> wait_for_memory(ServedApi api, const Slot* slot, rt::Semaphore* gatherings);
+  void finish(const ServedApi& api, Slot& slot);
   rt::Task<bool> send_ready();
   // One of the slices of a send, which goes from its file to the socket.
   struct MappedSlice {
@@ -141,7 +154,10 @@ class ClientConnection {
   std::unique_ptr<Session> session_;  // of a routed listener
   std::size_t running_ = 0;           // slots without their answer
   bool alone_ = false;                // a request is served that others may not overlap
-  bool of_follower_ = false;
+  bool of_cluster_ = false;           // a controller's or a follower's: it never waits for clients
+  bool only_for_nodes_ = false;
+  rt::StopSource closed_;
+  rt::Mutex gate_;  // keeps the order of requests that wait for memory
   bool drops_unlisted_brokers_ = false;
   std::optional<rt::StopSource> next_request_;  // of the request that is served alone
   base::Instant muted_until_;                   // by the last answers
@@ -153,6 +169,7 @@ class ClientConnection {
   base::Instant moved_at_;
   std::uint64_t progress_bytes_ = 0;
   base::Instant progress_at_;
+  base::Instant opened_at_;
   base::Instant within_budget_at_;  // or nobody waited
   rt::Scope scope_;                 // last: its frames use the members above
 };

@@ -1,9 +1,31 @@
 #include "server/frame_budget.h"
 
+#include <chrono>
+
 namespace moldau::broker {
 
 bool FrameBudget::Share::fits(std::size_t bytes) const {
   return budget_->used_ + bytes <= budget_->bytes_max_ / (known_ ? 1 : 2);
+}
+
+rt::Task<bool> FrameBudget::Share::wait_for(std::size_t bytes, rt::StopToken token) {
+  // Another loop that gives the overdraft back wakes nobody here.
+  constexpr base::Duration kLookAgain = std::chrono::milliseconds(5);
+  FrameBudget* budget = budget_;
+  while (!fits(bytes)) {
+    if (budget->will_return() || budget->line_of(*this).one_is_over) {
+      if (!co_await budget->returned_.wait(token)) co_return false;
+      continue;
+    }
+    if (!budget->is_tight()) break;
+    overdrawn_ = budget->overdraft_->bytes.try_take(frame_bytes_, budget->overdraft_bytes_);
+    if (overdrawn_) break;
+    ++budget->overdraft_->waiting;
+    co_await budget->returned_.wait(budget->loop_->now() + kLookAgain, token);
+    --budget->overdraft_->waiting;
+    if (token.stop_requested()) co_return false;
+  }
+  co_return true;
 }
 
 rt::Task<bool> FrameBudget::Share::take(std::size_t bytes, rt::StopToken token) {
@@ -14,9 +36,7 @@ rt::Task<bool> FrameBudget::Share::take(std::size_t bytes, rt::StopToken token) 
     ++budget_->waiting_;
     bool stopped = !co_await line.turn.acquire(1, token);
     if (!stopped) {
-      while (!stopped && !fits(bytes) && (budget_->will_return() || line.one_is_over)) {
-        stopped = !co_await budget_->returned_.wait(token);
-      }
+      stopped = !co_await wait_for(bytes, token);
       line.turn.release(1);
     }
     --budget_->waiting_;
@@ -41,12 +61,17 @@ void FrameBudget::Share::add(std::size_t bytes) {
   bytes_ += bytes;
   budget_->used_ += bytes;
   budget_->complete_bytes_ += bytes;
+  added_bytes_ += bytes;
+  budget_->added_bytes_ += bytes;
 }
 
 void FrameBudget::Share::park() {
   ASSERT(complete_);
   complete_ = false;
   budget_->complete_bytes_ -= bytes_;
+  budget_->added_bytes_ -= std::exchange(added_bytes_, 0);
+  parked_ = true;
+  budget_->parked_bytes_ += bytes_;
   budget_->returned_.notify_all();
 }
 
@@ -66,6 +91,9 @@ void FrameBudget::give_back(Share& share) {
   ASSERT(used_ >= share.bytes_);
   used_ -= share.bytes_;
   if (share.complete_) complete_bytes_ -= share.bytes_;
+  if (std::exchange(share.parked_, false)) parked_bytes_ -= share.bytes_;
+  added_bytes_ -= std::exchange(share.added_bytes_, 0);
+  share.overdrawn_ = {};
   end_over(share);
   returned_.notify_all();
 }

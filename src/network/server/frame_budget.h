@@ -5,15 +5,19 @@
 // by its one frame; the next may when that frame is whole. Connections that have never sent a whole
 // frame get half of the budget and wait in a line of their own: so those who only ever begin one do
 // not hold up clients. A peer whose frame does not get on while others wait is cut off by the
-// Server. Units are bytes. One loop.
+// Server. In a container, the frames that go over the budgets of all loops share an Overdraft until
+// their requests end. Units are bytes. One loop.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <utility>
 
 #include "base/assert.h"
 #include "rt/sync.h"
 #include "rt/task.h"
+#include "server/allowance.h"
 
 namespace moldau::broker {
 
@@ -24,10 +28,24 @@ inline constexpr std::size_t kSmallFrameBytes = std::size_t{8} << 10;
 // A full fetch of 200,000 partitions fits.
 inline constexpr std::size_t kFollowerFrameBytes = std::size_t{8} << 20;
 
+// Any loop.
+struct Overdraft {
+  Allowance bytes;
+  std::atomic<std::size_t> waiting = 0;
+};
+
 class FrameBudget {
  public:
-  FrameBudget(rt::Loop& loop, std::size_t bytes_max)
-      : bytes_max_(bytes_max), known_(loop), unknown_(loop), returned_(loop) {}
+  // `overdraft_bytes` is at least the size of the largest frame.
+  FrameBudget(rt::Loop& loop, std::size_t bytes_max, Overdraft* overdraft = nullptr,
+              std::size_t overdraft_bytes = 0)
+      : loop_(&loop),
+        bytes_max_(bytes_max),
+        overdraft_(overdraft),
+        overdraft_bytes_(overdraft_bytes),
+        known_(loop),
+        unknown_(loop),
+        returned_(loop) {}
 
   // What one frame holds; gives all of it back when destroyed.
   class Share {
@@ -40,14 +58,20 @@ class FrameBudget {
           known_(other.known_),
           small_bytes_(other.small_bytes_),
           bytes_(std::exchange(other.bytes_, 0)),
+          frame_bytes_(other.frame_bytes_),
+          added_bytes_(std::exchange(other.added_bytes_, 0)),
           complete_(std::exchange(other.complete_, false)),
-          over_(std::exchange(other.over_, false)) {}
+          parked_(std::exchange(other.parked_, false)),
+          over_(std::exchange(other.over_, false)),
+          overdrawn_(std::move(other.overdrawn_)) {}
     Share& operator=(Share&&) = delete;
     ~Share() { budget_->give_back(*this); }
 
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     // It went over the budget, and its frame is not whole yet: it never waits.
     [[nodiscard]] bool over() const { return over_; }
+    // The size of the whole frame, before take().
+    void expect(std::size_t frame_bytes) { frame_bytes_ = frame_bytes; }
     // Adds to the share, waiting for it if need be. False when the token stopped the wait.
     rt::Task<bool> take(std::size_t bytes, rt::StopToken token);
     // The frame is whole: its request will run and end.
@@ -57,6 +81,12 @@ class FrameBudget {
     // What a complete frame takes beside its bytes. Never waits, so the budget may be overdrawn:
     // new frames wait then.
     void add(std::size_t bytes);
+    // In a container a request may take no more beside its frame than the largest frame has.
+    [[nodiscard]] std::size_t added_bytes_max(std::size_t most) const {
+      return budget_->is_tight()
+                 ? std::min(most, std::max(budget_->overdraft_bytes_, budget_->bytes_max_))
+                 : most;
+    }
     // Of the whole budget.
     [[nodiscard]] std::size_t free_bytes() const { return budget_->free_bytes(); }
     // Gives everything back before the end: the request has been served.
@@ -65,13 +95,19 @@ class FrameBudget {
    private:
     friend class FrameBudget;
     [[nodiscard]] bool fits(std::size_t bytes) const;
+    // As the first in line. False when the token stopped the wait.
+    rt::Task<bool> wait_for(std::size_t bytes, rt::StopToken token);
 
     FrameBudget* budget_;
     bool known_;
     std::size_t small_bytes_;
     std::size_t bytes_ = 0;
+    std::size_t frame_bytes_ = 0;
+    std::size_t added_bytes_ = 0;  // until it parks
     bool complete_ = false;
+    bool parked_ = false;
     bool over_ = false;
+    Allowance::Charge overdrawn_;
   };
 
   [[nodiscard]] std::size_t used() const { return used_; }
@@ -82,11 +118,24 @@ class FrameBudget {
   // Nobody will have to wait soon.
   [[nodiscard]] bool is_ample() const { return used_ < bytes_max_ / 2; }
   // Somebody waits for memory.
-  [[nodiscard]] bool contended() const { return waiting_ > 0; }
-
- private:
+  [[nodiscard]] bool contended() const {
+    return waiting_ > 0 || (is_tight() && overdraft_->waiting.load(std::memory_order_relaxed) > 0);
+  }
   // Requests that are being served hold enough to wait for; long polls alone do not.
   [[nodiscard]] bool will_return() const { return complete_bytes_ > bytes_max_ / 8; }
+
+  // The node is in a container. Only then can the next two be true.
+  [[nodiscard]] bool is_tight() const { return overdraft_ != nullptr; }
+  // What requests have decoded to is more than the budget: no other should start.
+  [[nodiscard]] bool decoded_too_much() const { return is_tight() && added_bytes_ > bytes_max_; }
+  // No other request should park, or nothing would be left for those that they wait for.
+  [[nodiscard]] bool parked_too_much() const {
+    return is_tight() && parked_bytes_ > bytes_max_ / 2;
+  }
+  // False when the token stopped the wait.
+  [[nodiscard]] rt::ListWait returned(rt::StopToken token) { return returned_.wait(token); }
+
+ private:
   void give_back(Share& share);
   void end_over(Share& share);
 
@@ -97,8 +146,13 @@ class FrameBudget {
   };
   [[nodiscard]] Line& line_of(const Share& share) { return share.known_ ? known_ : unknown_; }
 
+  rt::Loop* loop_;
   std::size_t bytes_max_;
+  Overdraft* overdraft_;
+  std::size_t overdraft_bytes_;
   std::size_t used_ = 0;
+  std::size_t added_bytes_ = 0;
+  std::size_t parked_bytes_ = 0;
   std::size_t complete_bytes_ = 0;  // of requests that are being served
   std::size_t waiting_ = 0;         // calls of take()
   Line known_;

@@ -2,11 +2,23 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string_view>
 
 #include "base/endian.h"
 #include "base/result.h"
 
 namespace moldau::broker {
+namespace {
+
+// Kafka's followers have the first of these, too.
+bool has_client_id_of_node(base::Bytes frame) {
+  constexpr std::size_t kClientIdAt = 10;
+  const std::string_view id = base::as_text(frame.subspan(std::min(frame.size(), kClientIdAt)));
+  return id.starts_with("broker-") || id.starts_with("moldau-edge") ||
+         id.starts_with("__moldau_audit");
+}
+
+}  // namespace
 
 rt::Task<std::expected<void, FrameError>> FrameReader::stage(std::size_t bytes) {
   ASSERT(bytes <= kFrameStagingBytes);
@@ -52,7 +64,10 @@ rt::Task<std::expected<void, FrameError>> FrameReader::receive_rest(base::ByteBu
       }
     }
     if (block.size() == block.capacity()) {
-      block.reserve(std::min(size, std::max(block.capacity() * kFrameGrowth, kFrameFirstBytes)));
+      // Pages that are reserved and not used yet may be resident from an earlier use.
+      const std::size_t charged = share.over() ? size : share.bytes();
+      const std::size_t ahead = std::max(block.capacity() * kFrameGrowth, kFrameFirstBytes);
+      block.reserve(budget_->is_tight() ? charged : std::min(size, ahead));
     }
     const std::size_t room = std::min(block.capacity(), share.bytes()) - block.size();
     const std::size_t before = block.size();
@@ -81,7 +96,11 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   const auto frame_size = static_cast<std::size_t>(size);
   const std::size_t staged_first = std::min(frame_size, kFrameStagingBytes);
   if (staged().size() < staged_first) CO_TRY(co_await stage(staged_first));
+  if (!known_ && of_nodes_ != nullptr && has_client_id_of_node(staged().first(staged_first))) {
+    budget_ = of_nodes_;
+  }
   Frame frame{.bytes = {}, .share = FrameBudget::Share(*budget_, known_, small_bytes_)};
+  frame.share.expect(frame_size);
   const bool trusted = sends_large_ && budget_->is_ample();
   const std::size_t first = std::min(frame_size, trusted ? kFrameFirstBytes : kFrameClaimBytes);
   if (!co_await frame.share.take(first, token)) co_return std::unexpected(FrameError::kStopped);

@@ -9,6 +9,7 @@
 // socket.request.max.bytes: the connection is closed). One loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -61,8 +62,13 @@ class FrameReader {
   // And it has gone over the budget: no other large one can, until it is whole.
   [[nodiscard]] bool over_budget() const { return receiving_ != nullptr && receiving_->over(); }
   void set_frame_bytes_max(std::size_t bytes) { frame_bytes_max_ = bytes; }
-  // The peer is a follower.
-  void prefer() { small_bytes_ = kFollowerFrameBytes; }
+  // Frames up to that size wait for nobody.
+  void prefer(std::size_t bytes) { small_bytes_ = std::max(small_bytes_, bytes); }
+  // A peer whose first frame has the client id of a node or an edge uses this budget. Anybody can
+  // claim that, so it has a limit too.
+  void expect_nodes(FrameBudget& budget) { of_nodes_ = &budget; }
+  [[nodiscard]] bool claims_node() const { return budget_ == of_nodes_; }
+  [[nodiscard]] FrameBudget& budget() const { return *budget_; }
 
  private:
   [[nodiscard]] base::Bytes staged() const {
@@ -75,6 +81,7 @@ class FrameReader {
 
   rt::Connection* connection_;
   FrameBudget* budget_;
+  FrameBudget* of_nodes_ = nullptr;
   std::size_t frame_bytes_max_;
   base::ByteBuffer staging_;  // empty while nothing is staged and nothing comes
   std::size_t staged_from_ = 0;

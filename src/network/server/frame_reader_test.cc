@@ -305,6 +305,31 @@ TEST_F(FrameBudgetTest, WhoWentOverItHoldsUpNobodyWhoFits) {
   });
 }
 
+// Each loop let its own frames go over the budget, so a node held several of the largest.
+TEST_F(FrameBudgetTest, LoopsShareOneOverdraftUntilItsRequestEnds) {
+  run([&]() -> rt::Task<> {
+    Overdraft overdraft;
+    FrameBudget one(loop_, 10 * kUnit, &overdraft, 100 * kUnit);
+    FrameBudget other(loop_, 10 * kUnit, &overdraft, 100 * kUnit);
+    FrameBudget::Share first(one, true);
+    FrameBudget::Share second(other, true);
+    for (FrameBudget::Share* share : {&first, &second}) share->expect(80 * kUnit);
+    EXPECT_TRUE(co_await first.take(80 * kUnit, {}));
+    first.complete();
+    first.park();
+    EXPECT_TRUE(one.parked_too_much());
+    const auto take = [&]() -> rt::Task<> { co_await second.take(80 * kUnit, {}); };
+    scope_.spawn(take());
+    co_await rt::sleep_for(loop_, 100ms);
+    EXPECT_EQ(second.bytes(), 0U);
+    EXPECT_TRUE(one.contended());
+    first.release();
+    co_await scope_.join();
+    EXPECT_EQ(second.bytes(), 80 * kUnit);
+    EXPECT_FALSE(one.parked_too_much());
+  });
+}
+
 // Decoded requests counted nowhere: each connection could hold 64 MiB beside a small frame.
 TEST_F(FrameBudgetTest, CountsWhatARequestDecodedToUntilItEnds) {
   run([&]() -> rt::Task<> {

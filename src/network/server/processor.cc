@@ -1,12 +1,23 @@
 #include "server/processor.h"
 
+#include <algorithm>
+#include <limits>
+
+#include "config/memory_budget.h"
 #include "rt/call.h"
+#include "server/frame_reader.h"
+#include "server/request_gate.h"
 
 namespace moldau::broker {
 namespace {
 
 // Lines in half a minute about what peers do wrong.
 constexpr std::uint32_t kPeerLinesMax = 10;
+// What a connection takes while it waits, and with TLS about a record in one direction.
+constexpr std::size_t kConnectionBytes = std::size_t{8} << 10;
+constexpr std::size_t kTlsConnectionBytes = std::size_t{32} << 10;
+// A relayed response up to this size is never refused.
+constexpr std::size_t kRelayedBytesMin = std::size_t{16} << 10;
 
 NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   NetworkLimits limits;
@@ -18,6 +29,13 @@ NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   limits.answer_bytes_max = static_cast<std::size_t>(config.network.answer_bytes_max);
   limits.parked_max = static_cast<std::size_t>(config.network.parked_requests_max);
   limits.idle_max = config.network.connection_idle_max;
+  const auto share = [&config](config::MemoryUse use) {
+    constexpr std::int64_t kNoLimit = std::numeric_limits<std::int64_t>::max();
+    return static_cast<std::size_t>(config::limit_for(config.layers, use, kNoLimit));
+  };
+  limits.in_container = config::memory_limit(config.layers).has_value();
+  limits.connection_bytes_max = share(config::MemoryUse::kConnections);
+  limits.tunnel_bytes_max = share(config::MemoryUse::kTunnels);
   return limits;
 }
 
@@ -42,9 +60,16 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
     : loop_(&loop),
       shared_(shared),
       limits_(limits_of(*shared.config, shared.loops.size())),
-      frame_budget_(loop, limits_.frame_bytes_max),
+      frame_budget_(loop, limits_.frame_bytes_max,
+                    limits_.in_container ? &shared_.memory->large_frames : nullptr,
+                    limits_.request_bytes_max),
+      frame_budget_of_nodes_(loop, std::max(limits_.frame_bytes_max / 4, 2 * kFrameFirstBytes),
+                             limits_.in_container ? &shared_.memory->large_frames : nullptr,
+                             limits_.request_bytes_max),
       answer_budget_(loop, limits_.answer_bytes_max),
       long_answers_(loop),
+      gatherings_(loop, kGatheringsMax),
+      routed_gatherings_(loop, kGatheringsMax),
       peer_log_(loop, "network", kPeerLinesMax),
       parked_log_(loop, "network", 1),
       audit_(loop, *shared.config),
@@ -63,7 +88,56 @@ std::string Processor::stream_refusal(const tunnel::Hello&, const tunnel::Openin
   return "this is not a broker";
 }
 
+bool Processor::take_relayed(AnswerBudget::Hold& hold, std::size_t bytes) const {
+  const std::size_t most =
+      limits_.answer_bytes_max + limits_.tunnel_bytes_max / shared_.loops.size();
+  if (limits_.in_container && bytes > kRelayedBytesMin && answer_budget_.taken() >= most) {
+    return false;
+  }
+  hold.set(hold.bytes() + bytes);
+  return true;
+}
+
+bool Processor::has_nodes(const ListenerInfo& listener) const {
+  return listener.name == shared_.config->network.inter_broker_listener ||
+         !listener.relay.edges.empty();
+}
+
+std::optional<Seat> Processor::take_seat(const ListenerInfo* listener, const rt::Endpoint& peer) {
+  if (!limits_.in_container || shared_.admissions->has_count_max()) return Seat();
+  SharedMemory& memory = *shared_.memory;
+  const std::size_t most = limits_.connection_bytes_max;
+  const bool tls = listener != nullptr && listener->tls != nullptr;
+  const std::size_t bytes = tls ? kTlsConnectionBytes : kConnectionBytes;
+  Seat seat{.charge = memory.connections.try_take(bytes, most)};
+  if (!seat.charge && listener != nullptr) {
+    if (listener->kind == ListenerKind::kController) {
+      seat.charge = memory.spare_of_controllers.try_take(bytes, most / 4);
+    } else if (has_nodes(*listener)) {
+      seat = {.charge = memory.spare_of_brokers.try_take(bytes, most / 4), .only_for_nodes = true};
+    }
+  }
+  if (seat.charge) return seat;
+  tell_no_seat(peer);
+  return std::nullopt;
+}
+
+void Processor::tell_no_seat(const rt::Endpoint& peer) {
+  peer_log_.write(base::LogLevel::kWarn,
+                  "closing a new connection from {}: those that are open take the {} bytes that "
+                  "the container's memory has for connections; give it more memory, or set "
+                  "max.connections",
+                  {peer.to_string(), limits_.connection_bytes_max});
+}
+
 void Processor::tell_parks_too_many() {
+  if (requests_parked_ <= limits_.parked_max) {
+    return parked_log_.write(base::LogLevel::kWarn,
+                             "a fetch is answered before there are records for it: the {} requests "
+                             "that wait on this core take half of its memory for requests; look "
+                             "for consumers that nobody needs, or raise queued.max.request.bytes",
+                             {requests_parked_});
+  }
   parked_log_.write(base::LogLevel::kWarn,
                     "a fetch is answered before there are records for it: {} requests wait on this "
                     "core, and moldau.parked.requests.max is {}; look for consumers that nobody "

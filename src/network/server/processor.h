@@ -3,6 +3,7 @@
 // and serves them. One for each loop, used only there.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "rt/loop.h"
 #include "rt/sync.h"
 #include "server/admissions.h"
+#include "server/allowance.h"
 #include "server/answer_budget.h"
 #include "server/audit_log.h"
 #include "server/frame_budget.h"
@@ -36,6 +38,26 @@ struct NetworkLimits {
   std::size_t answer_bytes_max = 0;   // all answers of the loop that peers have not taken
   std::size_t parked_max = 0;         // requests of the loop that may wait for what others do
   base::Duration idle_max{0};         // connections.max.idle.ms; negative: never
+  // The rest has an effect only in a container.
+  bool in_container = false;
+  std::size_t connection_bytes_max = 0;  // of the node
+  std::size_t tunnel_bytes_max = 0;      // of the node: what streams have not read
+};
+
+// What the loops of a node count together.
+struct SharedMemory {
+  Overdraft large_frames;
+  Allowance connections;
+  // For when clients have taken all of `connections`.
+  Allowance spare_of_brokers;
+  Allowance spare_of_controllers;
+  std::atomic<std::size_t> unread_in_tunnels = 0;
+};
+
+// The memory of one connection, or of one stream of a tunnel.
+struct Seat {
+  Allowance::Charge charge;
+  bool only_for_nodes = false;
 };
 
 // What the processors of a node share.
@@ -45,6 +67,7 @@ struct SharedNetwork {
   Admissions* admissions = nullptr;  // lives on loop 0
   rt::StopToken stopping;            // of loop 0
   Logins* logins = nullptr;
+  std::shared_ptr<SharedMemory> memory = std::make_shared<SharedMemory>();
 };
 
 class Processor {
@@ -77,7 +100,21 @@ class Processor {
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }
   [[nodiscard]] FrameBudget& frame_budget() { return frame_budget_; }
+  // For controllers and other brokers, so that they never wait behind clients.
+  [[nodiscard]] FrameBudget& frame_budget_of_nodes() { return frame_budget_of_nodes_; }
+  [[nodiscard]] bool frames_contended() const {
+    return frame_budget_.contended() || frame_budget_of_nodes_.contended();
+  }
   [[nodiscard]] AnswerBudget& answer_budget() { return answer_budget_; }
+  // Whether a response of that size may be read from a tunnel. If so, `hold` grows by it.
+  [[nodiscard]] bool take_relayed(AnswerBudget::Hold& hold, std::size_t bytes) const;
+  [[nodiscard]] std::atomic<std::size_t>& unread_in_tunnels() const {
+    return shared_.memory->unread_in_tunnels;
+  }
+  // Turns of requests that gather state. Routed ones wait for other nodes, and so have their own.
+  [[nodiscard]] rt::Semaphore& gatherings(bool routed) {
+    return routed ? routed_gatherings_ : gatherings_;
+  }
   // Held while an answer is made that may be very large.
   [[nodiscard]] rt::Mutex& long_answers() { return long_answers_; }
   [[nodiscard]] Quotas& quotas() { return quotas_; }
@@ -87,6 +124,13 @@ class Processor {
   // Waits until the node takes one more connection of a client, and counts it until leave().
   rt::Task<Admission> admit(Arrival arrival);
   rt::Task<> leave(Arrival arrival);
+  // Nothing when the container has no memory for one more, which the log then says. `listener` is
+  // null for a stream.
+  [[nodiscard]] std::optional<Seat> take_seat(const ListenerInfo* listener,
+                                              const rt::Endpoint& peer);
+  void tell_no_seat(const rt::Endpoint& peer);
+  // Brokers or edges connect to it.
+  [[nodiscard]] bool has_nodes(const ListenerInfo& listener) const;
   // Open connections of this loop.
   [[nodiscard]] std::size_t connections() const { return connections_; }
   [[nodiscard]] std::uint64_t connections_accepted() const { return connections_accepted_; }
@@ -104,7 +148,10 @@ class Processor {
   [[nodiscard]] std::size_t requests_parked() const { return requests_parked_; }
   // With the request that asks: it shall not wait if it can be answered without. Joins wait all the
   // same: a connection has one at most, and a group could not settle without its members.
-  [[nodiscard]] bool parks_too_many() const { return requests_parked_ > limits_.parked_max; }
+  [[nodiscard]] bool parks_too_many() const {
+    return requests_parked_ > limits_.parked_max || frame_budget_.parked_too_much() ||
+           frame_budget_of_nodes_.parked_too_much();
+  }
   // The log shall say that a request was answered for that reason.
   void tell_parks_too_many();
   // The answer has left, or nobody wants it any more.
@@ -125,8 +172,11 @@ class Processor {
   SharedNetwork shared_;
   NetworkLimits limits_;
   FrameBudget frame_budget_;
+  FrameBudget frame_budget_of_nodes_;
   AnswerBudget answer_budget_;
   rt::Mutex long_answers_;
+  rt::Semaphore gatherings_;
+  rt::Semaphore routed_gatherings_;
   RequestStats stats_;
   tunnel::TunnelStats served_tunnels_;
   PacedLog peer_log_;

@@ -27,7 +27,15 @@ class ServedTunnel {
                 [this](tunnel::StreamPtr stream) {
                   scope_.spawn(&ServedTunnel::serve, this, std::move(stream));
                 }),
-        scope_(processor.loop()) {}
+        scope_(processor.loop()) {
+    if (!processor.limits().in_container) return;
+    const std::size_t most = processor.limits().tunnel_bytes_max;
+    tunnel_.share_unread_limit(processor.unread_in_tunnels(), most);
+    // Requests that are being served make room for those that wait in the streams.
+    tunnel_.set_brake([&processor, most] {
+      return processor.unread_in_tunnels() > most / 4 && processor.frame_budget().will_return();
+    });
+  }
 
   rt::Task<> run(rt::Connection* connection) {
     scope_.spawn(watch());
@@ -89,6 +97,10 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
   }
   if (opening.purpose == tunnel::Purpose::kScramAccount)
     co_return co_await tell_account(stream.get());
+  // An edge asks for the broker's versions on a stream of its own.
+  const std::optional<Seat> seat =
+      opening.principal_type == "Edge" ? Seat() : processor_->take_seat(nullptr, opening.peer);
+  if (!seat) co_return stream->close_because("the broker has no memory for another connection");
   const auto listener = listeners_.insert(listeners_.end(), listener_of(opening));
   if (hello_.role == tunnel::Role::kEdge && opening.principal_type == "User") {
     note_login(*listener, opening);
@@ -125,8 +137,8 @@ rt::Task<> ServedTunnel::watch() {
                asker_.peer.to_string(), asker_.principal.to_string());
       co_return tunnel_.end("the permission for the link is gone");
     }
-    const bool frames_wait = processor_->frame_budget().contended();
-    const bool answers_wait = processor_->answer_budget().full();
+    const bool frames_wait = processor_->frames_contended();
+    const bool answers_wait = processor_->answer_budget().contended();
     for (ClientConnection& client : clients_) {
       const ClientConnection::Look seen = client.look(loop.now());
       if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {

@@ -126,6 +126,8 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authorit
 }
 
 rt::Task<> Server::run_connection(rt::ConnectionPtr connection, std::string authority) {
+  const std::optional<Seat> seat = processor_->take_seat(&listener_, connection->peer());
+  if (!seat) co_return connection->close();
   if (listener_.tls != nullptr) {
     connection = co_await tls_gate_.pass(std::move(connection));
     if (connection == nullptr) co_return;
@@ -133,6 +135,7 @@ rt::Task<> Server::run_connection(rt::ConnectionPtr connection, std::string auth
   connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
   here->set_authority(std::move(authority));
+  if (processor_->has_nodes(listener_)) here->expect_nodes(seat->only_for_nodes);
   if (scope_.stop_requested()) here->close();
   co_await here->run();
   connections_.erase(here);
@@ -148,8 +151,8 @@ rt::Task<> Server::watch() {
     proxy_gate_.end_slow_headers(now);
     tls_gate_.end_slow_handshakes(now);
     // To close one gives back only what it holds itself: frames or answers.
-    const bool frames_wait = processor_->frame_budget().contended();
-    const bool answers_wait = processor_->answer_budget().full();
+    const bool frames_wait = processor_->frames_contended();
+    const bool answers_wait = processor_->answer_budget().contended();
     for (ClientConnection& connection : connections_) {
       const ClientConnection::Look seen = connection.look(now);
       if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {
@@ -158,6 +161,9 @@ rt::Task<> Server::watch() {
             "closing the connection from {} on listener {}: it holds memory "
             "that others wait for, and does not get on",
             {connection.peer().to_string(), listener_.name});
+        connection.close();
+      } else if (seen.keeps_spare_seat) {
+        processor_->tell_no_seat(connection.peer());
         connection.close();
       } else if (!never && seen.idle > idle_max) {
         connection.close();

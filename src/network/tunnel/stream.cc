@@ -57,12 +57,17 @@ rt::Task<bool> Stream::read_all(base::MutableBytes into) {
   }
 }
 
-rt::Task<std::optional<base::SharedBytes>> Stream::next_frame() {
+rt::Task<std::optional<base::SharedBytes>> Stream::next_frame(
+    std::function<bool(std::size_t)> fits) {
   std::array<std::byte, sizeof(std::uint32_t)> prefix{};
   if (!co_await read_all(prefix)) co_return std::nullopt;
   const std::size_t size = base::load_be<std::uint32_t>(prefix.data());
   if (size > kStreamFrameBytesMax) {
     close_because("a frame of " + std::to_string(size) + " bytes is too large for a link");
+    co_return std::nullopt;
+  }
+  if (fits != nullptr && !fits(size)) {
+    close_because("there is no memory for its response now (moldau.answer.bytes)");
     co_return std::nullopt;
   }
   if (size == 0) co_return base::SharedBytes();

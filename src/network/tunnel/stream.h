@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,7 +42,9 @@ class Stream final : public rt::Connection {
   // Waits until the tunnel has taken all that is queued. False when the stream has ended.
   rt::Task<bool> drained();
   // The next frame, without its size. Nothing when the stream has ended. One caller at a time.
-  rt::Task<std::optional<base::SharedBytes>> next_frame();
+  // `fits` is asked with the size before anything is allocated; when it says no, the stream ends.
+  rt::Task<std::optional<base::SharedBytes>> next_frame(
+      std::function<bool(std::size_t)> fits = nullptr);
 
   // The requests that were queued so far shall not wait for records, even those still under way.
   void wake();

@@ -20,6 +20,7 @@ namespace {
 constexpr std::size_t kTransferBytes = std::size_t{256} << 10;
 // Smaller parts are copied beside their header.
 constexpr std::size_t kSharedPartBytesMin = 1024;
+constexpr std::size_t kUnreadBytesSpared = std::size_t{8} << 10;
 // Credit is given back in this part of the window, so a whole piece always fits in the rest.
 constexpr std::size_t kCreditParts = 4;
 static_assert(kWindowBytesMin - kWindowBytesMin / kCreditParts >= kPieceBytesMax);
@@ -92,7 +93,7 @@ std::shared_ptr<Lane> Tunnel::add_lane(std::uint32_t id) {
 
 void Tunnel::remove(Lane& lane, std::string_view why) {
   const std::uint32_t id = lane.id;
-  unread_bytes_ -= lane.unread;
+  forget_unread(lane.unread);
   --stats_->streams;
   lane.end(why);
   lanes_.erase(id);
@@ -151,8 +152,13 @@ void Tunnel::give_turn(Lane& lane) {
   to_write_.notify_one();
 }
 
-void Tunnel::was_read(Lane& lane, std::size_t bytes) {
+void Tunnel::forget_unread(std::size_t bytes) {
   unread_bytes_ -= bytes;
+  if (shared_unread_ != nullptr) shared_unread_->fetch_sub(bytes, std::memory_order_relaxed);
+}
+
+void Tunnel::was_read(Lane& lane, std::size_t bytes) {
+  forget_unread(bytes);
   lane.owed += bytes;
   if (lane.owed < window_bytes_ / kCreditParts) return;
   const auto credit = big_endian(static_cast<std::uint32_t>(std::exchange(lane.owed, 0)));
@@ -208,9 +214,20 @@ rt::Task<> Tunnel::read_messages() {
       const std::optional<Message>& message = *next;
       if (!message) break;
       take(*message);
+      if (brakes_ != nullptr && since_brake_ >= kBrakeStepBytes) co_await brake();
     }
     if (control_.size() > kTunnelControlBytesMax) end("the other end sends, and does not read");
   }
+}
+
+// First the streams take what has arrived: a few bytes of repeats may stand for very many.
+rt::Task<> Tunnel::brake() {
+  constexpr base::Duration kLookAgain = std::chrono::milliseconds(2);
+  since_brake_ = 0;
+  const base::Instant until = loop_->now() + kBrakeTimeMax;
+  co_await rt::sleep_for(*loop_, std::chrono::nanoseconds(1));
+  while (!ended_ && loop_->now() < until && brakes_()) co_await rt::sleep_for(*loop_, kLookAgain);
+  silent_pings_ = 0;
 }
 
 void Tunnel::take(const Message& message) {
@@ -258,8 +275,14 @@ void Tunnel::take_data(Lane& lane, const base::SharedBytes& bytes) {
   }
   lane.arrive(bytes);
   unread_bytes_ += bytes.size();
+  since_brake_ += bytes.size();
+  const bool short_for_all =
+      shared_unread_ != nullptr &&
+      shared_unread_->fetch_add(bytes.size(), std::memory_order_relaxed) > shared_unread_max_;
   if (lane.finishing) lane.drop_incoming();
-  if (unread_bytes_ <= kTunnelUnreadBytesMax) return;
+  // The bytes may be those of another tunnel: small requests go on.
+  const bool holds_much = short_for_all && lane.unread > kUnreadBytesSpared;
+  if (unread_bytes_ <= kTunnelUnreadBytesMax && !holds_much) return;
   const auto fullest =
       std::ranges::max_element(lanes_, {}, [](const auto& each) { return each.second->unread; });
   fullest->second->drop_incoming();

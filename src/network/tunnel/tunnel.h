@@ -4,6 +4,7 @@
 // stays silent. When a tunnel ends, what its streams have not sent or read is dropped. One loop.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/time.h"
 #include "rt/stop.h"
@@ -33,6 +35,10 @@ inline constexpr std::size_t kTunnelStreamsMax = 16384;
 inline constexpr std::size_t kTunnelUnreadBytesMax = std::size_t{128} << 20;
 // Of messages other than data that the other end has not taken. Beyond it the tunnel ends.
 inline constexpr std::size_t kTunnelControlBytesMax = std::size_t{16} << 20;
+// A brake holds the tunnel up for so long at most, after each kBrakeStepBytes: what it waits for
+// may itself need the tunnel.
+inline constexpr base::Duration kBrakeTimeMax = std::chrono::seconds(1);
+inline constexpr std::size_t kBrakeStepBytes = std::size_t{1} << 20;
 
 class Outbox;
 
@@ -45,6 +51,15 @@ class Tunnel {
   Tunnel(const Tunnel&) = delete;
   Tunnel& operator=(const Tunnel&) = delete;
   ~Tunnel();
+
+  // Before run(): the tunnels that share `unread`, on any loops, have one limit for unread bytes.
+  void share_unread_limit(std::atomic<std::size_t>& unread, std::size_t bytes_max) {
+    shared_unread_ = &unread;
+    shared_unread_max_ = bytes_max;
+  }
+  // Before run(): while `brakes` says so, the connection is read slowly. That delays all streams,
+  // and is for when each of them would have to wait for memory.
+  void set_brake(std::function<bool()> brakes) { brakes_ = std::move(brakes); }
 
   // At the end that dials, also before run(). The stream may have ended already.
   [[nodiscard]] StreamPtr open(const Opening& opening);
@@ -72,6 +87,8 @@ class Tunnel {
   void send_control(MessageKind kind, std::uint32_t stream, base::Bytes payload);
 
   rt::Task<> read_messages();
+  rt::Task<> brake();
+  void forget_unread(std::size_t bytes);
   void take(const Message& message);
   void take_opening(const Message& message);
   void take_data(Lane& lane, const base::SharedBytes& bytes);
@@ -94,6 +111,10 @@ class Tunnel {
   std::deque<std::shared_ptr<Lane>> turns_;
   base::ByteBuffer control_;
   std::size_t unread_bytes_ = 0;
+  std::atomic<std::size_t>* shared_unread_ = nullptr;
+  std::size_t shared_unread_max_ = 0;
+  std::function<bool()> brakes_;
+  std::size_t since_brake_ = 0;  // bytes of data
   SentRing sent_;
   KeptRing kept_;
   std::uint32_t silent_pings_ = 0;

@@ -19,20 +19,21 @@ constexpr const char* kMemoryLimitKey = "moldau.memory.limit.bytes";
 // What they leave is for the program itself, for what the allocator keeps, and for the page cache,
 // which counts against a cgroup's limit too.
 constexpr auto kMemoryShares = std::to_array<MemoryShare>({
-    // In flight: half.
+    // In flight: about half.
     {MemoryUse::kRequests, 16},
     {MemoryUse::kLargeRequest, 16},
     {MemoryUse::kResponses, 16},
-    {MemoryUse::kTailCache, 8},
-    {MemoryUse::kCompaction, 8},
+    {MemoryUse::kTailCache, 6},
+    {MemoryUse::kCompaction, 6},
     {MemoryUse::kConnections, 16},
-    {MemoryUse::kTunnels, 8},
-    {MemoryUse::kHttpBodies, 12},
+    {MemoryUse::kTunnels, 14},
+    {MemoryUse::kHttpBodies, 10},
     {MemoryUse::kHttpConnections, 4},
     {MemoryUse::kSyslogMessages, 4},
-    {MemoryUse::kSyslogConnections, 6},
+    {MemoryUse::kSyslogConnections, 12},
     {MemoryUse::kAudit, 2},
     {MemoryUse::kLinks, 4},
+    {MemoryUse::kReplication, 2},
     {MemoryUse::kUnpacking, 8},
 
     // Stored: a third.
@@ -42,6 +43,27 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kTransactions, 4},
     {MemoryUse::kKeyTables, 4},
 });
+
+// An edge stores nothing. Its tunnels' share counts twice: for what streams have not read, and for
+// responses that have begun to arrive.
+constexpr auto kEdgeMemoryShares = std::to_array<MemoryShare>({
+    {MemoryUse::kRequests, 16},
+    {MemoryUse::kLargeRequest, 16},
+    {MemoryUse::kResponses, 32},
+    {MemoryUse::kTailCache, 48},
+    {MemoryUse::kConnections, 24},
+    {MemoryUse::kTunnels, 24},
+    {MemoryUse::kAudit, 0},
+});
+// Among the derived values of an edge. It is no key, so nobody can set or see it.
+constexpr const char* kEdgeMark = "edge";
+
+// What a connection of these listeners takes, with its Kafka client.
+constexpr std::int64_t kHttpConnectionBytes = 48 << 10;
+constexpr std::int64_t kSyslogConnectionBytes = 32 << 10;
+constexpr std::int64_t kTlsBytes = 32 << 10;
+// A body is there once more as records, which may be four times as large.
+constexpr std::int64_t kBodiesOfShare = 4;
 
 // Gives a key that is not set its value, and lets DescribeConfigs show it.
 template <class Number>
@@ -77,10 +99,42 @@ void divide_budget(BrokerConfig& config, std::int64_t budget, bool chosen, std::
   layers.dedupe_bytes_default = part(MemoryUse::kCompaction, budget / 8);
 }
 
-void fit_in_flight(BrokerConfig& config) {
+void note_limit(Layers& layers, std::optional<std::int64_t> cgroup_limit) {
+  if (!cgroup_limit || layers.is_set(kMemoryLimitKey)) return;
+  layers.derived[kMemoryLimitKey] = std::to_string(std::max(*cgroup_limit, kBudgetMin));
+}
+
+// A batch of message.max.bytes always fits.
+void fit_largest_request(BrokerConfig& config) {
+  std::int32_t& most = config.network.request_bytes_max;
+  const std::int64_t batch =
+      internal::broker_number(config.layers, "message.max.bytes").value_or(0);
+  const std::int64_t fitting =
+      std::max(limit_for(config.layers, MemoryUse::kLargeRequest, most), batch + kMebibyte);
+  if (fitting < most) derive_limit(config.layers, "socket.request.max.bytes", most, fitting);
+}
+
+void fit_in_flight(BrokerConfig& config, std::int64_t cores) {
+  Layers& layers = config.layers;
+  fit_largest_request(config);
+  std::int32_t& fetched = config.replication.fetch_response_bytes_max;
+  const std::int64_t of_core = limit_for(layers, MemoryUse::kReplication, fetched * cores) / cores;
+  if (const std::int64_t fitting = std::max(of_core, kMebibyte); fitting < fetched) {
+    derive_limit(layers, "replica.fetch.response.max.bytes", fetched, fitting);
+  }
+
   IntakeSettings& intake = config.intake;
-  fit_to_share(config.layers, "moldau.http.queued.bytes", intake.http_queued_bytes_max,
+  fit_to_share(layers, "moldau.http.queued.bytes", intake.http_queued_bytes_max,
                MemoryUse::kHttpBodies);
+  fit_to_share(layers, "moldau.http.body.bytes", intake.http_body_bytes_max, MemoryUse::kHttpBodies,
+               kBodiesOfShare);
+  fit_to_share(layers, "moldau.http.connections.max", intake.http_connections_max,
+               MemoryUse::kHttpConnections, kHttpConnectionBytes);
+  fit_to_share(layers, "moldau.syslog.queued.bytes", intake.syslog_queued_bytes_max,
+               MemoryUse::kSyslogMessages);
+  fit_to_share(layers, "moldau.syslog.connections.max", intake.syslog_connections_max,
+               MemoryUse::kSyslogConnections,
+               kSyslogConnectionBytes + (intake.syslog_tls() ? kTlsBytes : 0));
 }
 
 void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
@@ -105,23 +159,25 @@ void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
 }  // namespace
 
 std::span<const MemoryShare> memory_shares() { return kMemoryShares; }
+std::span<const MemoryShare> memory_shares_of_edge() { return kEdgeMemoryShares; }
 
 std::optional<std::int64_t> memory_limit(const Layers& layers) {
   return internal::broker_number(layers, kMemoryLimitKey);
 }
 
 std::int64_t limit_for(const Layers& layers, MemoryUse use, std::int64_t most) {
-  const auto* share = std::ranges::find(kMemoryShares, use, &MemoryShare::use);
-  ASSERT(share != kMemoryShares.end());
   const auto limit = memory_limit(layers);
-  return limit ? std::min(most, *limit / kMemoryParts * share->parts) : most;
+  if (!limit) return most;
+  const auto shares =
+      layers.derived.contains(kEdgeMark) ? memory_shares_of_edge() : memory_shares();
+  const auto share = std::ranges::find(shares, use, &MemoryShare::use);
+  ASSERT(share != shares.end());
+  return std::min(most, *limit / kMemoryParts * share->parts);
 }
 
 std::int64_t apply_memory_budget(BrokerConfig& config, const Machine& machine) {
   Layers& layers = config.layers;
-  if (machine.memory_limit && !layers.is_set(kMemoryLimitKey)) {
-    layers.derived[kMemoryLimitKey] = std::to_string(std::max(*machine.memory_limit, kBudgetMin));
-  }
+  note_limit(layers, machine.memory_limit);
   const auto cores = static_cast<std::int64_t>(std::max<std::size_t>(machine.cores, 1));
   const auto chosen = internal::broker_number(layers, "moldau.memory.bytes");
   std::int64_t budget = cores * kBudgetPerCore;
@@ -130,9 +186,20 @@ std::int64_t apply_memory_budget(BrokerConfig& config, const Machine& machine) {
   if (!chosen) layers.derived["moldau.memory.bytes"] = std::to_string(budget);
 
   divide_budget(config, budget, chosen.has_value(), cores);
-  fit_in_flight(config);
+  fit_in_flight(config, cores);
   fit_stored(config, chosen);
   return budget;
+}
+
+void apply_edge_memory_budget(BrokerConfig& config, std::optional<std::int64_t> cgroup_limit) {
+  Layers& layers = config.layers;
+  note_limit(layers, cgroup_limit);
+  layers.derived[kEdgeMark] = "true";
+  NetworkConfig& network = config.network;
+  network.queued_request_bytes_default =
+      limit_for(layers, MemoryUse::kRequests, network.queued_request_bytes_default);
+  fit_to_share(layers, "moldau.answer.bytes", network.answer_bytes_max, MemoryUse::kResponses);
+  fit_largest_request(config);
 }
 
 }  // namespace moldau::config

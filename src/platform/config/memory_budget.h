@@ -35,7 +35,8 @@ enum class MemoryUse : std::uint8_t {
   kSyslogConnections,
   kAudit,
   kLinks,
-  kUnpacking,  // readers of compressed batches
+  kReplication,  // one fetch of a follower on each core
+  kUnpacking,    // readers of compressed batches
 
   // Stored.
   kMetadata,
@@ -52,6 +53,7 @@ struct MemoryShare {
   std::int64_t parts;  // of kMemoryParts: mebibytes in a container of 256 MiB
 };
 [[nodiscard]] std::span<const MemoryShare> memory_shares();
+[[nodiscard]] std::span<const MemoryShare> memory_shares_of_edge();
 
 // What the process may take in all: moldau.memory.limit.bytes or, after apply_memory_budget(), the
 // cgroup's limit. Nothing without either. It parses a setting, as does limit_for(): keep the
@@ -62,5 +64,8 @@ struct MemoryShare {
 
 // Sets the limits that have keys. Returns moldau.memory.bytes.
 std::int64_t apply_memory_budget(BrokerConfig& config, const Machine& machine);
+// The same for an edge, whose limit_for() then has an edge's shares. Without a limit it does
+// nothing.
+void apply_edge_memory_budget(BrokerConfig& config, std::optional<std::int64_t> cgroup_limit);
 
 }  // namespace moldau::config

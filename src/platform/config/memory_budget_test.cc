@@ -1,6 +1,7 @@
 #include "config/memory_budget.h"
 
 #include <algorithm>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -26,8 +27,8 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
   EXPECT_EQ(small.layers.get("moldau.memory.bytes"), std::to_string(mebibytes(192)));
   EXPECT_EQ(small.network.queued_request_bytes_default, mebibytes(20));
   EXPECT_EQ(small.network.answer_bytes_max, mebibytes(20) / 8);
-  EXPECT_EQ(small.log.tail_cache_bytes, mebibytes(10) / 8);
-  EXPECT_EQ(resolve_cleaner(small.layers).dedupe_bytes, mebibytes(10));
+  EXPECT_EQ(small.log.tail_cache_bytes, mebibytes(1));
+  EXPECT_EQ(resolve_cleaner(small.layers).dedupe_bytes, mebibytes(15) / 2);
   EXPECT_EQ(small.groups.bytes_max, mebibytes(50));
   EXPECT_EQ(small.controller.metadata_bytes_max, mebibytes(40));
   EXPECT_EQ(small.log.producer_bytes, mebibytes(10));
@@ -43,6 +44,42 @@ TEST(MemoryBudget, TheSharesLeaveAnEighthOfAContainer) {
     sum += limit_for(config.layers, share.use, mebibytes(256));
   }
   EXPECT_LE(sum, mebibytes(256) / 8 * 7);
+}
+
+TEST(MemoryBudget, TheSharesOfAnEdgeLeaveAQuarterOfAContainer) {
+  BrokerConfig config = load(default_properties("data")).config;
+  apply_edge_memory_budget(config, mebibytes(256));
+  std::int64_t sum = limit_for(config.layers, MemoryUse::kTunnels, mebibytes(256));
+  for (const MemoryShare& share : memory_shares_of_edge()) {
+    sum += limit_for(config.layers, share.use, mebibytes(256));
+  }
+  EXPECT_LE(sum, mebibytes(256) / 4 * 3);
+  EXPECT_EQ(config.network.answer_bytes_max, mebibytes(32));
+  EXPECT_EQ(config.network.request_bytes_max, mebibytes(16));
+}
+
+TEST(MemoryBudget, TheDoorsFollowAContainerAndNothingElse) {
+  const auto doors = [](const BrokerConfig& config) {
+    const IntakeSettings& intake = config.intake;
+    return std::vector<std::int64_t>{
+        config.network.request_bytes_max, config.replication.fetch_response_bytes_max,
+        intake.http_connections_max,      intake.http_body_bytes_max,
+        intake.http_queued_bytes_max,     intake.syslog_connections_max,
+        intake.syslog_queued_bytes_max};
+  };
+  const auto defaults = doors(load(default_properties("data")).config);
+  EXPECT_EQ(doors(budgeted({}, {.cores = 2, .memory_limit = {}})), defaults);
+  EXPECT_EQ(doors(budgeted({}, {.cores = 2, .memory_limit = mebibytes(8192)})), defaults);
+  const Machine small{.cores = 2, .memory_limit = mebibytes(256)};
+  const auto fitted = doors(budgeted({}, small));
+  for (std::size_t i = 0; i < fitted.size(); ++i) EXPECT_LT(fitted[i], defaults[i]) << i;
+  EXPECT_EQ(doors(budgeted({{"moldau.memory.limit.bytes", "268435456"}},
+                           {.cores = 2, .memory_limit = {}})),
+            fitted);
+  EXPECT_EQ(budgeted({{"socket.request.max.bytes", "50000000"}}, small).network.request_bytes_max,
+            50'000'000);
+  EXPECT_GT(budgeted({{"message.max.bytes", "30000000"}}, small).network.request_bytes_max,
+            30'000'000);
 }
 
 TEST(MemoryBudget, AKeyThatIsSetWins) {

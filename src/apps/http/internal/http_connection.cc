@@ -190,6 +190,17 @@ rt::Task<bool> HttpConnection::respond(Response response) {
     input_.erase(0, head.content_length);
     now_.body_unread = false;
   }
+  // A GET has changed nothing, and can be sent again. One response alone may take more.
+  std::size_t held =
+      head.method == "GET" && response.body.size() > kHttpPieceBytes ? response.body.size() : 0;
+  if (held > 0 && server_->response_bytes_ > 0 &&
+      server_->response_bytes_ + held > server_->options_.limits.response_bytes_max) {
+    response =
+        refusal(429,
+                "The node has no memory for this response while others are being sent. Ask again.")
+            .error();
+    held = 0;
+  }
   const bool last =
       response.close || !head.keep_alive || now_.body_unread || server_->scope_.stop_requested();
   const bool has_content = response.status != 204 && response.status != 304;
@@ -199,7 +210,9 @@ rt::Task<bool> HttpConnection::respond(Response response) {
       has_content ? std::optional(response.body.size()) : std::nullopt, response.headers, last);
   if (has_content && head.method != "HEAD") text += response.body;
   response = {};
+  server_->response_bytes_ += held;
   const bool sent = co_await write(std::move(text));
+  server_->response_bytes_ -= held;
   co_return sent && !last;
 }
 
@@ -263,6 +276,12 @@ Refusable<PooledClient*> HttpConnection::pooled_client(std::string_view client_i
 
 // One request alone may take more, or a small limit would refuse a large body for ever.
 Refusable<void> HttpConnection::take_memory(std::size_t bytes) {
+  if (const std::size_t most = server_->options_.limits.request_bytes_max;
+      now_.memory + bytes > most) {
+    return refusal(413, "This request would take more than " + std::to_string(most) +
+                            " bytes of the node's memory. Nothing was written: send it in smaller "
+                            "parts.");
+  }
   if (server_->queued_bytes_ > now_.memory &&
       server_->queued_bytes_ + bytes > server_->options_.limits.queued_bytes_max) {
     return refusal(429,

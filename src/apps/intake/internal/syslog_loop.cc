@@ -1,6 +1,7 @@
 // Accepts senders, and reads their streams and datagrams.
 #include "intake/internal/syslog_loop.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "intake/internal/syslog_sender.h"
@@ -10,6 +11,8 @@ namespace moldau::intake {
 namespace {
 
 constexpr std::size_t kSyslogReadBytes = std::size_t{64} << 10;
+// An unfinished message up to this size is part of what its connection takes.
+constexpr std::size_t kShortMessageBytes = 4096;
 constexpr base::Duration kSyslogRetry = std::chrono::milliseconds(100);
 constexpr std::uint32_t kSyslogLinesMax = 5;
 
@@ -18,7 +21,8 @@ constexpr std::uint32_t kSyslogLinesMax = 5;
 SyslogLoop::SyslogLoop(rt::Loop& loop, const SyslogOptions& options)
     : loop_(&loop),
       options_(&options),
-      clients_(*options.admin, loop),
+      clients_(*options.admin, loop,
+               std::min(console::kIdleClientsMax, options.idle_clients_max / options.loops.size())),
       written_(loop),
       log_(loop, "syslog", kSyslogLinesMax),
       scope_(loop) {}
@@ -109,6 +113,15 @@ rt::Task<> SyslogLoop::wait_for_room() {
   }
 }
 
+bool SyslogLoop::keep_unfinished(std::string& begun, std::string_view bytes) {
+  if (begun.size() > kShortMessageBytes) unfinished_bytes_ -= begun.size();
+  // Assigning a short text would keep the memory of a long one.
+  std::string(bytes).swap(begun);
+  if (begun.size() <= kShortMessageBytes) return true;
+  unfinished_bytes_ += begun.size();
+  return unfinished_bytes_ <= options_->unfinished_bytes_max / options_->loops.size();
+}
+
 rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sender) {
   logformat::SyslogFrames frames(
       static_cast<std::size_t>(options_->settings->syslog_message_bytes_max));
@@ -128,7 +141,13 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
     while (const auto frame = frames.next(bytes, ended)) {
       if (!sender->try_write(*frame, connection->peer().host, now)) co_await sender->write_last();
     }
-    begun = std::string(bytes);
+    if (!keep_unfinished(begun, bytes)) {
+      log_.write(base::LogLevel::kWarn,
+                 "closing the syslog connection from {} within a message, whose first {} bytes are "
+                 "written: unfinished messages take their share of the container's memory",
+                 {connection->peer().to_string(), begun.size()});
+      connection->close();
+    }
     // A fast sender leaves the loop to others between its pieces.
     if (count.value_or(0) == kSyslogReadBytes)
       co_await rt::sleep_for(*loop_, std::chrono::nanoseconds(1));

@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http/client_pool.h"
@@ -42,6 +43,8 @@ class SyslogLoop {
   rt::Task<> serve(rt::ConnectionPtr connection, bool tls);
   rt::Task<> read_stream(rt::Connection* connection, SyslogSender* sender);
   rt::Task<> read_datagrams(std::unique_ptr<rt::DatagramSocket> socket);
+  // False when there is no memory for that beginning of a message.
+  [[nodiscard]] bool keep_unfinished(std::string& begun, std::string_view bytes);
   rt::Task<> wait_for_room();
   rt::Task<> wait_until_done(base::Duration patience);
 
@@ -51,6 +54,7 @@ class SyslogLoop {
   std::vector<std::unique_ptr<rt::Listener>> listeners_;
   std::set<rt::Connection*> connections_;
   std::size_t queued_bytes_ = 0;  // of messages that are not durable yet
+  std::size_t unfinished_bytes_ = 0;
   rt::Signal written_;
   broker::PacedLog log_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -3,6 +3,7 @@
 // they have. On a loop, partitions are read in the order of the request or session. The
 // quiet partitions of a session are left out; when one of them changes, the fetch begins again.
 #include <algorithm>
+#include <forward_list>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -83,9 +84,12 @@ class FetchOperation {
     if (!failed && !waits) wait_refused_ = wait;
   }
 
-  rt::Task<> run() {
+  // `has_turn`: it has waited for memory already, and waits for nothing else.
+  rt::Task<> run(bool has_turn) {
     if (groups_.empty()) co_return;
-    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_);
+    had_turn_ = has_turn;
+    if (has_turn) deadline_ = shard_.loop().now();
+    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_, has_turn);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
       keep(group,
@@ -104,23 +108,27 @@ class FetchOperation {
   }
 
   // Tells the session which of its quiet partitions have changed. Returns the plan of another try
-  // when there is nothing to respond with without them.
+  // when there is nothing to respond with without them, or without more memory.
   [[nodiscard]] std::optional<FetchPlan> wake_changed() {
     FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
-    if (session == nullptr || changed_.empty()) return std::nullopt;
-    for (const SessionPlace& place : changed_) session->wake(place);
+    const bool wakes = session != nullptr && !changed_.empty();
+    if (!wakes && !(starved_ && !token_.stop_requested())) return std::nullopt;
+    if (wakes) {
+      for (const SessionPlace& place : changed_) session->wake(place);
+    }
     const bool has_response = std::ranges::any_of(items_, [](const FetchAnswer& item) {
       return item.data.error_code != wire::ErrorCode::kNone ||
              (item.data.records && !item.data.records->empty());
     });
     if (has_response) return std::nullopt;
     FetchPlan again = std::move(plan_);
-    again.targets = session->targets();
+    if (wakes) again.targets = session->targets();
     return again;
   }
 
   [[nodiscard]] const FetchPlan& plan() const { return plan_; }
   [[nodiscard]] std::vector<FetchAnswer>& items() { return items_; }
+  [[nodiscard]] bool starved() const { return starved_; }
   // For records to come.
   [[nodiscard]] base::Duration waited() const { return waited_; }
   // Of the client, in place of a wait that was refused: so it asks no more often than if it had
@@ -196,6 +204,7 @@ class FetchOperation {
     }
     FetchTerms terms{.deadline = deadline_,
                      .bytes_max = bytes_max,
+                     .hold = &holds_.emplace_front(shard_.answer_budget()),
                      .committed = committed_,
                      .from_followers = from_followers_,
                      .rack = rack_};
@@ -241,6 +250,7 @@ class FetchOperation {
       const FetchPoll::Place& place = poll.place(group.loop);
       waited_ = std::max(waited_, place.waited);
       complete = complete || place.complete;
+      starved_ = starved_ || (place.starved && !had_turn_);
       changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
     }
     if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
@@ -271,6 +281,9 @@ class FetchOperation {
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items
   std::vector<SessionPlace> changed_;
+  std::forward_list<AnswerBudget::Hold> holds_;
+  bool had_turn_ = false;
+  bool starved_ = false;
   rt::Event first_;  // a loop has answered
   base::Duration waited_{0};
   base::Milliseconds32 wait_refused_{0};
@@ -368,7 +381,10 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
   const base::Instant began = shard.loop().now();
   std::optional<FetchOperation> last;
   for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
-    co_await last.emplace(shard, context, request, std::move(*next), began).run();
+    AnswerBudget::Hold turn(shard.answer_budget());
+    const bool has_turn = last && last->starved() &&
+                          co_await shard.answer_budget().wait_for_batch(&turn, context.peer_gone);
+    co_await last.emplace(shard, context, request, std::move(*next), began).run(has_turn);
     if (waited != nullptr) *waited += last->waited();
   }
   FetchOperation& operation = *last;
@@ -395,6 +411,9 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   base::Duration waited(0);
   const bool from_broker = is_from_broker(shard, request.context, message);
+  while (!from_broker && shard.answer_budget().full()) {
+    if (!co_await shard.answer_budget().returned(request.context.peer_gone)) break;
+  }
   wire::FetchResponse response;
   if (follower_of(message) >= base::BrokerId(0)) {
     response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);

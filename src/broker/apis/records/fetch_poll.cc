@@ -13,12 +13,14 @@ namespace {
 // The reads of one poll on one loop.
 class LoopReads {
  public:
-  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
+  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms,
+            FetchPoll& poll)
       : shard_(shard),
         items_(items),
         terms_(terms),
-        bytes_left_(std::min(terms.bytes_max, shard.answer_budget().fetch_bytes_max())),
-        hold_(shard.answer_budget()) {}
+        poll_(poll),
+        hold_(*terms.hold),
+        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max())) {}
 
   // Reads every item that may have more, the first time all of them. Returns how much more there
   // is for the answer than before.
@@ -33,10 +35,16 @@ class LoopReads {
         continue;
       }
       if (first_ && redirects(*partition, item)) continue;
-      const ReadTerms terms = read_terms(*partition, item);
+      ReadTerms terms = read_terms(*partition, item);
+      if (!has_memory_for(*partition, item)) {
+        terms.bytes_max = 0;
+        terms.at_least_one_batch = false;
+        starved_ = urgent_ = true;
+      }
       auto outcome = partition->try_read(terms);
       if (!outcome) {
-        hold_.set(bytes_read_ + terms.bytes_max);
+        const std::size_t batch = terms.at_least_one_batch ? AnswerBudget::kBatchBytesUsual : 0;
+        hold_.set(bytes_read_ + std::max(terms.bytes_max, batch));
         outcome = co_await partition->read(terms);
       }
       found += take(item, terms, *outcome);
@@ -48,8 +56,9 @@ class LoopReads {
   // Something that the client must hear of now, whatever min_bytes says; or records that would
   // take room from other fetches while they wait for more.
   [[nodiscard]] bool urgent() const {
-    return urgent_ || (bytes_read_ > 0 && !shard_.answer_budget().is_ample());
+    return urgent_ || (bytes_read_ > 0 && !hold_.budget().is_ample());
   }
+  [[nodiscard]] bool starved() const { return starved_; }
 
   // False when something has moved since it was read.
   [[nodiscard]] bool watch(rt::TimedEvent& event, std::deque<FetchWatch>& watches) const {
@@ -73,6 +82,18 @@ class LoopReads {
   }
 
  private:
+  // Who has begun to read may go on while memory lasts; who has the turn, to the end of its bytes.
+  [[nodiscard]] bool has_memory_for(const Partition& partition, const FetchItem& item) {
+    if (has_turn_ || hold_.budget().has_room()) return true;
+    if (partition.check_read(item.current_leader_epoch, leader_only(partition)) !=
+            wire::ErrorCode::kNone ||
+        partition.readable_end(terms_.committed) <= item.next_offset) {
+      return true;
+    }
+    has_turn_ = poll_.use_turn();
+    return has_turn_;
+  }
+
   [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {
     return partition.check_read(quiet.current_leader_epoch, leader_only(partition)) ==
                wire::ErrorCode::kNone &&
@@ -156,9 +177,12 @@ class LoopReads {
   ApiContext& shard_;
   std::vector<FetchItem>& items_;
   FetchTerms terms_;
+  FetchPoll& poll_;
+  AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
   std::size_t bytes_read_ = 0;
-  AnswerBudget::Hold hold_;
+  bool has_turn_ = false;
+  bool starved_ = false;
   bool first_ = true;
   bool nothing_read_ = true;
   bool urgent_ = false;
@@ -169,7 +193,7 @@ class LoopReads {
 rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
                                             FetchTerms terms, std::shared_ptr<FetchPoll> poll,
                                             rt::StopToken token) {
-  LoopReads reads(shard, items, terms);
+  LoopReads reads(shard, items, terms, *poll);
   FetchPoll::Place& place = poll->place(shard.loop().index());
   QuietSlice* quiet = reads.watch_quiet();
   shard.log_store().reader_came();
@@ -191,6 +215,7 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
     if (!woken || !event.happened()) break;
   }
   shard.log_store().reader_left();
+  place.starved = reads.starved();
   if (quiet != nullptr) place.changed = quiet->take_changed();
   co_return items;
 }

@@ -18,6 +18,7 @@
 #include "rt/stop.h"
 #include "rt/task.h"
 #include "rt/timed_event.h"
+#include "server/answer_budget.h"
 #include "wire/fetch_response.h"
 
 namespace moldau::broker {
@@ -42,6 +43,8 @@ struct FetchTerms {
   // Of this loop's items together. One batch may go over it, and over the partition's own limit,
   // when it would be the only one (KIP-74).
   std::size_t bytes_max = 0;
+  // Of the connection's loop, which keeps it until the records are part of the answer.
+  AnswerBudget::Hold* hold = nullptr;
   bool committed = false;
   // The consumer may be sent to, and read from, a follower in its rack.
   bool from_followers = false;
@@ -53,7 +56,12 @@ struct FetchTerms {
 
 class FetchPoll {
  public:
-  FetchPoll(std::size_t loops, std::size_t bytes_min) : places_(loops), bytes_min_(bytes_min) {}
+  // `has_turn`: the fetch has waited in line for memory.
+  FetchPoll(std::size_t loops, std::size_t bytes_min, bool has_turn)
+      : places_(loops), bytes_min_(bytes_min), has_turn_(has_turn) {}
+
+  // Any loop: true for the one that may read although memory is short.
+  [[nodiscard]] bool use_turn() { return has_turn_.exchange(false, std::memory_order_relaxed); }
 
   // Any loop: so much more is to be had. True when that completes the answer.
   [[nodiscard]] bool add(std::size_t bytes) {
@@ -65,6 +73,7 @@ class FetchPoll {
     rt::TimedEvent* parked = nullptr;
     bool ended = false;
     bool complete = false;              // the answer could not wait for more
+    bool starved = false;               // there were records, and no memory for them
     base::Duration waited{0};           // for more
     std::vector<SessionPlace> changed;  // of the session's quiet partitions
   };
@@ -79,6 +88,7 @@ class FetchPoll {
   std::vector<Place> places_;
   std::size_t bytes_min_;
   std::atomic<std::size_t> bytes_ = 0;
+  std::atomic<bool> has_turn_;
 };
 
 // The items with their data. `token` must belong to this loop; it ends the wait.

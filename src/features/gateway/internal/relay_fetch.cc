@@ -20,6 +20,8 @@ namespace {
 
 // Before the error for a leader that cannot be reached: some clients fetch again at once.
 constexpr base::Milliseconds32 kUnreachablePause(100);
+// Of a poll while those that wait take too much memory.
+constexpr base::Milliseconds32 kShortWait(500);
 
 using FetchData = wire::FetchResponse::PartitionData;
 
@@ -35,6 +37,7 @@ class RelayedFetch {
         image_(shard_->image()),
         plan_(std::move(plan)),
         data_(plan_.targets.size()),
+        hold_(shard_->answer_budget()),
         first_(shard_->loop()) {
     bytes_max_ = static_cast<std::size_t>(
         std::clamp(message.max_bytes, 0, shard_->broker().config().fetch.bytes_max));
@@ -120,11 +123,19 @@ class RelayedFetch {
   void share_bytes() {
     std::size_t asked = 0;
     for (const Leg& leg : legs_) asked += leg.bytes_asked;
+    std::size_t most = bytes_max_;
+    // A leader knows nothing of the memory here.
+    if (shard_->limits().in_container) {
+      most = std::min(most, shard_->answer_budget().fetch_bytes_max());
+    }
     for (Leg& leg : legs_) {
-      const double part = asked > bytes_max_
-                              ? static_cast<double>(leg.bytes_asked) / static_cast<double>(asked)
-                              : 1.0;
-      leg.request.max_bytes = static_cast<std::int32_t>(static_cast<double>(bytes_max_) * part);
+      const double part =
+          asked > most ? static_cast<double>(leg.bytes_asked) / static_cast<double>(asked) : 1.0;
+      leg.request.max_bytes = static_cast<std::int32_t>(static_cast<double>(most) * part);
+      leg.request.min_bytes = std::min(leg.request.min_bytes, static_cast<std::int32_t>(most));
+      if (shard_->frame_budget().parked_too_much()) {
+        leg.request.max_wait_ms = std::min(leg.request.max_wait_ms, kShortWait);
+      }
     }
   }
 
@@ -181,6 +192,7 @@ class RelayedFetch {
         if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
           out_of_range_.push_back({.position = *position, .node = leg.node});
         }
+        hold_.set(hold_.bytes() + record_bytes(data));
         data_[*position++] = std::move(data);
       }
     }
@@ -274,7 +286,8 @@ class RelayedFetch {
   std::vector<OutOfRange> out_of_range_;
   std::size_t bytes_max_ = 0;
   base::Milliseconds32 throttle_{0};
-  rt::Event first_;  // a leader has responded
+  AnswerBudget::Hold hold_;  // of data_
+  rt::Event first_;          // a leader has responded
   base::BrokerId failed_ = base::kNoBroker;
   std::string_view why_;  // the connection has to close
 };

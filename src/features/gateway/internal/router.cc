@@ -44,10 +44,7 @@ rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
 Router::Router(ApiContext& shard, tunnel::Tunnels& tunnels, NewestMetadata& newest,
                ClientConnection& connection)
-    : shard_(&shard),
-      tunnels_(&tunnels),
-      newest_(&newest),
-      targets_(shard.loop(), tunnels, connection) {}
+    : shard_(&shard), tunnels_(&tunnels), newest_(&newest), targets_(shard, tunnels, connection) {}
 
 View Router::view(const RequestContext& context) const {
   const ListenerInfo& listener = *context.listener;

@@ -95,7 +95,9 @@ rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken
     if (target->unread < turn) co_return Reply{.outcome = Reply::Outcome::kUnknown, .frame = {}};
     co_await target->changed.wait();
   }
-  std::optional<base::SharedBytes> frame = co_await target->stream->next_frame();
+  AnswerBudget::Hold hold(processor_->answer_budget());
+  std::optional<base::SharedBytes> frame = co_await target->stream->next_frame(
+      [&](std::size_t bytes) { return processor_->take_relayed(hold, bytes); });
   ++target->responded;
   target->changed.notify_all();
   if (!frame) co_return failed(sent);

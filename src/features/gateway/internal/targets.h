@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "rt/sync.h"
 #include "rt/task.h"
+#include "server/processor.h"
 #include "server/request_context.h"
 #include "tunnel/tunnels.h"
 
@@ -77,8 +78,11 @@ class Targets {
     std::optional<std::uint64_t> turn_;  // among the responses
   };
 
-  Targets(rt::Loop& loop, tunnel::Tunnels& tunnels, ClientConnection& connection)
-      : loop_(&loop), tunnels_(&tunnels), connection_(&connection) {}
+  Targets(Processor& processor, tunnel::Tunnels& tunnels, ClientConnection& connection)
+      : processor_(&processor),
+        loop_(&processor.loop()),
+        tunnels_(&tunnels),
+        connection_(&connection) {}
 
   // Queues the frame at once.
   [[nodiscard]] Sent send(base::BrokerId node, const RequestContext& context,
@@ -93,6 +97,7 @@ class Targets {
  private:
   Reply failed(const Sent& sent);
 
+  Processor* processor_;
   rt::Loop* loop_;
   tunnel::Tunnels* tunnels_;
   ClientConnection* connection_;

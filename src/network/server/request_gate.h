@@ -1,0 +1,32 @@
+// What a request has to wait for before its handler may take memory. Any loop.
+#pragma once
+
+#include <cstddef>
+
+#include "wire/api_key.h"
+
+namespace moldau::broker {
+
+// The response is about as small as the request. One such request of a connection goes on while
+// memory is short: so members stay in their groups, and nodes can log in and find their offsets.
+[[nodiscard]] constexpr bool is_brief(wire::ApiKey key, std::size_t frame_bytes) {
+  constexpr std::size_t kBriefFrameBytes = 2048;
+  using enum wire::ApiKey;
+  if (frame_bytes > kBriefFrameBytes) return false;
+  return key == kApiVersions || key == kSaslHandshake || key == kSaslAuthenticate ||
+         key == kHeartbeat || key == kConsumerGroupHeartbeat || key == kOffsetCommit ||
+         key == kProduce || key == kListOffsets || key == kOffsetForLeaderEpoch ||
+         key == kWriteTxnMarkers || key == kAddPartitionsToTxn;
+}
+
+// The response is gathered from other loops and may hold all that the node stores of its kind. Its
+// size is known only at the end, so in a container only kGatheringsMax run on a loop at a time.
+[[nodiscard]] constexpr bool gathers_state(wire::ApiKey key) {
+  using enum wire::ApiKey;
+  return key == kListGroups || key == kDescribeGroups || key == kConsumerGroupDescribe ||
+         key == kOffsetFetch || key == kListTransactions || key == kDescribeTransactions ||
+         key == kDescribeProducers || key == kDescribeLogDirs;
+}
+inline constexpr std::size_t kGatheringsMax = 2;
+
+}  // namespace moldau::broker
