@@ -7,6 +7,7 @@
 
 #include "apis/api.h"
 #include "apis/broker_services.h"
+#include "config/memory_budget.h"
 #include "record/builder.h"
 #include "rt/call.h"
 #include "rt/disk.h"
@@ -34,6 +35,10 @@ rt::Task<AuditBatch> next_audit_batch(AuditTrail* trail, base::Offset stored) {
 AuditTrail::AuditTrail(BrokerServices& broker)
     : broker_(&broker),
       loop_(&broker.loop0()),
+      waiting_bytes_max_(static_cast<std::size_t>(config::limit_for(broker.config().layers,
+                                                                    config::MemoryUse::kAudit,
+                                                                    2 * kAuditWaitingBytesMax) /
+                                                  2)),
       log_(*loop_, "audit", 1),
       gathering_(*loop_),
       scope_(*loop_) {}
@@ -105,7 +110,7 @@ rt::Task<> AuditTrail::gather() {
     Drops dropped = counts().dropped;
     // The count of a gap waits for room, and is never dropped itself.
     std::optional<AuditEntry> gap;
-    if (waiting_bytes_ < kAuditWaitingBytesMax) gap = report_gap(dropped, reported_in_topic_);
+    if (waiting_bytes_ < waiting_bytes_max_) gap = report_gap(dropped, reported_in_topic_);
     if (gap) wait_for_topic(*gap);
     for (std::size_t kind = 0; kind < dropped.size(); ++kind) {
       dropped[kind] = dropped[kind] - lost_.dropped[kind] + unwritten_[kind];
@@ -119,7 +124,7 @@ rt::Task<> AuditTrail::gather() {
     for (const AuditEntry& entry : entries) lines += entry.json + "\n";
   }
   for (const AuditEntry& entry : entries) {
-    if (waiting_bytes_ >= kAuditWaitingBytesMax / (entry.kind == AuditKind::kChange ? 1 : 2)) {
+    if (waiting_bytes_ >= waiting_bytes_max_ / (entry.kind == AuditKind::kChange ? 1 : 2)) {
       ++lost_.dropped[static_cast<std::size_t>(entry.kind)];
     } else {
       wait_for_topic(entry);

@@ -26,7 +26,7 @@ namespace moldau::broker {
 class ApiContext;
 class BrokerServices;
 
-// Entries that wait for the topic. All but changes stop at half of it.
+// Entries that wait for the topic, fewer in a container. All but changes stop at half of it.
 inline constexpr std::size_t kAuditWaitingBytesMax = std::size_t{32} << 20;
 // A larger audit file becomes FILE.1, in place of the one before.
 inline constexpr std::uint64_t kAuditFileBytesMax = std::uint64_t{256} << 20;
@@ -70,6 +70,7 @@ class AuditTrail {
 
   BrokerServices* broker_;
   rt::Loop* loop_;
+  std::size_t waiting_bytes_max_;
   std::deque<AuditEntry> waiting_;
   std::size_t waiting_bytes_ = 0;
   base::Offset first_{0};  // the number of the first one that waits

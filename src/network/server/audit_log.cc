@@ -7,6 +7,7 @@
 #include <list>
 
 #include "base/json_text.h"
+#include "config/memory_budget.h"
 #include "wire/registry.h"
 
 namespace moldau::broker {
@@ -78,8 +79,14 @@ std::string audit_json(base::Timestamp time, base::BrokerId node,
   return json + "}";
 }
 
-AuditLog::AuditLog(rt::Loop& loop, const config::BrokerConfig& config)
-    : loop_(&loop), config_(&config) {}
+AuditLog::AuditLog(rt::Loop& loop, const config::BrokerConfig& config, std::size_t loops)
+    : loop_(&loop),
+      config_(&config),
+      // The other half of the share is for the entries that wait for the topic.
+      bytes_max_(
+          std::min(kAuditLoopBytesMax, static_cast<std::size_t>(config::limit_for(
+                                           config.layers, config::MemoryUse::kAudit, INT64_MAX)) /
+                                           2 / loops)) {}
 
 void AuditLog::login(const RequestContext& context, std::string_view mechanism,
                      std::string_view failure) {
@@ -125,7 +132,7 @@ void AuditLog::note(AuditKind kind, const RequestContext& context,
   const base::Instant now = loop_->now();
   const double passed = std::chrono::duration<double>(now - std::exchange(state.at, now)).count();
   state.spent = std::max(0.0, state.spent - std::max(passed, 0.0) * rate);
-  const std::size_t room = kAuditLoopBytesMax / (kind == AuditKind::kChange ? 1 : 2);
+  const std::size_t room = bytes_max_ / (kind == AuditKind::kChange ? 1 : 2);
   const bool over_rate = kind != AuditKind::kChange && state.spent + 1 > rate * kAuditBurstSeconds;
   if (over_rate || bytes_ >= room) {
     ++state.dropped;

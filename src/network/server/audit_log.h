@@ -35,7 +35,7 @@ inline constexpr std::array<std::string_view, 6> kAuditKindNames = {
 
 // A kind may use its rate for so many seconds at once.
 inline constexpr double kAuditBurstSeconds = 100;
-// Entries that wait on one loop. All but changes stop at half of it.
+// Entries that wait on one loop, fewer in a container. All but changes stop at half of it.
 inline constexpr std::size_t kAuditLoopBytesMax = std::size_t{8} << 20;
 // Of one text that any client can choose; the rest is cut.
 inline constexpr std::size_t kAuditTextBytesMax = 2048;
@@ -56,7 +56,7 @@ using AuditField = std::pair<std::string_view, std::string_view>;
 
 class AuditLog {
  public:
-  AuditLog(rt::Loop& loop, const config::BrokerConfig& config);
+  AuditLog(rt::Loop& loop, const config::BrokerConfig& config, std::size_t loops = 1);
 
   // `failure` is empty when the login has succeeded; else the principal is the one it claimed.
   void login(const RequestContext& context, std::string_view mechanism, std::string_view failure);
@@ -90,6 +90,7 @@ class AuditLog {
   const config::BrokerConfig* config_;
   std::array<Kind, kAuditKindNames.size()> kinds_;
   std::vector<AuditEntry> entries_;
+  std::size_t bytes_max_;
   std::size_t bytes_ = 0;
   std::map<std::size_t, base::Instant> committers_;  // by a hash of connection and group
   std::atomic<bool> has_news_ = false;

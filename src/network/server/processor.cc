@@ -72,7 +72,7 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       routed_gatherings_(loop, kGatheringsMax),
       peer_log_(loop, "network", kPeerLinesMax),
       parked_log_(loop, "network", 1),
-      audit_(loop, *shared.config),
+      audit_(loop, *shared.config, shared.loops.size()),
       slow_requests_(loop),
       quotas_(loop, windows_of(shared.config->quotas)) {}
 
