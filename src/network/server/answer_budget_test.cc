@@ -8,6 +8,7 @@
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "sim/runtime/node.h"
+#include "sim/runtime/run_task.h"
 #include "sim/runtime/simulation.h"
 
 namespace moldau::broker {
