@@ -123,6 +123,7 @@ class Broker final : public BrokerServices {
   // Which of the parts below are there already; loop 0, where they come and stay.
   [[nodiscard]] bool has_storage() const { return storage_ != nullptr; }
   [[nodiscard]] bool has_quorum() const { return raft_ != nullptr; }
+  [[nodiscard]] bool has_controller() const { return controller_ != nullptr; }
   // Whom the node waits for, once it has been without a leader for some seconds; else empty.
   [[nodiscard]] std::string_view quorum_trouble() const {
     return quorum_check_ == nullptr ? std::string_view() : quorum_check_->waiting();

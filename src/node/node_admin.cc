@@ -124,6 +124,12 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
   limits.push_back({.name = "moldau.transactions.bytes",
                     .used = transactions.node_bytes(),
                     .max = transactions.settings().bytes_max});
+  if (broker.has_controller()) {
+    limits.push_back(
+        {.name = "moldau.metadata.bytes",
+         .used = static_cast<std::size_t>(broker.controller().stored_bytes()),
+         .max = static_cast<std::size_t>(broker.config().controller.metadata_bytes_max)});
+  }
   if (broker.config().access.acls) {
     limits.push_back({.name = "moldau.acls.max",
                       .used = broker.image()->acls().size(),

@@ -182,6 +182,8 @@ class Controller {
   // The latest state, uncommitted records included.
   [[nodiscard]] const metadata::Image& image() const [[clang::lifetimebound]];
   [[nodiscard]] base::Offset last_offset() const;
+  // What that state counts against moldau.metadata.bytes.
+  [[nodiscard]] std::int64_t stored_bytes() const;
   [[nodiscard]] bool active() const { return active_; }
 
   // --- leadership ---

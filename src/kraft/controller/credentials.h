@@ -22,6 +22,9 @@ inline constexpr std::size_t kScramCredentialsMax = 200'000;
 inline constexpr std::size_t kScramFieldBytesMax = 1'024;
 // Every user may create tokens.
 inline constexpr std::size_t kTokensMax = 20'000;
+// Tokens take one part in so many of moldau.metadata.bytes. One owner has as small a part of the
+// tokens' number and of their bytes.
+inline constexpr std::int64_t kTokenParts = 4;
 // Of the owner, the requester and the renewers of one token together.
 inline constexpr std::size_t kTokenNamesBytesMax = 4'096;
 

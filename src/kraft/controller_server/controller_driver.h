@@ -56,6 +56,7 @@ class ControllerDriver final : public RaftListener {
     co_await rt::sleep_for(*loop_, {});
   }
   [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
+  [[nodiscard]] std::int64_t stored_bytes() const { return core_.stored_bytes(); }
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
   // Decides, appends, waits for the commit, answers. kNotController inside the answer when this

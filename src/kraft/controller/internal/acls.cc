@@ -14,6 +14,7 @@ using metadata::AclTarget;
 // The filters of one request may make the controller look at so many ACLs, and list so many.
 constexpr std::size_t kAclsLookedAtMax = 5'000'000;
 constexpr std::size_t kAclsListedMax = 5 * kRecordsInDecisionMax;
+constexpr std::size_t kAclMatchBytes = 256;  // beside its texts
 
 ApiError invalid_acl(std::string message) {
   return {.code = wire::ErrorCode::kInvalidRequest, .message = std::move(message)};
@@ -127,7 +128,8 @@ Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& 
       } while (image.acls().contains(record.id));
       put_acl(acl.target, acl.entry, record);
       decision.records.push_back(view.record(std::move(record)));
-      made.insert(acl);
+      error = view.admit(decision.records, decision.records.size() - 1, Claim::kAdministration);
+      if (!error.failed()) made.insert(acl);
     }
     auto& result = decision.response.results.emplace_back();
     if (error.failed()) put_acl_error(error, result);
@@ -148,6 +150,8 @@ Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
   std::set<base::Uuid> gone;
   std::size_t looked_at = 0;
   std::size_t listed = 0;
+  // An ACL is listed for each filter that matches it. Once each, all fit as they are stored.
+  std::size_t repeated_bytes = 0;
   for (const auto& asked : request.filters) {
     const metadata::AclFilter filter = metadata::acl_filter_of(asked);
     auto& result = decision.response.filter_results.emplace_back();
@@ -155,7 +159,11 @@ Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
     if (result.error_code != wire::ErrorCode::kNone) continue;
     looked_at += view.image().acl_set().for_each(
         filter, [&](const AclTarget& target, const AclEntry& entry, const auto& ids) {
-          if (++listed > kAclsListedMax) return;
+          if (gone.contains(ids.front())) {
+            repeated_bytes +=
+                kAclMatchBytes + target.name.size() + entry.principal.size() + entry.host.size();
+          }
+          if (++listed > kAclsListedMax || repeated_bytes > view.response_bytes_max()) return;
           auto& match = result.matching_acls.emplace_back();
           match.error_message = std::nullopt;
           put_acl(target, entry, match);
@@ -166,7 +174,8 @@ Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
           request.filters.size(),
           invalid_acl("Cannot remove more than 10000 acls in a single delete operation."));
     }
-    if (looked_at > kAclsLookedAtMax || listed > kAclsListedMax) {
+    if (looked_at > kAclsLookedAtMax || listed > kAclsListedMax ||
+        repeated_bytes > view.response_bytes_max()) {
       return delete_no_acls(request.filters.size(),
                             invalid_acl("The request has too many wide filters. Send fewer."));
     }

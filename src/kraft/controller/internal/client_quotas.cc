@@ -102,6 +102,7 @@ ApiError alter_entity(const View& view, const QuotaEntity& entity, const QuotaCh
     record.remove = !value;
     changed.push_back(view.record(std::move(record)));
   }
+  if (auto error = view.admit(changed, 0, Claim::kAdministration); error.failed()) return error;
   for (auto& record : changed) records.push_back(std::move(record));
   return {};
 }

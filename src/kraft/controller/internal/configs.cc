@@ -339,7 +339,11 @@ Decision<Response> alter(const View& view, const Context& context, const Request
       error = changed.error();
     } else {
       error = check_change(view, context, resource, *changed);
-      if (!error.failed()) add_records(view, resource, *changed, decision.records);
+      if (!error.failed()) {
+        const std::size_t first = decision.records.size();
+        add_records(view, resource, *changed, decision.records);
+        error = view.admit(decision.records, first, Claim::kAdministration);
+      }
     }
     decision.response.responses.push_back(answer_of<Response>(wanted, std::move(error)));
   }

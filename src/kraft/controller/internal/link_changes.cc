@@ -67,6 +67,9 @@ LinkRecords change_link_itself(const View& view, const LinkChange& change) {
     record.value = setting.value;
     records.push_back(view.record(std::move(record)));
   }
+  if (auto error = view.admit(records, 0, Claim::kAdministration); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
   return records;
 }
 

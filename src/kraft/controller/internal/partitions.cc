@@ -260,10 +260,12 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
         const base::LeaderEpoch epoch(config::resolve_topic(view.layers(), configs).fork_epoch);
         for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
       }
+      const std::size_t first_record = decision.records.size();
       for (auto& record :
            partition_records(view, topic->id, first, *assignments, view.min_isr(*topic))) {
         decision.records.push_back(std::move(record));
       }
+      error = view.admit(decision.records, first_record, Claim::kBulk);
     }
     decision.response.results.push_back(result_of(wanted.name, std::move(error)));
   }

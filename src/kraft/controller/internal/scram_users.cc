@@ -98,11 +98,16 @@ Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(const View& 
   }
   Decision<wire::AlterUserScramCredentialsResponse> decision;
   for (auto& [user, outcome] : outcomes) {
+    if (outcome) {
+      decision.records.push_back(view.record(std::move(*outcome)));
+      auto error =
+          view.admit(decision.records, decision.records.size() - 1, Claim::kAdministration);
+      if (error.failed()) outcome = std::unexpected(std::move(error));
+    }
     auto& result = decision.response.results.emplace_back();
     result.user = user;
     result.error_code = outcome ? wire::ErrorCode::kNone : outcome.error().code;
     result.error_message = outcome ? std::nullopt : outcome.error().message;
-    if (outcome) decision.records.push_back(view.record(std::move(*outcome)));
   }
   return decision;
 }

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "controller/internal/stored_bytes.h"
 #include "controller/topic_name.h"
 
 namespace moldau::controller {
@@ -92,6 +93,33 @@ void index_broker_record(State& state, const Record& record, base::Offset offset
   }
 }
 
+// `by`: 1 for a token that comes, -1 for one that goes.
+void count_token(State& state, const wire::DelegationTokenRecord* token, std::int64_t by) {
+  if (token == nullptr) return;
+  const std::int64_t bytes = by * stored_bytes(*token);
+  const TokenUse* before = state.token_owners.find(token->owner);
+  TokenUse use = before == nullptr ? TokenUse() : *before;
+  use.count += by;
+  use.bytes += bytes;
+  state.token_bytes += bytes;
+  if (use.count == 0) {
+    state.token_owners.erase(token->owner);
+  } else {
+    state.token_owners.set(token->owner, use);
+  }
+}
+
+// `image`: without the record.
+void count_stored(State& state, const metadata::Image& image, const Record& record) {
+  state.stored_bytes += growth_by(image, record);
+  if (const auto* token = std::get_if<wire::DelegationTokenRecord>(&record.record)) {
+    count_token(state, image.tokens().find(token->token_id), -1);
+    count_token(state, token, 1);
+  } else if (const auto* gone = std::get_if<wire::RemoveDelegationTokenRecord>(&record.record)) {
+    count_token(state, image.tokens().find(gone->token_id), -1);
+  }
+}
+
 bool is_marker(const Record& record) {
   return std::holds_alternative<wire::BeginTransactionRecord>(record.record) ||
          std::holds_alternative<wire::EndTransactionRecord>(record.record) ||
@@ -127,6 +155,7 @@ std::expected<void, ReplayError> apply_run(State& state, std::span<const Record>
   metadata::Delta delta(before);
   base::Offset offset = base_offset;
   for (const Record& record : records) {
+    count_stored(state, delta.image(), record);
     if (auto applied = delta.apply(record); !applied) return fail(applied.error().message, offset);
     index_broker_record(state, record, offset, batch_end);
     offset += 1;
@@ -168,6 +197,8 @@ State state_of(const metadata::Image& image, base::Offset last_offset) {
   State state;
   state.image = image;
   state.last_offset = last_offset;
+  state.stored_bytes = stored_bytes(image);
+  for (const auto& [id, token] : image.tokens()) count_token(state, &token, 1);
   for (const auto& [id, broker] : image.brokers()) state.registration_offsets.set(id, last_offset);
   for (const auto& [id, topic] : image.topics()) {
     index_name(state, topic->name.value(), true);

@@ -24,6 +24,13 @@ struct Present {
 };
 using PartitionSet = metadata::PersistentMap<base::TopicIdPartition, Present>;
 
+struct TokenUse {
+  std::int64_t count = 0;
+  std::int64_t bytes = 0;
+
+  friend bool operator==(const TokenUse&, const TokenUse&) = default;
+};
+
 struct State {
   metadata::Image image;
   base::Offset last_offset{-1};
@@ -37,6 +44,10 @@ struct State {
   PartitionSet without_preferred_leader;
   // Names with '.' or '_' by their form with '_' only: two such names would share metric names.
   metadata::PersistentMap<std::string, std::set<std::string>> colliding_names;
+  // What counts against moldau.metadata.bytes, and the tokens' part of it.
+  std::int64_t stored_bytes = 0;
+  std::int64_t token_bytes = 0;
+  metadata::PersistentMap<std::string, TokenUse> token_owners;
   // The state when the open metadata transaction began; null when none is open.
   std::shared_ptr<const State> before_transaction;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
+#include "controller/internal/stored_bytes.h"
 #include "security/scram.h"
 
 namespace moldau::controller {
@@ -58,6 +59,17 @@ bool may_renew_token(const wire::DelegationTokenRecord& token, const std::string
   return token.owner == principal || std::ranges::count(token.renewers, principal) > 0;
 }
 
+bool has_room_for_token(const View& view, const wire::DelegationTokenRecord& token) {
+  const std::int64_t bytes = stored_bytes(token);
+  const std::int64_t bytes_max = view.settings.controller.metadata_bytes_max / kTokenParts;
+  if (view.image().tokens().size() >= kTokensMax || view.state.token_bytes + bytes > bytes_max) {
+    return false;
+  }
+  const TokenUse* owned = view.state.token_owners.find(token.owner);
+  return owned == nullptr || (owned->count < std::int64_t{kTokensMax} / kTokenParts &&
+                              owned->bytes + bytes <= bytes_max / kTokenParts);
+}
+
 template <class Response>
 Decision<Response> token_refused(ErrorCode error) {
   Decision<Response> decision;
@@ -101,7 +113,7 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
     bytes += token.renewers.emplace_back("User:" + renewer.principal_name).size();
     if (bytes > kTokenNamesBytesMax) break;
   }
-  if (bytes > kTokenNamesBytesMax || view.image().tokens().size() >= kTokensMax) {
+  if (bytes > kTokenNamesBytesMax || !has_room_for_token(view, token)) {
     return token_refused<Response>(ErrorCode::kPolicyViolation);
   }
   const config::TokenSettings& settings = view.settings.tokens;
@@ -122,7 +134,8 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
   response.hmac =
       base::SharedBytes::copy_of(security::token_hmac(settings.secret.reveal(), token.token_id));
   decision.records.push_back(view.record(std::move(token)));
-  return decision;
+  const ApiError error = view.admit(decision.records, 0, Claim::kBulk);
+  return error.failed() ? token_refused<Response>(error.code) : decision;
 }
 
 Decision<wire::RenewDelegationTokenResponse> renew_token(

@@ -23,12 +23,21 @@ using Result = wire::CreateTopicsResponse::CreatableTopicResult;
 
 constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 constexpr std::string_view kTransactionStateTopic = "__transaction_state";
+// Up to so many, the cluster's own topics are created also beyond moldau.metadata.bytes.
+constexpr std::size_t kOwnPartitionsAlways = 1'000;
+// What the settings of one new topic take in a response, roughly.
+constexpr std::size_t kListedSettingsBytes = 8 << 10;
 
 struct Plan {
   std::vector<Assignment> assignments;
   config::Values configs;
   std::optional<base::TopicId> id = std::nullopt;  // nothing: by chance
 };
+
+bool is_clusters_own(std::string_view name) {
+  return name == "__consumer_offsets" || name == kTransactionStateTopic ||
+         name == config::kAuditTopic;
+}
 
 Result refusal(const base::TopicName& name, ApiError error) {
   Result result;
@@ -117,9 +126,7 @@ std::expected<std::vector<Assignment>, ApiError> manual_assignments(const View& 
 std::int32_t replicas_of_new_topic(const View& view, const Context& context,
                                    const config::Layers& layers, const Creatable& topic,
                                    const config::Residency& rule) {
-  const std::string_view name = topic.name.view();
-  const bool internal =
-      name == "__consumer_offsets" || name == kTransactionStateTopic || name == config::kAuditTopic;
+  const bool internal = is_clusters_own(topic.name.view());
   const bool given = topic.replication_factor != -1;
   if (given && !internal && !context.by_link) return topic.replication_factor;
   std::int32_t brokers = 0;
@@ -174,7 +181,7 @@ std::int64_t requested_partitions(const View& view, const Creatable& topic) {
 }
 
 Result success(const config::Layers& layers, const Creatable& topic, const base::TopicId& id,
-               const Plan& plan) {
+               const Plan& plan, bool with_settings) {
   Result result;
   result.name = topic.name;
   result.topic_id = id;
@@ -182,6 +189,10 @@ Result success(const config::Layers& layers, const Creatable& topic, const base:
   result.num_partitions = static_cast<std::int32_t>(plan.assignments.size());
   result.replication_factor = static_cast<std::int16_t>(plan.assignments.front().replicas.size());
   result.configs.emplace();
+  if (!with_settings) {
+    result.topic_config_error_code = ErrorCode::kPolicyViolation;
+    return result;
+  }
   for (auto& entry : config::describe_topic(layers, plan.configs)) {
     wire::CreateTopicsResponse::CreatableTopicConfigs config;
     config.name = std::move(entry.name);
@@ -321,6 +332,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
   }
   const config::Layers layers = view.layers();
   std::size_t partitions = 0;
+  std::size_t created = 0;
   for (const Creatable* topic : sorted.topics) {
     auto plan = plan_topic(view, context, layers, *topic);
     if (plan) {
@@ -331,10 +343,18 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
       decision.response.topics.push_back(refusal(topic->name, std::move(plan.error())));
       continue;
     }
-    partitions += plan->assignments.size();
     const base::TopicId id = plan->id.value_or(base::TopicId(base::Uuid::random(context.chance)));
+    const std::size_t first = decision.records.size();
     add_records(view, layers, topic->name, id, *plan, decision.records);
-    decision.response.topics.push_back(success(layers, *topic, id, *plan));
+    if (!is_clusters_own(topic->name.view()) || plan->assignments.size() > kOwnPartitionsAlways) {
+      if (auto error = view.admit(decision.records, first, Claim::kBulk); error.failed()) {
+        decision.response.topics.push_back(refusal(topic->name, std::move(error)));
+        continue;
+      }
+    }
+    partitions += plan->assignments.size();
+    const bool with_settings = ++created <= view.response_bytes_max() / kListedSettingsBytes;
+    decision.response.topics.push_back(success(layers, *topic, id, *plan, with_settings));
   }
   for (const auto& name : sorted.twice) {
     decision.response.topics.push_back(

@@ -1,11 +1,14 @@
 #include "controller/internal/view.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <variant>
 
 #include "base/assert.h"
+#include "config/link_settings.h"
 #include "config/table.h"
+#include "controller/internal/stored_bytes.h"
 #include "metadata/metadata_version.h"
 
 namespace moldau::controller {
@@ -87,6 +90,32 @@ ApiError View::check_broker_epoch(base::BrokerId broker, base::BrokerEpoch epoch
 metadata::Record View::record(wire::MetadataRecord record) const {
   const std::int16_t version_of = metadata::record_version(record, version());
   return {.record = std::move(record), .version = version_of};
+}
+
+ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, Claim claim) const {
+  std::int64_t growth = 0;
+  for (const metadata::Record& record : std::span(records).subspan(first)) {
+    // Only links write these, and a full cluster must still fail over.
+    const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
+    const bool is_link_state =
+        setting != nullptr && config::is_link_key(setting->name) &&
+        setting->resource_type == std::to_underlying(metadata::ResourceType::kTopic);
+    if (!is_link_state) growth += growth_by(image(), record);
+  }
+  if (growth <= 0) return {};
+  const std::int64_t max = settings.controller.metadata_bytes_max;
+  const std::int64_t limit = claim == Claim::kBulk ? max / 8 * 7 : max;
+  const std::int64_t used = state.stored_bytes + admitted_bytes_;
+  if (used + growth <= limit) {
+    admitted_bytes_ += growth;
+    return {};
+  }
+  records.resize(first);
+  return {.code = wire::ErrorCode::kPolicyViolation,
+          .message = "This needs " + std::to_string(growth) + " bytes, and the cluster's " +
+                     "metadata takes " + std::to_string(used) + " of the " + std::to_string(limit) +
+                     " that are allowed for it. Delete topics, ACLs or settings, or raise "
+                     "moldau.metadata.bytes on the controllers."};
 }
 
 }  // namespace moldau::controller

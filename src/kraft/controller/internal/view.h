@@ -34,6 +34,10 @@ struct ApiError {
   return {.code = wire::ErrorCode::kThrottlingQuotaExceeded, .message = std::nullopt};
 }
 
+// Topics, partitions and tokens leave an eighth of moldau.metadata.bytes. When clients have filled
+// the rest, an administrator can still deny them and change settings.
+enum class Claim : std::uint8_t { kBulk, kAdministration };
+
 class View {
  public:
   View(const State& state_of, const Settings& settings_of, const Sessions& sessions_of)
@@ -66,6 +70,15 @@ class View {
   [[nodiscard]] ApiError check_broker_epoch(base::BrokerId broker, base::BrokerEpoch epoch) const;
   // A record in the version that the finalized metadata.version asks for.
   [[nodiscard]] metadata::Record record(wire::MetadataRecord record) const;
+  // Takes room within moldau.metadata.bytes for the records from `first` on, which are one item of
+  // a request. Without room it removes them and returns kPolicyViolation. What does not grow always
+  // fits. Every decision that stores something for a client calls it.
+  [[nodiscard]] ApiError admit(std::vector<metadata::Record>& records, std::size_t first,
+                               Claim claim) const;
+  // What one response may list beside what it must.
+  [[nodiscard]] std::size_t response_bytes_max() const {
+    return static_cast<std::size_t>(settings.controller.metadata_bytes_max / 4);
+  }
 
  private:
   struct LeaderRules {
@@ -78,6 +91,7 @@ class View {
   [[nodiscard]] config::Value topic_value(const metadata::Topic& topic, std::string_view key) const;
 
   mutable std::optional<LeaderRules> last_rules_;  // of the topic that was asked for last
+  mutable std::int64_t admitted_bytes_ = 0;        // of earlier items of this decision
 };
 
 }  // namespace moldau::controller
