@@ -11,7 +11,7 @@
 namespace moldau::broker {
 
 void Broker::add_built_in_features() {
-  add_feature(make_key_lookups());
+  add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));
   add_feature(make_audit(*this));

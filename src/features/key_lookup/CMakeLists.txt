@@ -1,1 +1,1 @@
-add_module(key_lookup DEPS base rt wire metadata storage lookup server replication apis)
+add_module(key_lookup DEPS base config rt wire metadata storage lookup server replication apis)

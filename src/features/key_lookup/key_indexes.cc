@@ -45,7 +45,8 @@ class KeyIndexObserver final : public PartitionObserver {
 
 class KeyIndexes final : public PartitionFeature {
  public:
-  explicit KeyIndexes(ReplicaManager& replicas) : replicas_(&replicas), share_(replicas.loop()) {}
+  KeyIndexes(ReplicaManager& replicas, std::size_t entries_max)
+      : replicas_(&replicas), share_(replicas.loop(), entries_max) {}
 
   void configure(Partition& partition) override {
     if (!partition.config().lookup || partition.attached<KeyIndexObserver>() != nullptr) return;
@@ -59,8 +60,9 @@ class KeyIndexes final : public PartitionFeature {
 
 }  // namespace
 
-std::unique_ptr<PartitionFeature> make_key_indexes(ReplicaManager& replicas) {
-  return std::make_unique<KeyIndexes>(replicas);
+std::unique_ptr<PartitionFeature> make_key_indexes(ReplicaManager& replicas,
+                                                   std::size_t entries_max) {
+  return std::make_unique<KeyIndexes>(replicas, entries_max);
 }
 
 lookup::KeyIndex* key_index_of(const Partition& partition) {

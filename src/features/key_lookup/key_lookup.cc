@@ -9,6 +9,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "config/memory_budget.h"
 #include "key_lookup/key_indexes.h"
 #include "lookup/key_index.h"
 #include "wire/look_up_keys_request.h"
@@ -173,16 +174,27 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
 
 class KeyLookups final : public Feature {
  public:
+  explicit KeyLookups(std::size_t loop_entries_max) : loop_entries_max_(loop_entries_max) {}
+
   void add_apis(ApiTable& table) override {
     table.add(routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {})));
   }
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
-    return make_key_indexes(replicas);
+    return make_key_indexes(replicas, loop_entries_max_);
   }
+
+ private:
+  std::size_t loop_entries_max_;
 };
 
 }  // namespace
 
-std::unique_ptr<Feature> make_key_lookups() { return std::make_unique<KeyLookups>(); }
+std::unique_ptr<Feature> make_key_lookups(const BrokerServices& broker) {
+  const std::size_t entry_bytes = lookup::kTableEntryBytes * broker.shard_count();
+  const std::int64_t bytes =
+      config::limit_for(broker.config().layers, config::MemoryUse::kKeyTables,
+                        static_cast<std::int64_t>(lookup::kLoopEntriesMax * entry_bytes));
+  return std::make_unique<KeyLookups>(static_cast<std::size_t>(bytes) / entry_bytes);
+}
 
 }  // namespace moldau::broker

@@ -7,6 +7,6 @@
 
 namespace moldau::broker {
 
-[[nodiscard]] std::unique_ptr<Feature> make_key_lookups();
+[[nodiscard]] std::unique_ptr<Feature> make_key_lookups(const BrokerServices& broker);
 
 }  // namespace moldau::broker

@@ -10,9 +10,11 @@
 namespace moldau::lookup {
 
 // Entries in memory, of 24 to 32 bytes. A loop's indexes share the first, within the other two.
+// In a small container the first and the last shrink alike.
 inline constexpr std::size_t kLoopEntriesMax = std::size_t{512} << 10;
 inline constexpr std::size_t kTableEntriesMax = std::size_t{128} << 10;
 inline constexpr std::size_t kTableEntriesMin = 1024;
+inline constexpr std::size_t kTableEntryBytes = 32;
 // Full tables of one index that wait for their files; then the index waits for them.
 inline constexpr std::size_t kSealedTablesMax = 2;
 // Further ones are opened for each read.
@@ -21,12 +23,13 @@ inline constexpr std::size_t kIndexReadsMax = 16;
 inline constexpr std::size_t kIndexMergesMax = 2;
 
 struct IndexShare {
-  explicit IndexShare(rt::Loop& on)
-      : loop(&on), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
+  explicit IndexShare(rt::Loop& on, std::size_t entries = kLoopEntriesMax)
+      : loop(&on), entries_max(entries), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
 
   rt::Loop* loop;
-  rt::Semaphore reads;   // of logs, for their keys
-  rt::Semaphore merges;  // and rebuilds after compaction
+  std::size_t entries_max;  // kLoopEntriesMax, or less in a small container
+  rt::Semaphore reads;      // of logs, for their keys
+  rt::Semaphore merges;     // and rebuilds after compaction
   record::CodecContexts contexts;
   std::size_t indexes = 0;
   std::size_t open_files = 0;
