@@ -64,10 +64,12 @@ INCLUDES = [
     Ban(r"openssl/", "use security/digest.h or security/jwt.h",
         ("io", "security/digest.cc", "security/jwt.cc")),
     Ban(r"gperftools/|malloc\.h", "use io/internal/heap.h", ("io/internal/heap.cc",)),
+    Ban(r"re2/", "use pattern/pattern.h, which limits what a client's expression may take",
+        ("pattern", "security/principal_rules.cc", "logs/log_lines.cc")),  # no client's text
     Ban(r"CLI/", "command lines are parsed in cmd", ("cmd",)),
     Ban(r"thread|future|condition_variable|mutex|shared_mutex|semaphore|latch|barrier",
         "use rt loops and messages", ("io", "rt", "base")),
-    Ban(r"iostream|regex|random|spdlog/.*", "use LOG, RE2 or base::Rng", ("cmd",)),
+    Ban(r"iostream|regex|random|spdlog/.*", "use LOG, pattern::Pattern or base::Rng", ("cmd",)),
     Ban(r"fmt/(?:format|chrono|ranges|ostream|printf|std)\.h",
         "use fmt/core.h: it costs half the compile time", ("base/trace.cc",)),
 ]

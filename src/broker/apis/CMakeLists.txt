@@ -1,6 +1,5 @@
 add_module(apis
   PARTS records groups transactions admin security
-  DEPS base config rt wire record security logstate metadata raft controller replica coord txn storage
-       client tunnel peers server quorum replication coordinator membership controller_server
-  PRIVATE_LIBS dep::re2)
+  DEPS base config pattern rt wire record security logstate metadata raft controller replica coord txn
+       storage client tunnel peers server quorum replication coordinator membership controller_server)
 plant_for_sim(apis security/residency_gate.cc)

@@ -58,6 +58,10 @@ class ApiContext : public Processor {
   [[nodiscard]] LeaderCheck& leader_check() { return leader_check_; }
   [[nodiscard]] NewerLeaders& newer_leaders() { return newer_leaders_; }
   [[nodiscard]] HeartbeatConnections& heartbeat_connections() { return heartbeat_connections_; }
+  // For match_names().
+  [[nodiscard]] rt::Mutex& pattern_turns() { return pattern_turns_; }
+  // Held by a listing that a pattern filters, which may take too long for long_answers().
+  [[nodiscard]] rt::Mutex& filtered_listings() { return filtered_listings_; }
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
@@ -76,6 +80,8 @@ class ApiContext : public Processor {
   LeaderCheck leader_check_{*this};
   NewerLeaders newer_leaders_{*this};
   HeartbeatConnections heartbeat_connections_;
+  rt::Mutex pattern_turns_{loop()};
+  rt::Mutex filtered_listings_{loop()};
   AdminLog admin_log_;
   AdminLog purge_log_;
   std::optional<StandardAuthorizer> acls_;

@@ -126,10 +126,10 @@ Output GroupCoordinator::step(const Caller& caller, const wire::OffsetCommitRequ
 }
 
 Output GroupCoordinator::step(const Caller& caller,
-                              const wire::ConsumerGroupHeartbeatRequest& request,
-                              const TopicRights* rights, const Moment& moment) {
+                              const wire::ConsumerGroupHeartbeatRequest& request, RegexMatch* match,
+                              const Moment& moment) {
   return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
-    consumer_heartbeat(shard, step, caller, request, *rights);
+    consumer_heartbeat(shard, step, caller, request, *match);
   });
 }
 

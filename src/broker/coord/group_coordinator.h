@@ -108,8 +108,6 @@ inline constexpr base::Milliseconds32 kNewMemberJoinTimeout{300'000};
 // Of the topics that a member of a consumer group names, and of those that a regular expression
 // matches, as charged_bytes() counts: their record must fit into a batch. More get kInvalidRequest.
 inline constexpr std::size_t kSubscribedBytesMax = std::size_t{1} << 20;
-// Of one compiled regular expression; a larger one gets kInvalidRegularExpression.
-inline constexpr std::int64_t kRegexMemoryMax = std::int64_t{1} << 20;
 
 // The broker's value, and the bounds of a group's own.
 struct BoundedTime {
@@ -151,14 +149,22 @@ struct Caller {
   std::string_view client_host;  // as Kafka writes it into records: "/127.0.0.1"
   bool groups_full = false;      // the node has as many groups as it may: no new one for this
   // Of the node's memory for groups. A request that needs more gets kCoordinatorNotAvailable.
-  std::size_t bytes_left = std::numeric_limits<std::size_t>::max();
+  std::size_t bytes_left = std::numeric_limits<std::size_t>::max() / 2;
+  // Beyond that, for what members that are in already need to go on.
+  std::size_t reserve_bytes = 0;
+
+  [[nodiscard]] std::size_t bytes_left_for_members() const { return bytes_left + reserve_bytes; }
 };
 
-// What the client of a request may see of the topics that a regular expression matches.
-class TopicRights {
- public:
-  virtual ~TopicRights() = default;
-  [[nodiscard]] virtual bool may_describe(const base::TopicName& topic) const = 0;
+// Ascending, and only those that the member may describe; or what is wrong with the expression.
+using MatchedNames = std::expected<std::vector<base::TopicName>, std::string>;
+
+// Matching may take long, so the driver does it. A heartbeat that needs it changes no record and
+// sets `regex` and `image`. The driver then drops the response, sets `topics` and steps again.
+struct RegexMatch {
+  std::string regex;
+  std::shared_ptr<const metadata::Image> image;  // null: nothing is asked
+  std::optional<MatchedNames> topics;
 };
 
 struct MarkerResponse {
@@ -261,10 +267,10 @@ class GroupCoordinator {
                             const Moment& moment);
   [[nodiscard]] Output step(const Caller& caller, const wire::LeaveGroupRequest& request,
                             const Moment& moment);
-  // `rights` is asked only during the call.
+  // `match` is used only during the call.
   [[nodiscard]] Output step(const Caller& caller,
-                            const wire::ConsumerGroupHeartbeatRequest& request,
-                            const TopicRights* rights, const Moment& moment);
+                            const wire::ConsumerGroupHeartbeatRequest& request, RegexMatch* match,
+                            const Moment& moment);
   // Topics that do not exist, or may not be read, are the driver's to refuse; the others carry
   // their name and their id in all versions.
   [[nodiscard]] Output step(const Caller& caller, const wire::OffsetCommitRequest& request,

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "coord/group_coordinator.h"
+#include "metadata/image.h"
 
 namespace {
 
@@ -22,10 +23,6 @@ base::SharedBytes take(std::span<const std::uint8_t>& input) {
   return part;
 }
 
-struct SeesAll final : coord::TopicRights {
-  [[nodiscard]] bool may_describe(const base::TopicName&) const override { return true; }
-};
-
 void join_by_heartbeat(coord::GroupCoordinator& coordinator, const base::GroupId& group,
                        coord::Token token, const coord::Moment& moment) {
   const coord::Caller caller{
@@ -37,8 +34,10 @@ void join_by_heartbeat(coord::GroupCoordinator& coordinator, const base::GroupId
   request.rebalance_timeout_ms = std::chrono::seconds(10);
   request.subscribed_topic_regex = "t.*";
   request.topic_partitions.emplace();
-  const SeesAll rights;
-  static_cast<void>(coordinator.step(caller, request, &rights, moment));
+  coord::RegexMatch match{.regex = "t.*",
+                          .image = std::make_shared<const metadata::Image>(),
+                          .topics = std::vector{base::TopicName("t")}};
+  static_cast<void>(coordinator.step(caller, request, &match, moment));
 }
 
 void run(coord::GroupCoordinator& coordinator) {

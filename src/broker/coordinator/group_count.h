@@ -19,8 +19,10 @@ class GroupCount {
   [[nodiscard]] bool full() const { return count() >= count_max_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
-  [[nodiscard]] std::size_t bytes_left() const {
-    return bytes_max_ - std::min(bytes(), bytes_max_);
+  // New members and offsets leave an eighth to the members that are in already.
+  [[nodiscard]] std::size_t bytes_left() const { return left_of(bytes_max_ / 8 * 7); }
+  [[nodiscard]] std::size_t reserve_bytes() const {
+    return std::min(left_of(bytes_max_), bytes_max_ / 8);
   }
   void change_bytes(std::size_t before, std::size_t now) {
     bytes_.fetch_add(now - before, std::memory_order_relaxed);
@@ -33,6 +35,8 @@ class GroupCount {
   }
 
  private:
+  [[nodiscard]] std::size_t left_of(std::size_t max) const { return max - std::min(bytes(), max); }
+
   const std::size_t count_max_;
   const std::size_t bytes_max_;
   std::atomic<std::size_t> count_ = 0;

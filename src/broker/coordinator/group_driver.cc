@@ -88,6 +88,8 @@ bool GroupDriver::groups_full() const { return host_->count().full(); }
 
 std::size_t GroupDriver::bytes_left() const { return host_->count().bytes_left(); }
 
+std::size_t GroupDriver::reserve_bytes() const { return host_->count().reserve_bytes(); }
+
 void GroupDriver::count_groups() {
   const std::size_t bytes = core_ == nullptr ? 0 : core_->memory_bytes();
   if (bytes != counted_bytes_)

@@ -86,6 +86,7 @@ class GroupDriver final : public CoordinatorRuntime {
 
   [[nodiscard]] bool groups_full() const;
   [[nodiscard]] std::size_t bytes_left() const;
+  [[nodiscard]] std::size_t reserve_bytes() const;
   void take(coord::Output output);
   void count_groups();
 
@@ -109,7 +110,8 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
                                  .client_id = caller.client_id,
                                  .client_host = caller.client_host,
                                  .groups_full = groups_full(),
-                                 .bytes_left = bytes_left()},
+                                 .bytes_left = bytes_left(),
+                                 .reserve_bytes = reserve_bytes()},
                    request, terms..., moment()));
   co_await waiting.done.wait();
   co_return std::get<GroupResponse<Request>>(std::move(*waiting.response));

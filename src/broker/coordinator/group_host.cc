@@ -66,12 +66,13 @@ GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& confi
 
 void GroupHost::tell_full() {
   if (!count().full()) {
-    return full_log_.write(
-        base::LogLevel::kWarn,
-        "a member or an offset is refused: the groups of this node take {} bytes, and "
-        "moldau.groups.bytes is {}; delete groups that nobody needs, or raise it and "
-        "restart the node",
-        {count().bytes(), count().bytes_max()});
+    return full_log_.write(base::LogLevel::kWarn,
+                           "a member, an assignment or an offset is refused: the groups of this "
+                           "node take {} bytes, and "
+                           "moldau.groups.bytes is {}, of which new ones may fill seven eighths; "
+                           "delete groups that nobody needs, or raise it and "
+                           "restart the node",
+                           {count().bytes(), count().bytes_max()});
   }
   full_log_.write(base::LogLevel::kWarn,
                   "a new consumer group is refused: this node has {}, and moldau.groups.max is {}; "

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "client/group_admin.h"
+#include "linker/link_pattern.h"
 #include "wire/find_coordinator_request.h"
 #include "wire/find_coordinator_response.h"
 #include "wire/offset_commit_request.h"
@@ -92,15 +93,23 @@ rt::Task<ClientResult<void>> fetch_committed(client::Cluster* cluster, base::Bro
 
 // Of all groups when there is no pattern.
 rt::Task<ClientResult<void>> fetch_all_committed(client::Cluster* cluster,
-                                                 const links::Pattern* pattern,
+                                                 const std::string* pattern,
                                                  OffsetsByGroup* found) {
   const std::vector<client::ListedGroup> listed =
       CO_TRY(co_await client::GroupAdmin(*cluster).list());
   std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
-  for (const client::ListedGroup& group : listed) {
+  std::vector<bool> chosen(listed.size(), true);
+  if (pattern != nullptr) {
+    std::vector<std::string_view> ids;
+    ids.reserve(listed.size());
+    for (const client::ListedGroup& group : listed) ids.push_back(group.id.view());
+    chosen = co_await chosen_by(&cluster->loop(), *pattern, std::move(ids));
+  }
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    const client::ListedGroup& group = listed[i];
     const bool consumes = group.protocol_type.empty() || group.protocol_type == "consumer" ||
                           group.protocol_type == "streams";
-    if (consumes && (pattern == nullptr || pattern->matches(group.id.view()))) {
+    if (consumes && chosen[i]) {
       by_coordinator[group.coordinator].push_back(group.id);
     }
   }
@@ -186,7 +195,7 @@ base::Offset end_among(const links::EndsByTopic& ends, const base::TopicPartitio
 }  // namespace
 
 rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
-                                        links::Pattern groups, links::EndsByTopic ends) {
+                                        std::string groups, links::EndsByTopic ends) {
   const bool all = std::exchange(recheck_, false);
   OffsetsByGroup at_source;
   const ClientResult<void> fetched = co_await fetch_all_committed(source, &groups, &at_source);

@@ -23,9 +23,9 @@ using GroupOffsets = std::map<base::TopicPartition, GroupOffset>;
 
 class GroupCopier {
  public:
-  // `ends`: of the mirrors; -1 for a partition that is left out. Yields what went wrong first, or
-  // an empty text when every group has its offsets.
-  rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, links::Pattern groups,
+  // `groups`: the link's pattern. `ends`: of the mirrors; -1 for a partition that is left out.
+  // Yields what went wrong first, or an empty text when every group has its offsets.
+  rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, std::string groups,
                              links::EndsByTopic ends);
   // The next copy looks at every offset again, also those that have not changed at the source.
   void forget() { recheck_ = true; }

@@ -20,10 +20,6 @@ constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
 constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
 constexpr std::uint32_t kManagerLinesMax = 50;
 
-links::Pattern pattern_in(const links::LinkSpec& link, std::string_view key) {
-  return links::Pattern::of(link.get(key)).value_or(links::Pattern());
-}
-
 bool is_derived(const config::Values& settings) {
   return settings.contains(config::kLinkConflictsOfKey) ||
          settings.contains(config::kLinkTailOfKey);
@@ -37,8 +33,6 @@ LinkManager::LinkManager(Home& home, MergeMemories& memories, links::LinkSpec li
       loop_(&home.loop()),
       link_(std::move(link)),
       caller_(home.caller(link_)),
-      topics_(pattern_in(link_, wire::link_setting::kTopics)),
-      groups_(pattern_in(link_, wire::link_setting::kGroups)),
       log_(*loop_, "link", kManagerLinesMax),
       scope_(*loop_) {
   scope_.spawn(run());
@@ -177,7 +171,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
     copier_.forget();
     groups_forgotten_ = loop_->now();
   }
-  co_return co_await copier_.copy(source_.get(), own, groups_, std::move(ends));
+  co_return co_await copier_.copy(
+      source_.get(), own, std::string(link_.get(wire::link_setting::kGroups)), std::move(ends));
 }
 
 rt::Task<> LinkManager::carry_out(Round* round) {

@@ -65,8 +65,6 @@ class LinkManager {
   rt::Loop* loop_;
   links::LinkSpec link_;
   config::LinkCaller caller_;
-  links::Pattern topics_;
-  links::Pattern groups_;
   broker::PacedLog log_;
   std::map<base::TopicName, KnownSettings> settings_;
   std::map<base::TopicName, HeardEnds> ends_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "linker/link_manager.h"
+#include "linker/link_pattern.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
 #include "wire/link_commands.h"
@@ -50,18 +51,23 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
   const auto told =
       co_await source_->refresh(std::vector<base::TopicName>(), source_->default_deadline());
   if (!told) co_return "The source does not respond: " + told.error().message;
+  std::vector<std::string_view> names;
+  for (const auto& topic : told->topics) names.push_back(topic.name ? topic.name->view() : "");
+  const std::vector<bool> chosen = co_await chosen_by(
+      loop_, std::string(link_.get(wire::link_setting::kTopics)), std::move(names));
   std::set<base::TopicName> missing;
   for (const links::LocalTopic& topic : links::topics_of_link(*round->image, link_.name)) {
     round->draining = round->draining || topic.state() == config::LinkState::kDraining;
     if (config::is_copying(topic.state()) || topic.merged()) missing.insert(topic.topic().name);
   }
-  for (const auto& topic : told->topics) {
+  for (std::size_t i = 0; i < chosen.size(); ++i) {
+    const auto& topic = told->topics[i];
     round->source_partitions += topic.partitions.size();
     if (!topic.name) continue;
     const base::TopicName& name = *topic.name;
     const bool is_ours = missing.erase(name) > 0;
     const bool internal = topic.is_internal || name.view().starts_with("__");
-    if (!is_ours && (internal || !topics_.matches(name.view()))) continue;
+    if (!is_ours && (internal || !chosen[i])) continue;
     if (topic.error_code != wire::ErrorCode::kNone || topic.partitions.empty()) {
       round->plans[name] =
           postponed_plan("The source responds with " + wire::to_string(topic.error_code) + ".");

@@ -1,2 +1,2 @@
-add_module(links DEPS base config wire record security logstate metadata PRIVATE_LIBS dep::re2)
+add_module(links DEPS base config pattern wire record security logstate metadata)
 plant_for_sim(links promotion_plan.cc versions.cc)

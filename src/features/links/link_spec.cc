@@ -5,12 +5,11 @@
 #include <array>
 #include <set>
 
-#include <re2/re2.h>
-
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "config/residency.h"
 #include "config/table.h"
+#include "pattern/pattern.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -60,26 +59,19 @@ std::expected<void, std::string> check_own_settings(std::string_view list) {
   return {};
 }
 
-}  // namespace
-
-std::expected<Pattern, std::string> Pattern::of(std::string_view text) {
-  Pattern pattern;
-  if (text.empty()) return pattern;
+// The empty one matches nothing.
+std::expected<void, std::string> check_pattern(std::string_view text) {
   if (text.size() > kPatternBytesMax) {
     return std::unexpected("A regular expression may have " + std::to_string(kPatternBytesMax) +
                            " bytes.");
   }
-  re2::RE2::Options options;
-  options.set_log_errors(false);
-  pattern.compiled_ = std::make_shared<const re2::RE2>(std::string(text), options);
-  if (pattern.compiled_->ok()) return pattern;
+  const auto compiled = pattern::Pattern::compile(text);
+  if (compiled) return {};
   return std::unexpected("'" + std::string(text) + "' is not a regular expression: " +
-                         pattern.compiled_->error() + ". For all names write '.*'.");
+                         compiled.error() + ". For all names write '.*'.");
 }
 
-bool Pattern::matches(std::string_view name) const {
-  return compiled_ != nullptr && re2::RE2::FullMatch({name.data(), name.size()}, *compiled_);
-}
+}  // namespace
 
 std::string_view LinkSpec::get(std::string_view key) const {
   return config::text_at(settings, key);
@@ -118,8 +110,8 @@ std::expected<void, std::string> LinkSpec::check() const {
   }
   TRY(source());
   if (get(setting::kTopics).empty()) return std::unexpected("A link needs a pattern of topics.");
-  TRY(Pattern::of(get(setting::kTopics)));
-  TRY(Pattern::of(get(setting::kGroups)));
+  TRY(check_pattern(get(setting::kTopics)));
+  TRY(check_pattern(get(setting::kGroups)));
   if (settings.contains(setting::kRegion) && !config::is_plain_name(get(setting::kRegion))) {
     return std::unexpected("A region" + std::string(kPlain));
   }

@@ -14,10 +14,6 @@
 #include "metadata/image.h"
 #include "wire/link_commands.h"
 
-namespace re2 {
-class RE2;
-}
-
 namespace moldau::links {
 
 inline constexpr std::size_t kLinkSettingsMax = 64;
@@ -25,16 +21,6 @@ inline constexpr std::size_t kPatternBytesMax = 4096;
 // Tells a link from an earlier one of its name; brokers set it.
 inline constexpr std::string_view kLinkIdSetting = wire::link_setting::kId;
 inline constexpr std::string_view kPausedSetting = wire::link_setting::kPaused;
-
-// A regular expression of RE2 that whole names are held against. The empty one matches nothing.
-class Pattern {
- public:
-  [[nodiscard]] static std::expected<Pattern, std::string> of(std::string_view text);
-  [[nodiscard]] bool matches(std::string_view name) const;
-
- private:
-  std::shared_ptr<const re2::RE2> compiled_;
-};
 
 struct Address {
   std::string host;

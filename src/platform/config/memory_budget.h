@@ -13,7 +13,7 @@
 namespace moldau::config {
 
 // Groups are state, not buffers: without any limit they get what moldau.groups.max small ones take.
-inline constexpr std::int64_t kGroupBytesDefault = std::int64_t{320} << 20;
+inline constexpr std::int64_t kGroupBytesDefault = std::int64_t{1} << 30;
 
 struct Machine {
   std::size_t cores = 1;

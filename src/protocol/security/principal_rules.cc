@@ -4,6 +4,8 @@
 
 #include <re2/re2.h>
 
+#include "pattern/pattern.h"
+
 namespace moldau::security {
 namespace {
 
@@ -39,19 +41,6 @@ bool intersects_classes(std::string_view pattern) {
     if (pattern[i] == '\\') ++i;
   }
   return false;
-}
-
-// Java's (?<name>...) is RE2's (?P<name>...).
-std::string with_re2_groups(std::string pattern) {
-  for (std::size_t i = 0; i + 3 < pattern.size(); ++i) {
-    if (pattern[i] == '\\') {
-      ++i;
-    } else if (pattern.compare(i, 3, "(?<") == 0 && pattern[i + 3] != '=' &&
-               pattern[i + 3] != '!') {
-      pattern.insert(i + 2, "P");
-    }
-  }
-  return pattern;
 }
 
 // The group that a reference at the start of the text names, and the length of that reference. As
@@ -93,7 +82,7 @@ void change_case(std::string& name, bool to_upper) {
 
 struct PrincipalRules::Rule {
   Rule(const std::string& pattern, std::string with, char to_case)
-      : re(with_re2_groups(pattern), rule_options()),
+      : re(pattern::with_re2_groups(pattern), rule_options()),
         replacement(std::move(with)),
         letter_case(to_case) {}
 

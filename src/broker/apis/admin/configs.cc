@@ -8,7 +8,9 @@
 #include "apis/admin/described_configs.h"
 #include "apis/admin/log_level.h"
 #include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/listing_turn.h"
 #include "config/describe.h"
 #include "controller/topic_name.h"
 #include "rt/work.h"
@@ -181,6 +183,7 @@ struct Question {
   wire::DescribeConfigsRequest request;
   std::vector<Result> refused;
   std::int16_t version = 0;
+  std::size_t bytes_max = 0;
 };
 
 Result too_much(const Resource& resource, const std::string& what) {
@@ -195,11 +198,11 @@ DescribedConfigs answer_to(Question question) {
   std::set<std::pair<std::int8_t, std::string_view>> told;
   for (const Resource& resource : question.request.resources) {
     const bool again = !told.emplace(resource.resource_type, resource.resource_name).second;
-    if (others > kOtherConfigsMax || answer.bytes() > kAnswerBytesMax) {
+    if (others > kOtherConfigsMax || answer.bytes() > question.bytes_max) {
       question.refused.push_back(
           others > kOtherConfigsMax
               ? too_much(resource, std::to_string(kOtherConfigsMax) + " configs")
-              : too_much(resource, std::to_string(kAnswerBytesMax) + " bytes of configs"));
+              : too_much(resource, std::to_string(question.bytes_max) + " bytes of configs"));
       continue;
     }
     const FoundConfigs found =
@@ -215,6 +218,12 @@ DescribedConfigs answer_to(Question question) {
   }
   for (Result& result : question.refused) answer.add(std::move(result));
   return answer;
+}
+
+// A topic counts 2.5 KiB as metadata and is described in about as much, without documentation.
+std::size_t described_bytes_max(const ApiContext& shard) {
+  const std::int64_t stored = shard.broker().config().controller.metadata_bytes_max;
+  return std::min(kAnswerBytesMax, static_cast<std::size_t>(stored));
 }
 
 // Takes what the principal may not see out of the request, and yields the answers for it.
@@ -258,19 +267,13 @@ rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request) {
   std::optional<rt::Mutex::Guard> turn;
   if (!described) {
     const bool here = message.resources.size() <= kDescribedHereMax;
-    if (!here) {
-      // Many of these at a time would take more memory than the node has.
-      turn.emplace(co_await shard.long_answers().lock());
-      while (shard.answer_budget().full()) {
-        const bool wanted = co_await shard.answer_budget().returned(context.peer_gone);
-        if (!wanted) co_return Answer{.frame = std::nullopt, .close = true};
-      }
-    }
+    if (!here) turn.emplace(co_await listing_turn(&shard, context.peer_gone));
     auto refused = take_refused(shard, context, message);
     Question question{.describer = Describer(shard),
                       .request = std::move(message),
                       .refused = std::move(refused),
-                      .version = context.api_version};
+                      .version = context.api_version,
+                      .bytes_max = described_bytes_max(shard)};
     if (here) {
       described = answer_to(std::move(question));
     } else {

@@ -8,6 +8,7 @@ namespace moldau::broker {
 namespace {
 
 constexpr std::size_t kResultsPerPiece = 256;
+constexpr std::size_t kValueBytesPerPiece = std::size_t{256} << 10;
 
 bool is_flexible(std::int16_t version) {
   return version >= wire::DescribeConfigsResponse::kFirstFlexibleVersion;
@@ -26,8 +27,13 @@ void put_tail(wire::Writer& out, std::int16_t version) {
 }  // namespace
 
 void DescribedConfigs::add(Result result) {
+  for (const auto& config : result.configs) {
+    piece_value_bytes_ += config.value ? config.value->size() : 0;
+  }
   piece_.results.push_back(std::move(result));
-  if (piece_.results.size() == kResultsPerPiece) write_piece();
+  if (piece_.results.size() == kResultsPerPiece || piece_value_bytes_ > kValueBytesPerPiece) {
+    write_piece();
+  }
 }
 
 void DescribedConfigs::write_piece() {
@@ -41,6 +47,7 @@ void DescribedConfigs::write_piece() {
   const auto whole = out.finish();
   errors_ += out.take_error_codes();
   piece_.results.clear();
+  piece_value_bytes_ = 0;
   if (!whole) {
     if (!error_) error_ = whole.error();
     return;

@@ -33,6 +33,7 @@ class DescribedConfigs {
 
   std::int16_t version_;
   wire::DescribeConfigsResponse piece_;
+  std::size_t piece_value_bytes_ = 0;
   std::size_t count_ = 0;  // of the results in `written_`
   base::ByteChain written_;
   wire::ErrorCounts errors_;

@@ -7,6 +7,7 @@
 
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
+#include "apis/match_names.h"
 
 namespace moldau::broker {
 namespace {
@@ -14,26 +15,40 @@ namespace {
 using MemberBeat = wire::ConsumerGroupHeartbeatRequest;
 using MemberBeatResponse = wire::ConsumerGroupHeartbeatResponse;
 
-// Asks the authorizer of the coordinator's loop.
-class MemberRights final : public coord::TopicRights {
- public:
-  MemberRights(const ApiContext& shard, const RequestContext& context)
-      : shard_(&shard), context_(&context) {}
-
-  [[nodiscard]] bool may_describe(const base::TopicName& topic) const override {
-    return may_see(*shard_, *context_, topic);
-  }
-
- private:
-  const ApiContext* shard_;
-  const RequestContext* context_;
-};
+// Those that the member may describe. It stops once they are more than a member may have.
+rt::Task<coord::MatchedNames> match_topics(ApiContext* shard, const RequestContext* context,
+                                           const coord::RegexMatch* match) {
+  std::vector<base::TopicName> topics;
+  std::size_t bytes = 0;
+  const auto& all = match->image->topic_names();
+  auto next = all.begin();
+  do {
+    std::vector<std::string_view> names;
+    for (; next != all.end() && names.size() < kNamesInSliceMax; ++next) {
+      names.emplace_back((*next).key);
+    }
+    const auto found = co_await match_names(
+        &shard->loop(),
+        {.expression = match->regex, .names = names, .turns = &shard->pattern_turns()});
+    if (!found) co_return std::unexpected(found.error());
+    for (const std::size_t i : *found) {
+      base::TopicName topic(names[i]);
+      if (!may_see(*shard, *context, topic)) continue;
+      bytes += names[i].size();
+      topics.push_back(std::move(topic));
+    }
+  } while (next != all.end() && bytes <= coord::kSubscribedBytesMax);
+  co_return topics;
+}
 
 rt::Task<MemberBeatResponse> beat_here(ApiContext* shard, base::TopicIdPartition id,
                                        RequestContext context, MemberBeat request) {
-  const MemberRights rights(*shard, context);
-  const coord::TopicRights* term = &rights;
-  co_return co_await serve_group(*shard, id, caller_of(context), std::move(request), term);
+  coord::RegexMatch match;
+  MemberBeatResponse response =
+      co_await serve_group(*shard, id, caller_of(context), request, &match);
+  if (match.image == nullptr) co_return response;
+  match.topics = co_await match_topics(shard, &context, &match);
+  co_return co_await serve_group(*shard, id, caller_of(context), std::move(request), &match);
 }
 
 wire::ErrorCode check_beat_rights(const ApiContext& shard, const RequestContext& context,

@@ -7,8 +7,8 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/listing_turn.h"
 #include "apis/on_partition.h"
-#include "apis/repeated_entries.h"
 #include "apis/transactions/transactions.h"
 #include "controller/topic_name.h"
 #include "replication/topic_lookup.h"
@@ -100,7 +100,7 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
         described.error_code = wire::ErrorCode::kInvalidTopicException;
         // The message repeats the name, which may be long.
         repeated_bytes += problem->size();
-        if (repeated_bytes <= kRepeatedBytesMax) described.error_message = problem;
+        if (repeated_bytes <= repeated_bytes_max(shard)) described.error_message = problem;
       } else if (!allowed) {
         described.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
       } else if (!located) {
@@ -108,7 +108,7 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
         if (found.topic == nullptr) {
           described.error_message = "This server does not host this topic-partition.";
         }
-      } else if (repeated_bytes > kRepeatedBytesMax && seen.contains(located->id)) {
+      } else if (repeated_bytes > repeated_bytes_max(shard) && seen.contains(located->id)) {
         described.error_code = wire::ErrorCode::kInvalidRequest;
         described.error_message = "The request names this partition too often.";
       } else {

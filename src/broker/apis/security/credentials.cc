@@ -7,6 +7,7 @@
 
 #include "apis/admin/controller.h"
 #include "apis/forward.h"
+#include "apis/listing_turn.h"
 #include "rt/work.h"
 #include "security/scram.h"
 #include "server/logins.h"
@@ -194,12 +195,7 @@ rt::Task<Answer> serve_describe_tokens(ApiContext* shard, Request request) {
                               : wire::ErrorCode::kDelegationTokenRequestNotAllowed;
     co_return throttled_answer(*shard, context, response, throttle);
   }
-  // All tokens may be many MB: not for many clients at a time.
-  const auto turn = co_await shard->long_answers().lock();
-  while (shard->answer_budget().full()) {
-    const bool wanted = co_await shard->answer_budget().returned(context.peer_gone);
-    if (!wanted) co_return Answer{.frame = std::nullopt, .close = true};
-  }
+  const auto turn = co_await listing_turn(shard, context.peer_gone);
   response = visible_tokens(*shard, context, message);
   std::vector<std::string> ids;
   ids.reserve(response.tokens.size());

@@ -7,12 +7,11 @@
 #include <string>
 #include <utility>
 
-#include <re2/re2.h>
-
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/listing_turn.h"
+#include "apis/match_names.h"
 #include "apis/may.h"
-#include "apis/repeated_entries.h"
 #include "apis/transactions/transactions.h"
 #include "coordinator/transaction_host.h"
 
@@ -21,9 +20,6 @@ namespace {
 
 using wire::ErrorCode;
 using DescribedTransaction = wire::DescribeTransactionsResponse::TransactionState;
-
-// What a compiled pattern of ListTransactions may take.
-constexpr std::int64_t kIdPatternBytesMax = std::int64_t{1} << 20;
 
 DescribedTransaction transaction_refused(base::TransactionalId id, ErrorCode error) {
   DescribedTransaction described;
@@ -58,19 +54,15 @@ struct TransactionFilter {
   std::bitset<txn::kStateNames.size()> states;
   std::set<base::ProducerId> producers;  // empty: all
   std::optional<base::Timestamp> started_before;
-  std::optional<RE2> pattern;
 
-  [[nodiscard]] bool takes(const base::TransactionalId& id,
-                           const txn::Transaction& transaction) const {
+  [[nodiscard]] bool takes(const txn::Transaction& transaction) const {
     return states.test(static_cast<std::size_t>(transaction.state)) &&
            (producers.empty() || producers.contains(transaction.producer.id)) &&
-           (!started_before || transaction.started < *started_before) &&
-           (!pattern || RE2::FullMatch(id.value(), *pattern));
+           (!started_before || transaction.started < *started_before);
   }
 };
 
-// False when the pattern is none.
-bool read_transaction_filter(const wire::ListTransactionsRequest& request, base::Timestamp now,
+void read_transaction_filter(const wire::ListTransactionsRequest& request, base::Timestamp now,
                              TransactionFilter& filter, std::vector<std::string>& unknown_states) {
   if (request.state_filters.empty()) filter.states.set();
   for (const std::string& name :
@@ -86,17 +78,13 @@ bool read_transaction_filter(const wire::ListTransactionsRequest& request, base:
   if (request.duration_filter.count() >= 0) {
     filter.started_before = base::Timestamp(now.value() - request.duration_filter.count());
   }
-  if (!request.transactional_id_pattern || request.transactional_id_pattern->empty()) return true;
-  RE2::Options options(RE2::Quiet);
-  options.set_max_mem(kIdPatternBytesMax);
-  return filter.pattern.emplace(*request.transactional_id_pattern, options).ok();
 }
 
 // False while some are being loaded.
 rt::Task<bool> list_transactions_here(ApiContext* shard, const TransactionFilter* filter,
                                       wire::ListTransactionsResponse* response) {
   const auto list = [&](const base::TransactionalId& id, const txn::Transaction& transaction) {
-    if (!filter->takes(id, transaction)) return;
+    if (!filter->takes(transaction)) return;
     response->transaction_states.push_back(
         {.transactional_id = id,
          .producer_id = transaction.producer.id,
@@ -104,6 +92,28 @@ rt::Task<bool> list_transactions_here(ApiContext* shard, const TransactionFilter
   };
   co_return shard->transactions().for_each(
       [&](const txn::TransactionCoordinator& coordinator) { coordinator.for_each(list); });
+}
+
+// False when the expression is refused. The response has no place for the reason.
+rt::Task<bool> keep_matching(ApiContext* shard, const RequestContext* context,
+                             std::string expression, wire::ListTransactionsResponse* response) {
+  std::vector<std::string_view> ids;
+  for (const auto& listed : response->transaction_states) {
+    ids.push_back(listed.transactional_id.view());
+  }
+  const auto found = co_await match_names(&shard->loop(), {.expression = expression,
+                                                           .names = ids,
+                                                           .turns = &shard->pattern_turns(),
+                                                           .stop = context->peer_gone});
+  if (!found) {
+    shard->peer_log().write(base::LogLevel::kInfo,
+                            "the pattern of a ListTransactions from {} is refused: {}",
+                            {context->peer.to_string(), found.error()});
+    co_return false;
+  }
+  auto all = std::exchange(response->transaction_states, {});
+  for (const std::size_t i : *found) response->transaction_states.push_back(std::move(all[i]));
+  co_return true;
 }
 
 }  // namespace
@@ -119,7 +129,7 @@ rt::Task<wire::DescribeTransactionsResponse> handle_describe_transactions(
     DescribedTransaction described;
     if (!may(*shard, context, Operation::kDescribe, id)) {
       described = transaction_refused(id, ErrorCode::kTransactionalIdAuthorizationFailed);
-    } else if (id.view().empty() || (repeated && repeated_bytes > kRepeatedBytesMax)) {
+    } else if (id.view().empty() || (repeated && repeated_bytes > repeated_bytes_max(*shard))) {
       described = transaction_refused(id, ErrorCode::kInvalidRequest);
     } else if (!place) {
       described = transaction_refused(id, place.error());
@@ -145,10 +155,11 @@ rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
     ApiContext* shard, RequestContext context, wire::ListTransactionsRequest request) {
   wire::ListTransactionsResponse response;
   TransactionFilter filter;
-  if (!read_transaction_filter(request, shard->loop().wall_now(), filter,
-                               response.unknown_state_filters)) {
-    co_return wire::ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression};
-  }
+  read_transaction_filter(request, shard->loop().wall_now(), filter,
+                          response.unknown_state_filters);
+  const std::string expression = request.transactional_id_pattern.value_or("");
+  const auto turn = co_await listing_turn(
+      shard, context.peer_gone, expression.empty() ? nullptr : &shard->filtered_listings());
   for (std::size_t i = 0; i < shard->broker().shard_count(); ++i) {
     ApiContext* there = &shard->broker().shard(i);
     const bool all = co_await rt::call(shard->loop(), there->loop(),
@@ -161,6 +172,9 @@ rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
                                        ResourceType::kTransactionalId,
                                        listed.transactional_id.view());
   });
+  if (!expression.empty() && !co_await keep_matching(shard, &context, expression, &response)) {
+    co_return wire::ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression};
+  }
   co_return response;
 }
 

@@ -198,8 +198,10 @@ bool ClassicGroup::is_pending(std::string_view member_id) const {
   return pending_joins_.find(member_id) != pending_joins_.end();
 }
 
-void ClassicGroup::add_pending(std::string member_id, base::Instant until) {
-  pending_joins_.insert_or_assign(std::move(member_id), until);
+void ClassicGroup::add_pending(std::string member_id, base::Instant until,
+                               std::shared_ptr<const MemoryCharge> charge) {
+  pending_joins_.insert_or_assign(std::move(member_id),
+                                  PendingJoin{.until = until, .charge = std::move(charge)});
   wake_by(until);
 }
 
@@ -283,7 +285,7 @@ std::vector<ClassicGroup::Due> ClassicGroup::take_due(base::Instant now) {
     at = base::kNever;
   };
   for (auto& [id, member] : members_) take(member.session_end, Timer::kSession, id);
-  for (auto& [id, until] : pending_joins_) take(until, Timer::kSession, id);
+  for (auto& [id, pending] : pending_joins_) take(pending.until, Timer::kSession, id);
   take(join_timer_.at, Timer::kJoin, {});
   take(sync_end_, Timer::kSync, {});
   std::ranges::sort(due);

@@ -139,7 +139,8 @@ class ClassicGroup {
   // Members that got their id and are to join with it.
   [[nodiscard]] bool is_pending(std::string_view member_id) const;
   [[nodiscard]] std::size_t pending() const { return pending_joins_.size(); }
-  void add_pending(std::string member_id, base::Instant until);
+  void add_pending(std::string member_id, base::Instant until,
+                   std::shared_ptr<const MemoryCharge> charge);
   bool remove_pending(std::string_view member_id);
   // Members that have not sent SyncGroup in this generation.
   std::set<std::string, std::less<>> pending_syncs;
@@ -189,7 +190,11 @@ class ClassicGroup {
   std::optional<std::string> leader_;
   Members members_;
   std::map<std::string, std::string, std::less<>> static_members_;  // instance id to member id
-  std::map<std::string, base::Instant, std::less<>> pending_joins_;
+  struct PendingJoin {
+    base::Instant until;
+    std::shared_ptr<const MemoryCharge> charge;
+  };
+  std::map<std::string, PendingJoin, std::less<>> pending_joins_;
   std::size_t waiting_for_join_ = 0;
   // How many members know each protocol.
   std::map<std::string, std::size_t, std::less<>> protocol_counts_;

@@ -132,7 +132,7 @@ void join_consumer_group(Shard& shard, Step& step, const Caller& caller,
   const bool same = before != nullptr && before->subscription() == next;
   if (before_id != member_id) turn.replace_member(before_id, member_id);
   const bool changed = turn.subscribe(member_id, same ? nullptr : to_stored(std::move(next)), {});
-  turn.assign_if_due();
+  turn.assign_if_due(caller);
   const Places owned = owned_places(*said, *shard.image);
   turn.reconcile(member_id, &owned, changed);
   finish_classic_join(turn, caller, member_id, replaces);
@@ -172,7 +172,7 @@ void beat_in_consumer_group(Shard& shard, Step& step, const Caller& caller,
   turn.restart_session(request.member_id);
   // There may be no member of the consumer protocol whose heartbeat would do this.
   turn.check_topics();
-  turn.assign_if_due();
+  turn.assign_if_due(caller);
   const ConsumerGroup& group = turn.group();
   const ConsumerMember& member = *group.find(request.member_id);
   const CurrentAssignment& current = member.current();

@@ -12,6 +12,7 @@
 #include "coord/internal/consumer_record.h"
 #include "coord/internal/coordinator_fixture.h"
 #include "metadata/delta.h"
+#include "pattern/pattern.h"
 #include "wire/last_rebalance.h"
 
 namespace moldau::coord {
@@ -20,7 +21,7 @@ using BeatSent = wire::ConsumerGroupHeartbeatRequest;
 using BeatHeard = wire::ConsumerGroupHeartbeatResponse;
 using Numbers = std::vector<int>;
 
-class ConsumersTest : public CoordinatorTest, TopicRights {
+class ConsumersTest : public CoordinatorTest {
  protected:
   struct Client {
     std::int32_t epoch = 0;
@@ -66,8 +67,14 @@ class ConsumersTest : public CoordinatorTest, TopicRights {
     record.value = value;
     change_image(record);
   }
-  [[nodiscard]] bool may_describe(const TopicName& topic) const override {
-    return !hidden_.contains(topic.value());
+  [[nodiscard]] MatchedNames matched_names(const RegexMatch& match) const {
+    const auto compiled = pattern::Pattern::compile(match.regex);
+    if (!compiled) return std::unexpected(compiled.error());
+    std::vector<TopicName> topics;
+    for (const auto& [name, id] : match.image->topic_names()) {
+      if (compiled->matches(name) && !hidden_.contains(name)) topics.emplace_back(name);
+    }
+    return topics;
   }
 
   // --- heartbeats ---
@@ -91,10 +98,17 @@ class ConsumersTest : public CoordinatorTest, TopicRights {
     list_places(client.owned, request.topic_partitions.emplace());
     return request;
   }
-  Token send_beat(const BeatSent& request) {
+  Token step_beat(const BeatSent& request, RegexMatch& match) {
     const Caller from = caller(1);
-    take(coordinator_->step(from, request, static_cast<const TopicRights*>(this), moment()));
+    take(coordinator_->step(from, request, &match, moment()));
     return from.token;
+  }
+  Token send_beat(const BeatSent& request) {
+    RegexMatch match;
+    const Token token = step_beat(request, match);
+    if (match.image == nullptr) return token;
+    match.topics = matched_names(match);
+    return step_beat(request, match);
   }
   // The member does not hear the response.
   BeatHeard unheard(const BeatSent& request) { return answer<BeatHeard>(send_beat(request)); }

@@ -10,9 +10,16 @@
 namespace moldau::coord {
 namespace {
 
-// In a member's list and in the group's counts.
-constexpr std::size_t kHoldingBytes = 96;
 constexpr std::size_t kTopicNameOverheadBytes = 32;
+// An entry of the group's counts, with a name of usual length.
+constexpr std::size_t kCountedNameBytes = 128;
+
+// A target counts as held already, so that no limit can stand between a member and its target.
+std::size_t holdings_bytes(const ConsumerMember& member) {
+  const CurrentAssignment& current = member.current();
+  return kHoldingBytes *
+         std::max(member.target().size(), current.assigned.size() + current.revoking.size());
+}
 
 template <class Map, class Key>
 void tally(Map& counts, const Key& key, int by) {
@@ -114,7 +121,9 @@ void ConsumerGroup::swap_of_member(const std::string& member_id,
   if (added) charge(overhead, 1);
   ConsumerMember& member = at->second;
   if (member.*part) count(member_id, *(member.*part), -1);
+  charge(holdings_bytes(member), -1);
   (member.*part).swap(value);
+  charge(holdings_bytes(member), 1);
   if (member.*part) count(member_id, *(member.*part), 1);
   if (member.stored_subscription || member.stored_target || member.stored_current) return;
   charge(overhead, -1);
@@ -165,19 +174,23 @@ void ConsumerGroup::count(const std::string& member_id, const Subscription& subs
 }
 
 void ConsumerGroup::count(const std::string&, const Places& target, int by) {
-  charge(target.size() * sizeof(base::TopicIdPartition), by);
+  charge(target.size() * kTargetPlaceBytes, by);
+  target_places_ = by > 0 ? target_places_ + target.size() : target_places_ - target.size();
 }
 
 void ConsumerGroup::count(const std::string&, const CurrentAssignment& current, int by) {
   for (const Holdings* holdings : {&current.assigned, &current.revoking}) {
-    charge(holdings->size() * kHoldingBytes, by);
     for (const Holding& holding : *holdings) tally(holders_, holding.place, by);
   }
 }
 
 void ConsumerGroup::count(const std::string& regex, const MatchedTopics& matched, int by) {
-  charge(regex.size() + charged_bytes(matched.topics), by);
+  charge(3 * regex.size() + charged_bytes(matched.topics), by);
   for (const base::TopicName& topic : matched.topics) tally(topics_, topic.value(), by);
+}
+
+std::size_t ConsumerGroup::bytes() const {
+  return bytes_ + topics_.size() * kCountedNameBytes + (epoch_ ? kConsumerGroupOverheadBytes : 0);
 }
 
 ConsumerGroupState ConsumerGroup::state() const {

@@ -78,6 +78,10 @@ class ConsumerGroup {
   // How many members have the partition, or are giving it up.
   [[nodiscard]] std::size_t holders(const base::TopicIdPartition& place) const;
 
+  // Partitions in the members' targets, and those that members have or are giving up.
+  [[nodiscard]] std::size_t target_places() const { return target_places_; }
+  [[nodiscard]] std::size_t held_places() const { return holders_.size(); }
+
   // Those that members name, and those that their regular expressions match.
   [[nodiscard]] const Counts& topics() const { return topics_; }
   [[nodiscard]] const Matches& matches() const { return matches_; }
@@ -90,7 +94,7 @@ class ConsumerGroup {
   [[nodiscard]] std::size_t classic_members() const { return classic_members_; }
   [[nodiscard]] bool all_classic_members_know(std::string_view protocol) const;
 
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t bytes() const;
   // No record is left.
   [[nodiscard]] bool vacant() const;
   void add_to(base::Fnv64& digest) const;
@@ -126,6 +130,7 @@ class ConsumerGroup {
   Counts assignors_;
   Counts classic_protocols_;
   std::size_t classic_members_ = 0;
+  std::size_t target_places_ = 0;
   std::size_t bytes_ = 0;
 };
 

@@ -11,7 +11,6 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/memory.h"
 #include "coord/internal/shard.h"
-#include "coord/internal/topic_regex.h"
 
 namespace moldau::coord {
 namespace {
@@ -91,9 +90,8 @@ OrGroupError<void> check_beat(const Shard& shard, const Caller& caller,
 // One heartbeat on its way through the checks and the group.
 class Beat {
  public:
-  Beat(ConsumerStep& turn, const Caller& caller, const BeatRequest& request,
-       const TopicRights& rights)
-      : turn_(&turn), caller_(&caller), request_(&request), rights_(&rights) {
+  Beat(ConsumerStep& turn, const Caller& caller, const BeatRequest& request, RegexMatch& match)
+      : turn_(&turn), caller_(&caller), request_(&request), match_(&match) {
     if (request.topic_partitions) {
       places_ = places_in(*request.topic_partitions);
       owned_ = &places_;
@@ -234,23 +232,45 @@ class Beat {
     return before != nullptr && next == now ? nullptr : to_stored(std::move(next));
   }
 
+  // False when topics or ACLs have come or gone while the driver matched.
+  [[nodiscard]] bool match_is_current() const {
+    const metadata::Image& now = *turn_->shard().image;
+    return match_->image->topic_names().same_as(now.topic_names()) &&
+           match_->image->acls().same_as(now.acls());
+  }
+
+  // Of an expression that the group has. It also notes the attempt, so that one member matches for
+  // all that share it.
+  [[nodiscard]] bool begin_matching(const std::string& regex) {
+    const Shard& shard = turn_->shard();
+    const base::Instant now = turn_->step().moment.now;
+    const auto [last, added] = turn_->live().matchings.try_emplace(regex);
+    const bool outdated = last->second.names_version != shard.names_version;
+    const base::Duration pause = outdated ? kMatchPause : shard.settings.consumers.regex_refresh;
+    if (!added && now < last->second.at + pause) return false;
+    last->second = {.names_version = 0, .at = now};
+    return true;
+  }
+
   // With the rights of this member, for all that share the expression. An expression that the group
-  // has already keeps its topics if the new ones are too many.
+  // has already keeps its topics if the new ones are too many, or if it is beyond the limits.
   [[nodiscard]] OrGroupError<FreshMatch> match_if_due(const std::string& regex, bool may_refuse) {
     if (regex.empty()) return std::nullopt;
     const Shard& shard = turn_->shard();
     const MatchedTopics* known = turn_->group().matched(regex);
-    if (known != nullptr) {
-      const auto& matchings = turn_->live().matchings;
-      if (const auto last = matchings.find(regex); last != matchings.end()) {
-        const bool outdated = last->second.names_version != shard.names_version;
-        const base::Duration pause =
-            outdated ? kMatchPause : shard.settings.consumers.regex_refresh;
-        if (turn_->step().moment.now < last->second.at + pause) return std::nullopt;
-      }
+    if (!match_->topics || match_->regex != regex) {
+      if (known != nullptr && (match_->topics || !begin_matching(regex))) return std::nullopt;
+      if (!may_refuse && known == nullptr && !begin_matching(regex)) return std::nullopt;
+      *match_ = {.regex = regex, .image = shard.image, .topics = std::nullopt};
+      return group_error(ErrorCode::kCoordinatorLoadInProgress,
+                         "The regular expression has yet to be matched.");
+    }
+    if (known != nullptr && !match_is_current() &&
+        turn_->live().matchings[regex].names_version == shard.names_version) {
+      return std::nullopt;  // Another member has brought a newer match.
     }
     matched_ = true;
-    auto topics = match_topics(regex, *shard.image, *rights_);
+    MatchedNames& topics = *match_->topics;
     const std::size_t bytes = topics ? charged_bytes(*topics) : 0;
     if (known == nullptr && may_refuse && !topics) {
       return group_error(ErrorCode::kInvalidRegularExpression,
@@ -260,12 +280,18 @@ class Beat {
     if (known == nullptr && bytes > kSubscribedBytesMax) {
       return too_many_topics("The names of the topics that the regular expression matches");
     }
+    if (!topics) {
+      turn_->step().notes.push_back(
+          "group " + turn_->id().value() +
+          " gets no new topics by its regular expression: " + topics.error());
+    }
     if (!topics || (known != nullptr && known->topics == *topics)) return std::nullopt;
-    if (known != nullptr && bytes > std::max(charged_bytes(known->topics), kMemberBytesAlways) &&
-        bytes > std::min(caller_->bytes_left, kSubscribedBytesMax)) {
-      turn_->step().notes.push_back("group " + turn_->id().value() +
-                                    " does not get the new topics that match " + regex +
-                                    ": there is no room for so many names");
+    const std::size_t had = known == nullptr ? 0 : charged_bytes(known->topics);
+    if ((known != nullptr || !may_refuse) && bytes > had &&
+        (bytes > kSubscribedBytesMax || bytes - had > caller_->bytes_left_for_members())) {
+      turn_->step().notes.push_back(
+          "group " + turn_->id().value() + " does not get the new topics that match " +
+          regex.substr(0, kQuotedRegexBytesMax) + ": there is no room for so many names");
       return std::nullopt;
     }
     return std::move(*topics);
@@ -283,7 +309,7 @@ class Beat {
           (!instance || status.live->static_member(*instance) == nullptr)) {
         return std::unexpected(group_is_full(size_max));
       }
-      if (auto error = upgrade(*turn_)) return std::unexpected(std::move(*error));
+      if (auto error = upgrade(*turn_, *caller_)) return std::unexpected(std::move(*error));
       return {};
     }
     if (status.exists) delete_group(shard, turn_->step(), turn_->id());
@@ -307,10 +333,11 @@ class Beat {
     if (member != nullptr && member->classic() != nullptr) turn_->live().members.erase(member_id_);
     const bool changed = turn_->subscribe(member_id_, std::move(next), std::move(match));
     if (matched_) {
-      turn_->live().matchings[regex] = {.names_version = turn_->shard().names_version,
-                                        .at = turn_->step().moment.now};
+      turn_->live().matchings[regex] = {
+          .names_version = match_is_current() ? turn_->shard().names_version : 0,
+          .at = turn_->step().moment.now};
     }
-    turn_->assign_if_due();
+    turn_->assign_if_due(*caller_);
     turn_->reconcile(member_id_, owned_, changed);
     turn_->restart_session(member_id_);
 
@@ -373,7 +400,7 @@ class Beat {
   ConsumerStep* turn_;
   const Caller* caller_;
   const BeatRequest* request_;
-  const TopicRights* rights_;
+  RegexMatch* match_;
   Places places_;
   const Places* owned_ = nullptr;  // null when the request does not say
   std::string member_id_;
@@ -383,11 +410,10 @@ class Beat {
 }  // namespace
 
 void consumer_heartbeat(Shard& shard, Step& step, const Caller& caller,
-                        const wire::ConsumerGroupHeartbeatRequest& request,
-                        const TopicRights& rights) {
+                        const wire::ConsumerGroupHeartbeatRequest& request, RegexMatch& match) {
   constexpr std::size_t kMessageBytesMax = 2'000;  // it quotes the client's ids
   ConsumerStep turn(shard, step, request.group_id);
-  auto response = Beat(turn, caller, request, rights).run();
+  auto response = Beat(turn, caller, request, match).run();
   if (response) return turn.respond(caller.token, std::move(*response));
   BeatResponse refused;
   refused.error_code = response.error().code;

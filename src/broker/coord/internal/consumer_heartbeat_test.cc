@@ -141,6 +141,57 @@ TEST_F(Consumers, LimitsRefuseNewMembersOnly) {
   EXPECT_EQ(pulse("c").error_code, ErrorCode::kGroupMaxSizeReached);
 }
 
+TEST_F(Consumers, ALargerTargetWaitsForMemoryButPartitionsAreStillHandedOver) {
+  settle({"a", "b"});
+  bytes_left_ = 0;
+  const std::size_t before = coordinator_->memory_bytes();
+  quit("b", -1);
+  settle({"a"});
+  EXPECT_EQ(owned("a").size(), 6U);
+  EXPECT_LT(coordinator_->memory_bytes(), before);
+
+  add_partition(1, 6);
+  EXPECT_EQ(pulse("a").error_code, ErrorCode::kNone);
+  EXPECT_EQ(owned("a").size(), 6U);
+  EXPECT_EQ(groups_refused_, 1);
+  reserve_bytes_ = 1'000;
+  settle({"a"});
+  EXPECT_EQ(owned("a").size(), 7U);
+  expect_same_after_load();
+}
+
+TEST_F(Consumers, AStoredExpressionBeyondTheLimitsKeepsItsTopics) {
+  BeatSent request = first_beat("a");
+  request.subscribed_topic_names.emplace();
+  request.subscribed_topic_regex = R"(t|\pL{1000})";
+  ASSERT_EQ(unheard(request).error_code, ErrorCode::kInvalidRegularExpression);
+  // As a release with other limits would have.
+  RegexMatch match{.regex = *request.subscribed_topic_regex,
+                   .image = image_,
+                   .topics = std::vector{TopicName("t")}};
+  hear("a", answer<BeatHeard>(step_beat(request, match)));
+  expect_same_after_load();
+  add_topic("two", 4, 2);
+  advance(seconds(5));
+  EXPECT_EQ(pulse("a").error_code, ErrorCode::kNone);
+  EXPECT_EQ(owned("a").size(), 6U);
+}
+
+TEST_F(Consumers, ATopicThatComesDuringAMatchIsFoundByTheNext) {
+  BeatSent request = first_beat("a");
+  request.subscribed_topic_regex = "t.*";
+  RegexMatch match;
+  step_beat(request, match);
+  EXPECT_EQ(records_, 0U);
+  match.topics = matched_names(match);
+  add_topic("two", 4, 2);
+  hear("a", answer<BeatHeard>(step_beat(request, match)));
+  EXPECT_EQ(owned("a", 4), Numbers{});
+  advance(seconds(2));
+  pulse("a");
+  EXPECT_EQ(owned("a", 4), (Numbers{0, 1}));
+}
+
 TEST_F(Consumers, AStaticMemberFindsItsPartitionsWithoutARebalance) {
   clients_["a"].instance_id = "one";
   settle({"a", "b"});

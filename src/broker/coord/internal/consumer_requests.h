@@ -10,8 +10,7 @@ namespace moldau::coord {
 struct Shard;
 
 void consumer_heartbeat(Shard& shard, Step& step, const Caller& caller,
-                        const wire::ConsumerGroupHeartbeatRequest& request,
-                        const TopicRights& rights);
+                        const wire::ConsumerGroupHeartbeatRequest& request, RegexMatch& match);
 
 // Only for a consumer group; the JoinGroup only for one with members.
 void join_consumer_group(Shard& shard, Step& step, const Caller& caller,

@@ -66,6 +66,11 @@ GroupError group_is_full(std::int32_t size_max) {
                      std::to_string(size_max) + " members."};
 }
 
+GroupError groups_lack_memory() {
+  return {.code = wire::ErrorCode::kCoordinatorNotAvailable,
+          .message = "The groups of this broker have used up moldau.groups.bytes."};
+}
+
 const ConsumerGroup* consumer_group(const Shard& shard, const base::GroupId& id) {
   const GroupEntry* entry = shard.durable.entry(id);
   const StoredGroup* stored = entry == nullptr ? nullptr : entry->group.latest();
@@ -127,12 +132,14 @@ std::optional<GroupError> ConsumerStep::check_room(const Caller& caller,
   if (before == nullptr && group().members().size() >= static_cast<std::size_t>(size_max)) {
     return group_is_full(size_max);
   }
-  const std::size_t granted =
-      before == nullptr ? 0 : std::max(kMemberBytesAlways, charged_bytes(before->subscription()));
-  if (bytes <= granted || bytes + kMemberOverheadBytes <= caller.bytes_left) return std::nullopt;
+  if (before == nullptr) {
+    if (bytes + kMemberOverheadBytes <= caller.bytes_left) return std::nullopt;
+  } else {
+    const std::size_t had = std::max(kMemberBytesAlways, charged_bytes(before->subscription()));
+    if (bytes <= had + caller.bytes_left_for_members()) return std::nullopt;
+  }
   step_->group_refused = true;
-  return GroupError{.code = wire::ErrorCode::kCoordinatorNotAvailable,
-                    .message = "The groups of this broker have used up moldau.groups.bytes."};
+  return groups_lack_memory();
 }
 
 void ConsumerStep::erase_member(const std::string& member_id) {
@@ -222,12 +229,33 @@ void ConsumerStep::raise_epoch(std::string_view reason) {
   ++shard_->totals.consumer_rebalances;
 }
 
-void ConsumerStep::assign_if_due() {
+bool ConsumerStep::has_room_for_target(const Caller& caller) const {
+  const ConsumerGroup& now = group();
+  const std::size_t wanted = subscribed_partitions(now, *shard_->image) * kPlaceBytes;
+  const std::size_t had =
+      now.target_places() * kPlaceBytes + (live().vacated ? live().vacated->bytes() : 0);
+  // Partitions outside the target that a member does not give up leave no room for others.
+  const std::size_t stray = std::max(now.held_places() * kPlaceBytes, had) - had;
+  // A group without partitions is a newcomer.
+  const std::size_t room = had == 0 ? caller.bytes_left : caller.bytes_left_for_members();
+  return wanted == 0 || wanted + stray <= had + room;
+}
+
+void ConsumerStep::assign_if_due(const Caller& caller) {
   const ConsumerGroup& now = group();
   if (now.target_epoch() >= now.epoch()) return;
   const std::int64_t last = now.assigned_at().value();
   const std::int64_t wall = step_->moment.wall.value();
   if (last > 0 && last <= wall && wall - last < assignment_interval(*shard_, *id_).count()) return;
+  const bool lacked_room = std::exchange(live().lacks_room, !has_room_for_target(caller));
+  if (live().lacks_room) {
+    step_->group_refused = true;
+    if (lacked_room) return;
+    step_->notes.push_back("group " + id_->value() +
+                           " waits for its assignment until moldau.groups.bytes has room for it");
+    return;
+  }
+  live().vacated.reset();
   TargetEpoch target;
   target.assignment_epoch = now.epoch();
   target.assignment_timestamp = step_->moment.wall;
@@ -256,7 +284,14 @@ void ConsumerStep::reconcile(const std::string& member_id, const Places* owned,
 
 void ConsumerStep::remove_members(const std::vector<std::string>& member_ids,
                                   std::string_view reason) {
+  const std::size_t places = group().target_places();
   for (const std::string& member_id : member_ids) erase_member(member_id);
+  std::shared_ptr<const MemoryCharge>& vacated = live().vacated;
+  const std::size_t bytes =
+      (places - group().target_places()) * kPlaceBytes + (vacated ? vacated->bytes() : 0);
+  vacated = group().members().empty()
+                ? nullptr
+                : std::make_shared<const MemoryCharge>(shard_->member_bytes, bytes);
   if (may_downgrade(*this)) return downgrade(*this, reason);
   forget_unused_matches();
   raise_epoch(reason);

@@ -23,6 +23,7 @@ struct GroupError {
   std::string message;
 };
 [[nodiscard]] GroupError group_is_full(std::int32_t size_max);
+[[nodiscard]] GroupError groups_lack_memory();
 
 // The broker's settings, or the group's own.
 struct ConsumerTimes {
@@ -63,8 +64,9 @@ class ConsumerStep {
   bool subscribe(const std::string& member_id, Stored<Subscription> next, FreshMatch match);
   // Raises the epoch if subscribed topics have come, gone or grown.
   void check_topics();
-  // Computes the target, if the group's epoch is ahead of it and the interval allows it.
-  void assign_if_due();
+  // Computes the target, if the group's epoch is ahead of it and the interval allows it. Without
+  // memory for a larger one, the members keep what they have and each heartbeat tries again.
+  void assign_if_due(const Caller& caller);
   void reconcile(const std::string& member_id, const Places* owned, bool topics_changed);
   // The group may be a classic one afterwards.
   void remove_members(const std::vector<std::string>& member_ids, std::string_view reason);
@@ -76,6 +78,7 @@ class ConsumerStep {
   void watch_members();
 
  private:
+  [[nodiscard]] bool has_room_for_target(const Caller& caller) const;
   void raise_epoch(std::string_view reason);
   void erase_member(const std::string& member_id);
   void forget_unused_matches();

@@ -172,10 +172,17 @@ ClassicGroup downgraded(const ConsumerStep& turn) {
 
 }  // namespace
 
-std::optional<GroupError> upgrade(ConsumerStep& turn) {
+std::optional<GroupError> upgrade(ConsumerStep& turn, const Caller& caller) {
   Shard& shard = turn.shard();
   Step& step = turn.step();
   ClassicGroup& classic = *shard.live.find(turn.id());
+  // Four bytes of a classic assignment may be a partition.
+  std::size_t assigned = 0;
+  for (const auto& [member_id, member] : classic.members()) assigned += member.assignment.size();
+  if (assigned / sizeof(std::int32_t) * kPlaceBytes > caller.bytes_left_for_members()) {
+    step.group_refused = true;
+    return groups_lack_memory();
+  }
   auto members = upgraded_members(shard, classic);
   if (!members) {
     return GroupError{.code = wire::ErrorCode::kGroupIdNotFound,

@@ -12,7 +12,7 @@
 namespace moldau::coord {
 
 // Of a classic group with members. An error changes nothing.
-[[nodiscard]] std::optional<GroupError> upgrade(ConsumerStep& turn);
+[[nodiscard]] std::optional<GroupError> upgrade(ConsumerStep& turn, const Caller& caller);
 
 // Whether only classic members are left, and the settings let the group turn back.
 [[nodiscard]] bool may_downgrade(const ConsumerStep& turn);

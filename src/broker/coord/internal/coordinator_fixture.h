@@ -145,7 +145,8 @@ class CoordinatorTest : public testing::Test {
             .client_id = "client",
             .client_host = "/127.0.0.1",
             .groups_full = groups_full_,
-            .bytes_left = bytes_left_};
+            .bytes_left = bytes_left_,
+            .reserve_bytes = reserve_bytes_};
   }
   template <class Request>
   Token send(const Request& request, std::int16_t version = Request::kMaxVersion) {
@@ -302,6 +303,7 @@ class CoordinatorTest : public testing::Test {
   bool commits_ = true;  // appends commit at once
   bool groups_full_ = false;
   std::size_t bytes_left_ = std::size_t{1} << 40;
+  std::size_t reserve_bytes_ = 0;
   int groups_refused_ = 0;  // for that
   std::deque<Append> waiting_;
   std::size_t records_ = 0;  // appended so far

@@ -60,10 +60,11 @@ bool is_committed(const PartitionOffsets* offsets) {
   return offsets != nullptr && offsets->committed.has_value();
 }
 
-std::size_t stored_bytes(const PartitionOffsets* offsets) {
+std::size_t stored_bytes(const base::TopicName& topic, const PartitionOffsets* offsets) {
   if (offsets == nullptr) return 0;
   std::size_t bytes =
-      offsets->committed ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0;
+      topic.view().size() +
+      (offsets->committed ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0);
   for (const auto& open : offsets->transactional) {
     bytes += kOffsetOverheadBytes + open.offset.metadata.size();
   }
@@ -73,9 +74,9 @@ std::size_t stored_bytes(const PartitionOffsets* offsets) {
 std::size_t stored_bytes(const DurableState::Groups::value_type& group) {
   const StoredGroup* stored = group.second.group.latest();
   if (stored == nullptr) return 0;
-  std::size_t bytes = kGroupOverheadBytes + group.first.view().size();
+  std::size_t bytes = kGroupOverheadBytes + kCopiesOfGroupId * group.first.view().size();
   if (stored->metadata == nullptr) return bytes;
-  bytes += stored->metadata->protocol_type.size();
+  bytes += 2 * stored->metadata->protocol_type.size();
   for (const auto& member : stored->metadata->members) {
     bytes += kMemberOverheadBytes + member.member_id.size() + member.client_id.size() +
              member.subscription.size() + member.assignment.size();
@@ -292,7 +293,8 @@ void DurableState::count(Groups::iterator group, const OffsetPlace& place,
     for (const auto& open : after->transactional)
       open_transactions_[open.producer_id].insert(key());
   }
-  bytes_ = bytes_ - stored_bytes(before) + stored_bytes(after);
+  bytes_ =
+      bytes_ - stored_bytes(place.topic->first, before) + stored_bytes(place.topic->first, after);
   if (is_committed(before)) --offset_count_;
   if (is_committed(after)) ++offset_count_;
 }

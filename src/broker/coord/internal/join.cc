@@ -200,7 +200,9 @@ void join_new_member(Shard& shard, Step& step, ClassicGroup& group, const Join& 
     if (group.pending() >= kPendingMembersMax) {
       return refuse_join(step, join.waiting(), "", ErrorCode::kCoordinatorNotAvailable);
     }
-    group.add_pending(member_id, step.moment.now + request.session_timeout_ms);
+    group.add_pending(member_id, step.moment.now + request.session_timeout_ms,
+                      std::make_shared<const MemoryCharge>(
+                          join.member_bytes, kPendingMemberOverheadBytes + member_id.size()));
     return refuse_join(step, join.waiting(), member_id, ErrorCode::kMemberIdRequired);
   }
   add_member(shard, step, group, join, member_id);
@@ -263,9 +265,20 @@ bool has_room(Shard& shard, const Join& join) {
   const wire::JoinGroupRequest& request = join.request;
   if (join.bytes() + request.group_id.view().size() <= join.caller.bytes_left) return true;
   ClassicGroup* group = shard.live.find(request.group_id);
-  if (group == nullptr || join.bytes() > kMemberBytesAlways) return false;
-  return group->find(request.member_id) != nullptr ||
-         (request.group_instance_id && group->static_member(*request.group_instance_id) != nullptr);
+  if (group == nullptr) return false;
+  const auto& instance = request.group_instance_id;
+  const std::string* holder = instance ? group->static_member(*instance) : nullptr;
+  const Member* member = group->find(holder == nullptr ? request.member_id : *holder);
+  if (member == nullptr) return false;
+  // The log has only the protocol that the group chose, of the few that a client offers.
+  constexpr std::size_t kProtocolsOfLoadedMember = 4;
+  std::size_t had = kMemberOverheadBytes + kMemberBytesAlways;
+  if (member->charge != nullptr) {
+    had = std::max(had, member->charge->bytes());
+  } else if (!member->protocols.empty()) {
+    had += kProtocolsOfLoadedMember * member->protocols.front().metadata.size();
+  }
+  return join.bytes() <= had + join.caller.bytes_left_for_members();
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "coord/internal/memory.h"
 #include "wire/last_rebalance.h"
 
 namespace moldau::coord {
@@ -39,6 +41,9 @@ struct LiveConsumerGroup {
   std::uint64_t topics_version = 0;  // against which the hash was last checked
   std::map<std::string, Matching, std::less<>> matchings;  // the last of each regular expression
   std::optional<wire::LastRebalance> last_rebalance;
+  // The partitions of members that have left stay charged until the others have them.
+  std::shared_ptr<const MemoryCharge> vacated;
+  bool lacks_room = false;  // for its next target
   base::Instant queued = base::kNever;
 };
 

@@ -8,14 +8,23 @@
 
 namespace moldau::coord {
 
-inline constexpr std::size_t kGroupOverheadBytes = 256;
-inline constexpr std::size_t kMemberOverheadBytes = 512;
-inline constexpr std::size_t kOffsetOverheadBytes = 256;
+inline constexpr std::size_t kGroupOverheadBytes = 640;
+inline constexpr std::size_t kCopiesOfGroupId = 4;               // records, soft state and timers
+inline constexpr std::size_t kConsumerGroupOverheadBytes = 768;  // on top
+inline constexpr std::size_t kMemberOverheadBytes = 1'024;
+inline constexpr std::size_t kPendingMemberOverheadBytes = 192;
+inline constexpr std::size_t kOffsetOverheadBytes = 320;
+// A partition of a consumer group: in a member's target, and in its holdings and the group's
+// counts.
+inline constexpr std::size_t kTargetPlaceBytes = 24;
+inline constexpr std::size_t kHoldingBytes = 96;
+inline constexpr std::size_t kPlaceBytes = kTargetPlaceBytes + kHoldingBytes;
 
-// Groups that exist must go on when the memory is used up. So a member may always join again, get
-// an assignment, and commit an offset that it has already, with metadata up to these sizes.
-inline constexpr std::size_t kMemberBytesAlways = std::size_t{64} << 10;
-inline constexpr std::size_t kOffsetMetadataBytesAlways = 256;
+// Groups that exist must go on when the memory and its reserve are used up. So a member may always
+// keep what it has, and join, get an assignment and commit with metadata up to these sizes. They
+// are small beside the overheads, because all members may grow to them at once.
+inline constexpr std::size_t kMemberBytesAlways = 512;
+inline constexpr std::size_t kOffsetMetadataBytesAlways = 128;
 
 // Counts bytes for as long as it lives.
 class MemoryCharge {
@@ -29,6 +38,8 @@ class MemoryCharge {
   MemoryCharge& operator=(const MemoryCharge&) = delete;
   MemoryCharge& operator=(MemoryCharge&&) = delete;
   ~MemoryCharge() { *total_ -= bytes_; }
+
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
   std::shared_ptr<std::size_t> total_;

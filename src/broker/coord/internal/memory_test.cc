@@ -37,6 +37,20 @@ TEST_F(GroupMemoryTest, WithoutMemoryOnlyWhatIsThereGoesOn) {
   EXPECT_EQ(groups_refused_, 2);
 }
 
+TEST_F(GroupMemoryTest, AMemberThatIsInGrowsOnlyIntoTheReserve) {
+  const std::string subscription(10'000, 'm');
+  const auto members = stable_group(1, {.protocols = {{"range", subscription}}});
+  const auto rejoin = [&](const std::string& metadata) {
+    return join_error({.member_id = members[0], .protocols = {{"range", metadata}}});
+  };
+  bytes_left_ = 0;
+  EXPECT_EQ(rejoin(subscription), ErrorCode::kNone);
+  EXPECT_EQ(rejoin(subscription + subscription), ErrorCode::kCoordinatorNotAvailable);
+  reserve_bytes_ = 10'000;
+  EXPECT_EQ(join_error({}), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(rejoin(subscription + subscription), ErrorCode::kNone);
+}
+
 TEST_F(GroupMemoryTest, ACommitIsMeasuredBeforeItsRecordsAreMade) {
   wire::OffsetCommitRequest request;
   request.group_id = GroupId(std::string(32'000, 'G'));

@@ -130,6 +130,7 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller, const Requ
   constexpr std::size_t kRecordBytes = 64;
   const base::GroupId& group = request.group_id;
   std::size_t written = 0;
+  std::size_t members_growth = 0;  // of offsets that are there
   std::size_t growth = shard.durable.group(group) == nullptr ? group.view().size() : 0;
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
@@ -140,13 +141,15 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller, const Requ
       const auto* now = shard.durable.offsets(group, topic.name, partition.partition_index);
       if (now == nullptr || !now->committed ||
           (kInTransaction<Request> && now->transactional.size() >= kOpenOffsetsAlways)) {
-        growth += kOffsetOverheadBytes + metadata;
+        growth += kOffsetOverheadBytes + topic.name.view().size() + metadata;
       } else if (metadata > std::max(now->committed->metadata.size(), kOffsetMetadataBytesAlways)) {
-        growth += metadata - now->committed->metadata.size();
+        members_growth += metadata - now->committed->metadata.size();
       }
     }
   }
-  return growth > caller.bytes_left ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNone;
+  const bool fits =
+      growth <= caller.bytes_left && growth + members_growth <= caller.bytes_left_for_members();
+  return fits ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
 // Whether the commit was taken. `expires`: kNoTimestamp for the broker's retention.

@@ -31,6 +31,20 @@ ErrorCode check_sync(const ClassicGroup& group, const wire::SyncGroupRequest& re
   return ErrorCode::kNone;
 }
 
+bool has_room_for_assignments(const ClassicGroup& group, const StoredGroup* stored,
+                              const Caller& caller, const wire::SyncGroupRequest& request) {
+  std::size_t assigned = 0;
+  for (const auto& one : request.assignments) assigned += one.assignment.size();
+  if (assigned <= caller.bytes_left_for_members()) return true;
+  // What the log has of the generation before is charged until this one replaces it.
+  std::size_t had = 0;
+  if (stored != nullptr && stored->metadata != nullptr) {
+    for (const auto& member : stored->metadata->members) had += member.assignment.size();
+  }
+  had = std::max(had, group.members().size() * kMemberBytesAlways);
+  return assigned <= had + caller.bytes_left_for_members();
+}
+
 // Who is not in the leader's list gets an empty assignment.
 void store_assignment(Step& step, ClassicGroup& group, const wire::SyncGroupRequest& request) {
   std::map<std::string_view, const base::SharedBytes*> assignments;
@@ -65,9 +79,7 @@ void sync_group(Shard& shard, Step& step, const Caller& caller,
   const ErrorCode error = check_sync(*group, request);
   if (error != ErrorCode::kNone) return refuse_sync(step, waiting, error);
 
-  std::size_t assigned = 0;
-  for (const auto& one : request.assignments) assigned += one.assignment.size();
-  if (assigned > caller.bytes_left && assigned > group->members().size() * kMemberBytesAlways) {
+  if (!has_room_for_assignments(*group, shard.durable.group(request.group_id), caller, request)) {
     step.group_refused = true;
     return refuse_sync(step, waiting, ErrorCode::kCoordinatorNotAvailable);
   }

@@ -60,6 +60,14 @@ std::int64_t hash_topics(const ConsumerGroup& group, const metadata::Image& imag
   return any ? static_cast<std::int64_t>(hash.value()) : 0;
 }
 
+std::size_t subscribed_partitions(const ConsumerGroup& group, const metadata::Image& image) {
+  std::size_t partitions = 0;
+  for (const auto& [name, subscribers] : group.topics()) {
+    if (const metadata::Topic* topic = image.topic(name)) partitions += topic->partitions.size();
+  }
+  return partitions;
+}
+
 std::vector<std::pair<std::string, Places>> changed_targets(const ConsumerGroup& group,
                                                             std::string_view assignor,
                                                             const metadata::Image& image) {

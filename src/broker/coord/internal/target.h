@@ -17,6 +17,9 @@ namespace moldau::coord {
 // that comes from Kafka, or goes there, gets one new epoch.
 [[nodiscard]] std::int64_t hash_topics(const ConsumerGroup& group, const metadata::Image& image);
 
+[[nodiscard]] std::size_t subscribed_partitions(const ConsumerGroup& group,
+                                                const metadata::Image& image);
+
 // The members whose target changes, with the new one.
 [[nodiscard]] std::vector<std::pair<std::string, Places>> changed_targets(
     const ConsumerGroup& group, std::string_view assignor, const metadata::Image& image);

@@ -1,0 +1,1 @@
+add_module(pattern DEPS base PRIVATE_LIBS dep::re2)
