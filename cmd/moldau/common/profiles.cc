@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "base/text_file.h"
+#include "cmd/moldau/node/settings_file.h"
 #include "config/value.h"
 
 namespace moldau::cmd {
@@ -31,6 +32,14 @@ std::expected<config::Properties, std::string> parse_settings(std::string_view t
   if (parsed) return std::move(*parsed);
   return std::unexpected("line " + std::to_string(line + parsed.error().line) + ": " +
                          parsed.error().message);
+}
+
+std::expected<config::Properties, std::string> with_references_resolved(config::Properties settings,
+                                                                        const std::string& path) {
+  const auto problems =
+      config::resolve_references(settings, process_sources(), config::SettingsOf::kClient);
+  if (!problems.empty()) return std::unexpected(path + ", " + problems.front().message);
+  return settings;
 }
 
 // The name in "[name]" or "[name] # comment"; nothing when other text follows.
@@ -109,7 +118,7 @@ std::expected<config::Properties, std::string> read_client_properties(const std:
   if (!text) return std::unexpected(path + " " + text.error());
   auto settings = parse_settings(*text, 0);
   if (!settings) return std::unexpected(path + ", " + settings.error());
-  return settings;
+  return with_references_resolved(std::move(*settings), path);
 }
 
 std::expected<std::optional<config::Properties>, std::string> find_profile(
@@ -123,7 +132,8 @@ std::expected<std::optional<config::Properties>, std::string> find_profile(
   auto profiles = parse_profiles(*text);
   if (!profiles) return std::unexpected(path + ", " + profiles.error());
   const auto found = profiles->find(name);
-  if (found != profiles->end()) return std::move(found->second);
+  if (found != profiles->end())
+    return TRY(with_references_resolved(std::move(found->second), path));
   if (optional) return std::nullopt;
   return std::unexpected("there is no profile " + name + " in " + path + "; it has " +
                          profile_names(*profiles));

@@ -21,9 +21,7 @@ struct EdgeOptions {
 
 rt::Task<int> run_edge(io::Runtime* runtime, edge::EdgeSettings settings) {
   rt::Loop& loop = runtime->loop(0);
-  for (const config::Problem& warning : settings.warnings) {
-    LOG_WARN(loop.log(), "config", "{}", warning.message);
-  }
+  log_problems(loop.log(), settings.warnings, settings.clients.layers);
   edge::Edge edge(loop, std::move(settings));
   const auto started = co_await edge.start();
   if (started) {
@@ -49,7 +47,8 @@ std::expected<edge::EdgeSettings, std::vector<config::Problem>> read_edge_settin
       file.set(pair.substr(0, equals), pair.substr(equals + 1));
     }
   }
-  if (problems.empty()) problems = config::resolve_references(file, process_sources());
+  if (problems.empty())
+    problems = config::resolve_references(file, process_sources(), config::SettingsOf::kEdge);
   if (!problems.empty()) return std::unexpected(std::move(problems));
   return edge::edge_settings_of(file, io::memory_limit());
 }

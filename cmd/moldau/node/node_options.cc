@@ -88,6 +88,21 @@ void follow_encoded_directories(config::Properties& properties, std::vector<std:
   }
 }
 
+// These passwords come from variables, and are in no setting.
+void resolve_first_passwords(config::Properties settings, const config::ProviderSources& sources,
+                             config::AppliedEnvironment& environment) {
+  constexpr std::string_view kKey = "sasl.password";
+  for (config::FirstUser& user : environment.first_format.users) {
+    settings.set(kKey, user.password.reveal());
+    for (config::Problem& problem : config::resolve_references(settings, sources)) {
+      if (problem.key != kKey) continue;
+      problem.message.replace(0, kKey.size(), "the variable with the password of " + user.name);
+      environment.problems.push_back(std::move(problem));
+    }
+    user.password = std::string(settings.get(kKey).value_or(""));
+  }
+}
+
 }  // namespace
 
 void NodeOptions::add_to(CLI::App& command) {
@@ -116,6 +131,7 @@ std::expected<config::LoadedConfig, int> NodeOptions::load(config::FirstFormat* 
   config::Properties& properties = gathered->properties;
   const config::Values& variables = gathered->environment.variables;
   json = for_log && properties.get("moldau.log.format") == "json";
+  resolve_first_passwords(properties, sources, gathered->environment);
   config::LoadedConfig loaded;
   loaded.problems = config::resolve_references(properties, sources);
   if (loaded.ok()) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "config/guards.h"
 
 namespace moldau::cmd {
 namespace {
@@ -46,6 +47,18 @@ config::ProviderSources process_sources() {
     sources.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
   return sources;
+}
+
+void log_problems(base::Logger& log, const std::vector<config::Problem>& problems,
+                  const config::Layers& layers) {
+  for (const config::Problem& problem : problems) {
+    const auto open = config::unenforced_guard(problem.key, layers.get(problem.key).value_or(""));
+    if (open) {
+      LOG_ERROR(log, "config", "{}. {}", problem.message, *open);
+    } else {
+      LOG_WARN(log, "config", "{}", problem.message);
+    }
+  }
 }
 
 }  // namespace moldau::cmd

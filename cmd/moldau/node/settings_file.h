@@ -3,7 +3,9 @@
 
 #include <expected>
 #include <string>
+#include <vector>
 
+#include "base/trace.h"
 #include "config/properties.h"
 #include "config/providers.h"
 
@@ -15,5 +17,9 @@ namespace moldau::cmd {
 
 // This process's environment and files.
 [[nodiscard]] config::ProviderSources process_sources();
+
+// Of settings with which a process starts. A guard that it does not enforce is an error.
+void log_problems(base::Logger& log, const std::vector<config::Problem>& problems,
+                  const config::Layers& layers);
 
 }  // namespace moldau::cmd

@@ -11,6 +11,7 @@
 #include "cmd/moldau/node/key_route.h"
 #include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
+#include "cmd/moldau/node/settings_file.h"
 #include "config/memory_budget.h"
 #include "intake/http_intake.h"
 #include "intake/syslog_server.h"
@@ -259,9 +260,7 @@ void set_stop_deadline(bool json_log, int exit_code) {
 rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
                        config::FirstFormat first, int permanent_exit_code) {
   rt::Loop& loop = runtime.loop(0);
-  for (const config::Problem& problem : loaded.problems) {
-    LOG_WARN(loop.log(), "config", "{}", problem.message);
-  }
+  log_problems(loop.log(), loaded.problems, loaded.config.layers);
   for (const std::string& note : loaded.notes) LOG_WARN(loop.log(), "config", "{}", note);
   if (const auto code = co_await format_first_time(runtime, loaded.config, std::move(first))) {
     co_return *code;

@@ -32,6 +32,10 @@ BrokerSettings broker_settings(const client::SettingsAdmin::Settings& settings) 
       broker.chosen.set(setting.name, *setting.value);
     }
     if (source == config::Source::kDynamicBroker) broker.own.insert(setting.name);
+    if (!config::reason_without_effect(setting.documentation.value_or("")).empty() &&
+        broker.chosen.contains(setting.name)) {
+      broker.ignored.insert(setting.name);
+    }
   }
   return broker;
 }

@@ -26,6 +26,8 @@ struct BrokerSettings {
   config::Values in_force;
   config::Properties chosen;    // without defaults: what its file and the cluster set
   std::set<std::string> own{};  // keys with a dynamic value for this broker alone
+  // Of `chosen`: the broker says that they have no effect. Apache Kafka says that of none.
+  std::set<std::string> ignored{};
 };
 
 struct GroupPosition {

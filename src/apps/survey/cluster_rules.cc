@@ -238,6 +238,12 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
     return time.count() < 0 || time > std::chrono::days(7);
   });
   for (const auto& [id, broker] : facts.brokers) {
+    for (const std::string& key : broker.ignored) {
+      auto guard = guard_finding(key, broker.chosen.get(key).value_or(""));
+      if (!guard) continue;
+      guard->where = "broker " + id_text(id);
+      found.push_back(std::move(*guard));
+    }
     const config::LoadedConfig loaded = config::load(broker.chosen);
     for (Finding& finding : check_settings({.config = loaded.config,
                                             .nodes = facts.cluster.brokers.size(),

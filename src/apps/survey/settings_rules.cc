@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "config/guards.h"
 #include "config/replication_floor.h"
 #include "config/table.h"
 #include "survey/remedies.h"
@@ -435,6 +436,18 @@ std::string broker_setting_fix(const std::string& setting, std::optional<base::B
   const std::string unset =
       owner ? "run `moldau config unset broker " + level + " " + name + "`, " : "";
   return unset + "set " + setting + " in server.properties, and restart the nodes one at a time";
+}
+
+std::optional<Finding> guard_finding(const std::string& key, std::string_view value) {
+  const auto consequence = config::unenforced_guard(key, value);
+  if (!consequence) return std::nullopt;
+  return Finding{.gravity = Gravity::kDanger,
+                 .rule = "guard-not-enforced",
+                 .what = key + " is not enforced: Moldau loads no Java classes",
+                 .why = std::string(*consequence),
+                 .fix =
+                     "get the same protection from ACLs, quotas or the trust store, and then "
+                     "remove the setting"};
 }
 
 Findings check_settings(const NodeSettings& node) {

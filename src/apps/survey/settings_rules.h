@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "config/broker_config.h"
@@ -39,6 +40,9 @@ struct NodeSettings {
 // `owner` is a broker with a dynamic value of its own, which overrides the value for all brokers.
 [[nodiscard]] std::string broker_setting_fix(const std::string& setting,
                                              std::optional<base::BrokerId> owner = {});
+
+// For a setting without effect that is a guard (config/guards.h); nothing for any other.
+[[nodiscard]] std::optional<Finding> guard_finding(const std::string& key, std::string_view value);
 
 // What is unsafe or odd in values that a node would start with.
 [[nodiscard]] Findings check_settings(const NodeSettings& node);

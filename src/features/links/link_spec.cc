@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/providers.h"
 #include "config/residency.h"
 #include "config/table.h"
 #include "pattern/pattern.h"
@@ -31,6 +32,10 @@ bool is_known_setting(std::string_view key) {
     key.remove_suffix(setting::kPassword.size());
   }
   return std::ranges::count(kKnown, key) > 0;
+}
+
+bool is_login_with_reference(std::string_view key, std::string_view value) {
+  return (key.starts_with("sasl.") || key.starts_with("tls.")) && config::has_reference(value);
 }
 
 std::optional<Address> address_of(std::string_view text) {
@@ -100,6 +105,11 @@ std::expected<void, std::string> LinkSpec::check() const {
   }
   for (const auto& [key, value] : settings) {
     if (!is_known_setting(key)) return std::unexpected(key + " is not a setting of links.");
+    if (is_login_with_reference(key, value)) {
+      return std::unexpected(key +
+                             " has a ${...} reference, which brokers do not resolve. Give the "
+                             "secret itself; `moldau link create` resolves those of its file.");
+    }
     if (value.size() > kSettingBytesMax) {
       return std::unexpected(key + " is larger than " + std::to_string(kSettingBytesMax) +
                              " bytes; give the link only the certificates that it needs.");

@@ -34,8 +34,10 @@ constexpr std::size_t kSuggestionsMax = 100;
 
 std::optional<Problem> judge_unknown(const std::string& key, int line, bool suggest) {
   if (key.starts_with("config.providers.")) {
-    if (key.ends_with(".class")) return std::nullopt;
-    return no_effect(key, "the built-in config providers take no parameters", line);
+    const bool known = key.ends_with(".class") || key.ends_with(".param.allowed.paths") ||
+                       key.ends_with(".param.allowlist.pattern");
+    if (known) return std::nullopt;
+    return no_effect(key, "the built-in config providers take no such parameter", line);
   }
   for (const auto prefix : kPluginPrefixes) {
     if (key.starts_with(prefix)) return no_effect(key, "this node loads no Java classes", line);

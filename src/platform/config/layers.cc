@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/providers.h"
 #include "config/table.h"
 
 namespace moldau::config {
@@ -37,7 +38,8 @@ void Layers::set_dynamic(const Values& for_this_broker, const Values& for_all) {
 
 bool is_readable(std::string_view broker_name, std::string_view text) {
   const Key* key = find_broker_key(broker_name);
-  return key == nullptr || parse_value(*key, text).has_value();
+  if (key == nullptr) return true;
+  return !is_secret_with_reference(broker_name, text) && parse_value(*key, text).has_value();
 }
 
 bool Layers::is_unreadable(std::string_view key) const {

@@ -15,6 +15,7 @@
 #include "apis/broker_services.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/unused_settings.h"
@@ -118,6 +119,7 @@ std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
   }
   config::Values news;
   std::ranges::set_difference(*altered, stored, std::inserter(news, news.end()));
+  if (auto valid = config::check_stored_references(news); !valid) return bad_change(valid.error());
   stored = std::move(*altered);
   if (auto valid = config::check_running_node(layers, news); !valid) {
     return bad_change(valid.error());

@@ -6,6 +6,7 @@
 
 #include "config/audit_topic.h"
 #include "config/link_settings.h"
+#include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/topic_config.h"
@@ -119,7 +120,8 @@ ApiError check_values(const View& view, const ConfigResource& resource, const Ch
       for (const auto& [key, value] : changed) {
         if (value) set[key] = *value;
       }
-      const auto valid = config::check_dynamic_broker(set, resource.name.empty());
+      auto valid = config::check_dynamic_broker(set, resource.name.empty());
+      if (valid) valid = config::check_stored_references(set);
       return valid ? ApiError() : bad_request(valid.error());
     }
     default:

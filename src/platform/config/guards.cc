@@ -1,0 +1,52 @@
+// The table of guards that need Java.
+#include "config/guards.h"
+
+#include <algorithm>
+
+#include "config/table.h"
+#include "config/value.h"
+
+namespace moldau::config {
+namespace {
+
+struct JavaGuard {
+  std::string_view key;
+  std::string_view built_in;  // the values that Java brings along, beside the key's default
+  std::string_view consequence;
+};
+
+constexpr JavaGuard kJavaGuards[] = {
+    {"alter.config.policy.class.name", "",
+     "Changes of settings that the policy would refuse are accepted."},
+    {"client.quota.callback.class", "",
+     "Clients have only the quotas that `moldau quota` shows, and none that the class computes."},
+    {"create.topic.policy.class.name", "", "Topics that the policy would refuse are created."},
+    {"principal.builder.class", "",
+     "Clients that the class would refuse or name otherwise are served as User:ANONYMOUS."},
+    {"security.providers", "",
+     "The providers' algorithms, and their checks of certificates, are not used."},
+    {"ssl.engine.factory.class", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory",
+     "Certificates that the class would refuse are accepted if the trust store accepts them."},
+    {"ssl.provider", "SunJSSE",
+     "TLS is OpenSSL's, without the provider's limits on algorithms and certificates."},
+    {"ssl.trustmanager.algorithm", "SunX509,SunPKIX,X509,X.509",
+     "Certificates that the trust manager would refuse are accepted if the trust store accepts "
+     "them."},
+};
+
+}  // namespace
+
+std::optional<std::string_view> unenforced_guard(std::string_view broker_name,
+                                                 std::string_view value) {
+  const Key* key = find_broker_key(broker_name);
+  if (key == nullptr) return std::nullopt;
+  const auto* guard = std::ranges::find(kJavaGuards, key->name, &JavaGuard::key);
+  value = trim(value);
+  if (guard == std::end(kJavaGuards) || value.empty() || value == key->default_text() ||
+      std::ranges::count(split_list(guard->built_in), value) > 0) {
+    return std::nullopt;
+  }
+  return guard->consequence;
+}
+
+}  // namespace moldau::config
