@@ -184,6 +184,8 @@ class Admin {
   // on the connection's loop, which may be any.
   virtual void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
                                std::string_view failure) = 0;
+  // An admission may be remembered only while this stays the same (server/logins.h).
+  [[nodiscard]] virtual std::uint64_t logins_version() const = 0;
   // For a Kafka client that speaks for `who` to every broker (gateway/local_clients.h). Nothing on
   // a node without a broker. Called on the client's loop, which may be any.
   [[nodiscard]] virtual std::optional<client::ClusterOptions> client_options(

@@ -101,6 +101,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
           .layers = &config_.layers,
           .broker_configs = [this](const config::Layers& layers) { follow_configs(layers); },
           .quotas = [this](const metadata::Image& image) { admissions_.set_quotas(image); },
+          .accounts = [this] { logins_.accounts_changed(); },
           .applied =
               [this](base::Offset offset) {
                 if (lifecycle_ != nullptr) lifecycle_->applied(offset);

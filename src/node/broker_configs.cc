@@ -19,7 +19,7 @@ void Broker::follow_configs(const config::Layers& layers) {
     storage_->set_cleaner(cleaner_options(layers));
     storage_->set_move_rate(config::resolve_move_rate(layers));
   }
-  if (!config_.is_broker) return;
+  if (!config_.is_broker) return logins_.follow(layers, config_.network);
   config::LoadedConfig anew = config::load_anew(layers);
   if (anew.ok()) {
     logins_.follow(layers, anew.config.network);

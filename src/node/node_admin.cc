@@ -212,6 +212,8 @@ void NodeAdmin::audit_tls_login(rt::Loop& loop, std::string_view listener, const
   broker_->shard(loop.index()).audit().login(context, "SSL", failure);
 }
 
+std::uint64_t NodeAdmin::logins_version() const { return broker_->logins().version(); }
+
 std::optional<client::ClusterOptions> NodeAdmin::client_options(rt::Loop& loop,
                                                                 const LocalClient& who) {
   if (!broker_->config().is_broker) return std::nullopt;

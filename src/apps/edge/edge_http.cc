@@ -57,7 +57,7 @@ rt::Task<> EdgeHttp::end_slow_visits() {
 }
 
 rt::Task<> EdgeHttp::serve(std::list<Visit>::iterator visit) {
-  std::string bytes(console::kRequestBytesMax, '\0');
+  std::string bytes(console::kShortHeadBytes, '\0');
   std::size_t size = 0;
   console::HttpRequest request;
   auto parsed = console::HttpParse::kNeedMore;

@@ -154,7 +154,13 @@ bool EdgeSession::open_stream(const broker::RequestContext& context) {
   tunnel::Tunnel* tunnel = edge_->uplinks_->choose();
   if (tunnel == nullptr) return false;
   carried_->tunnel = tunnel;
-  carried_->stream = tunnel->open(opening_for(context));
+  tunnel::Opening opening = opening_for(context);
+  if (const broker::Account& account = carried_->connection->account();
+      account.kind != broker::Account::Kind::kPlain) {
+    opening.account_kind = std::to_underlying(account.kind);
+    opening.account_name = account.name;
+  }
+  carried_->stream = tunnel->open(opening);
   edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));
   if (!introduction_.empty()) {
     carried_->stream->send_frame(base::ByteChain(std::exchange(introduction_, {})));

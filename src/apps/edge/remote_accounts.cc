@@ -23,6 +23,7 @@ rt::Task<broker::ScramAccount> RemoteAccounts::fetch(broker::ScramQuery query) {
 
 rt::Task<broker::ScramAccount> RemoteAccounts::find(rt::Loop* /*loop*/, broker::ScramQuery query) {
   const base::Instant now = loop_->now();
+  if (std::exchange(kept_at_, version()) != version()) kept_.clear();
   if (now - swept_ > std::chrono::seconds(1)) {
     swept_ = now;
     std::erase_if(kept_, [now](const auto& each) { return each.second->until <= now; });
@@ -34,7 +35,9 @@ rt::Task<broker::ScramAccount> RemoteAccounts::find(rt::Loop* /*loop*/, broker::
     co_await kept->fetched.wait();
     co_return kept->account;
   }
-  if (kept_.size() >= kAccountsMax) co_return co_await fetch(std::move(query));
+  if (kept_.size() >= kAccountsMax || !uplinks_->hears_of_logins(uplinks_->choose())) {
+    co_return co_await fetch(std::move(query));
+  }
   const auto kept = std::make_shared<Kept>(*loop_);
   kept_.emplace(key, kept);
   kept->account = co_await fetch(std::move(query));

@@ -1,6 +1,6 @@
 // RemoteAccounts fetches from the cluster what a SCRAM login is held against, one user or token at
-// a time, and keeps it for a minute: so a changed password or a revoked token counts at an edge at
-// most that much later. Logins of one user that come together share one request. One loop.
+// a time. It keeps that for a minute, or until a broker tells that logins have changed. Logins of
+// one user that come together share one request. One loop.
 #pragma once
 
 #include <chrono>
@@ -25,6 +25,10 @@ class RemoteAccounts final : public broker::ScramAccounts {
 
   // The account is `unavailable` when no tunnel has brought a response.
   rt::Task<broker::ScramAccount> find(rt::Loop* loop, broker::ScramQuery query) override;
+  [[nodiscard]] std::uint64_t version() const override { return uplinks_->logins_version(); }
+  [[nodiscard]] const broker::SessionLimits& session_limits() const override {
+    return uplinks_->session_limits();
+  }
 
  private:
   struct Kept {
@@ -39,6 +43,7 @@ class RemoteAccounts final : public broker::ScramAccounts {
   rt::Loop* loop_;
   Uplinks* uplinks_;
   std::map<std::string, std::shared_ptr<Kept>> kept_;  // by the frame of the question
+  std::uint64_t kept_at_ = 0;                          // the version() of all that is kept
   base::Instant swept_;
 };
 

@@ -157,15 +157,37 @@ rt::Task<std::string> Uplinks::run_tunnel(rt::Endpoint server) {
   if (!ready()) versions_ = std::move(dialled->versions);
   LOG_INFO(loop_->log(), "edge", "the link to broker {broker} at {server} is open",
            dialled->welcome.node.value(), server.to_string());
+  take_session_limits(dialled->welcome);
   const auto tunnel = tunnels_.emplace(tunnels_.end(), *loop_, hello, stats_);
   if (prepare_ != nullptr) prepare_(*tunnel);
   rt::Scope asking(*loop_);
   asking.spawn(follow_versions(&*tunnel, asking.token()));
+  if (dialled->welcome.tells_of_logins) asking.spawn(follow_logins(&*tunnel));
   co_await tunnel->run(dialled->connection.get());
   co_await asking.stop_and_join();
   std::string why = tunnel->failure();
   tunnels_.erase(tunnel);
   co_return why;
+}
+
+void Uplinks::take_session_limits(const tunnel::Welcome& welcome) {
+  limits_of_brokers_[welcome.node] = welcome.session_limits;
+  session_limits_.clear();
+  for (const auto& [id, limits] : limits_of_brokers_) broker::tighten(session_limits_, limits);
+}
+
+rt::Task<> Uplinks::follow_logins(tunnel::Tunnel* tunnel) {
+  tunnel::Opening opening;
+  opening.principal_type = "Edge";
+  opening.purpose = tunnel::Purpose::kLoginNews;
+  const tunnel::StreamPtr stream = tunnel->open(opening);
+  telling_.insert(tunnel);
+  while (const auto frame = co_await stream->next_frame()) {
+    ++logins_version_;
+    if (const auto welcome = tunnel::welcome_of(*frame)) take_session_limits(*welcome);
+  }
+  telling_.erase(tunnel);
+  ++logins_version_;
 }
 
 rt::Task<> Uplinks::follow_versions(tunnel::Tunnel* tunnel, rt::StopToken token) {

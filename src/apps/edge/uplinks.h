@@ -9,12 +9,15 @@
 #include <expected>
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/channel.h"
 #include "edge/edge_settings.h"
 #include "rt/scope.h"
+#include "server/login_settings.h"
 #include "tunnel/tunnel.h"
 
 namespace moldau::edge {
@@ -46,6 +49,14 @@ class Uplinks {
   // What the cluster serves; it stays when the tunnels end.
   [[nodiscard]] const wire::ApiVersionsResponse& versions() const { return versions_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  // Moves when a broker tells of changed logins, and when one can no longer tell.
+  [[nodiscard]] std::uint64_t logins_version() const { return logins_version_; }
+  // False for a broker of an older release.
+  [[nodiscard]] bool hears_of_logins(const tunnel::Tunnel* tunnel) const {
+    return telling_.contains(tunnel);
+  }
+  // The shortest of those that the brokers have told last.
+  [[nodiscard]] const broker::SessionLimits& session_limits() const { return session_limits_; }
 
   [[nodiscard]] const tunnel::TunnelStats& stats() const { return stats_; }
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
@@ -62,6 +73,8 @@ class Uplinks {
   // Yields why the tunnel has ended, or did not open.
   rt::Task<std::string> run_tunnel(rt::Endpoint server);
   rt::Task<> follow_versions(tunnel::Tunnel* tunnel, rt::StopToken token);
+  rt::Task<> follow_logins(tunnel::Tunnel* tunnel);
+  void take_session_limits(const tunnel::Welcome& welcome);
 
   rt::Loop* loop_;
   const UplinkSettings* settings_;
@@ -71,6 +84,10 @@ class Uplinks {
   std::string trouble_ = "the first link is being dialled";
   tunnel::TunnelStats stats_;
   std::uint64_t failures_ = 0;
+  std::uint64_t logins_version_ = 0;
+  std::set<const tunnel::Tunnel*> telling_;
+  std::map<base::BrokerId, broker::SessionLimits> limits_of_brokers_;
+  broker::SessionLimits session_limits_;
   std::list<tunnel::Tunnel> tunnels_;  // in the order in which they are filled
   std::function<void(tunnel::Tunnel&)> prepare_;
   rt::Scope scope_;  // last: its frames use the members above

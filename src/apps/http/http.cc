@@ -105,7 +105,15 @@ std::optional<std::vector<HttpHeader>> match_path(std::string_view pattern, std:
 
 HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   namespace http = boost::beast::http;
+  // Beast throws for a name or a value whose size does not fit 16 bits.
+  constexpr std::size_t kParsedBytesMax = std::size_t{64} << 10;
+  const std::string_view lines = bytes.substr(0, bytes.find(kHeadEnd));
+  if (lines.size() > kParsedBytesMax ||
+      static_cast<std::size_t>(std::ranges::count(lines, '\n')) >= kHeadLinesMax) {
+    return HttpParse::kTooLarge;
+  }
   http::request_parser<http::empty_body> parser;
+  parser.header_limit(std::numeric_limits<std::uint32_t>::max());
   parser.body_limit(std::numeric_limits<std::uint64_t>::max());
   boost::system::error_code error;
   const std::size_t used = parser.put(boost::asio::buffer(bytes.data(), bytes.size()), error);

@@ -43,9 +43,13 @@ struct HttpRequest {
                                                                 std::string_view path);
 [[nodiscard]] std::string ascii_lower(std::string_view text);
 
-enum class HttpParse : std::uint8_t { kNeedMore, kBad, kDone };
+enum class HttpParse : std::uint8_t { kNeedMore, kBad, kTooLarge, kDone };
 
-// Parses the head of a request from all bytes so far.
+inline constexpr std::string_view kHeadEnd = "\r\n\r\n";
+// A parsed header takes many times the memory of a short line.
+inline constexpr std::size_t kHeadLinesMax = 2048;
+
+// Parses the head of a request from all bytes so far. Only a head can be kTooLarge.
 [[nodiscard]] HttpParse parse_request(std::string_view bytes, HttpRequest& into);
 
 // Of a chunk's size line, and of all trailers.

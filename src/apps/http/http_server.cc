@@ -1,9 +1,11 @@
 // Accepts connections, shakes hands, and finds routes.
 #include "http/http_server.h"
 
+#include <array>
 #include <utility>
 
 #include "http/internal/http_connection.h"
+#include "rt/rewound_connection.h"
 #include "rt/sleep.h"
 
 namespace moldau::console {
@@ -12,6 +14,10 @@ namespace {
 constexpr base::Duration kAcceptRetryDelay = std::chrono::milliseconds(100);
 constexpr base::Duration kStopLook = std::chrono::milliseconds(5);
 constexpr base::Duration kTlsWarningPause = std::chrono::seconds(30);
+
+rt::Task<> close_when_silent(rt::Loop* loop, rt::Connection* connection, rt::StopToken token) {
+  if (co_await rt::sleep_for(*loop, kRequestTimeMax, token)) connection->close();
+}
 
 }  // namespace
 
@@ -99,6 +105,27 @@ rt::Task<> HttpServer::accept_loop() {
   }
 }
 
+// Null when it fails. A peer who speaks plain HTTP stays without TLS, and is told where to go.
+rt::Task<rt::ConnectionPtr> HttpServer::secure(rt::ConnectionPtr connection) {
+  std::array<std::byte, 1> first{};
+  const std::uint64_t ticket = begin_waiting(*connection);
+  rt::Scope timer(*loop_);
+  timer.spawn(close_when_silent(loop_, connection.get(), timer.token()));
+  bool heard = false;
+  if (!scope_.stop_requested()) {
+    const rt::OnStop guard(scope_.token(), [silent = connection.get()] { silent->close(); });
+    heard = (co_await connection->receive(first)).has_value();
+  }
+  co_await timer.stop_and_join();
+  waiting_.erase(ticket);
+  if (!heard) co_return nullptr;
+  const rt::Endpoint peer = connection->peer();
+  connection = std::make_unique<rt::RewoundConnection>(std::move(connection), peer, first);
+  const char letter = static_cast<char>(first[0]);
+  if (letter >= 'A' && letter <= 'Z') co_return connection;
+  co_return co_await shake_hands(std::move(connection));
+}
+
 // Null when it fails.
 rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection) {
   const broker::LocalClient who{.peer = connection->peer()};
@@ -130,7 +157,7 @@ rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection
 }
 
 rt::Task<> HttpServer::serve(rt::ConnectionPtr connection) {
-  if (options_.tls != nullptr) connection = co_await shake_hands(std::move(connection));
+  if (options_.tls != nullptr) connection = co_await secure(std::move(connection));
   if (connection == nullptr || scope_.stop_requested()) co_return;
   HttpConnection served(*this, std::move(connection));
   const auto place = connections_.insert(connections_.end(), &served);

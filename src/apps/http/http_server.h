@@ -21,7 +21,10 @@
 
 namespace moldau::console {
 
-inline constexpr std::size_t kRequestBytesMax = 8192;  // of the head
+// Of the head. It holds a bearer token as large as a Kafka listener takes by default.
+inline constexpr std::size_t kRequestBytesMax = std::size_t{64} << 10;
+// A head without a large token has no more.
+inline constexpr std::size_t kShortHeadBytes = 8192;
 inline constexpr std::size_t kConnectionsMax = 64;
 inline constexpr std::size_t kStreamsMax = 64;
 // Of each vital route. /metrics needs no login, and a response holds many MB until it is read.
@@ -84,6 +87,7 @@ class HttpServer {
   [[nodiscard]] std::uint64_t begin_waiting(rt::Connection& connection);
   rt::Task<> accept_loop();
   rt::Task<> serve(rt::ConnectionPtr connection);
+  rt::Task<rt::ConnectionPtr> secure(rt::ConnectionPtr connection);
   rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection);
 
   broker::Admin* admin_;

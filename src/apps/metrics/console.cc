@@ -87,7 +87,7 @@ rt::Task<Outcome> Console::rollout_readiness(Exchange*) {
   co_return last_words(200, "ready");
 }
 
-rt::Task<Outcome> Console::readiness(Exchange*) {
+rt::Task<Outcome> Console::readiness(Exchange* exchange) {
   if (!admin_->ready()) {
     co_return last_words(503, "not ready: the node is " + std::string(admin_->stage()));
   }
@@ -110,7 +110,12 @@ rt::Task<Outcome> Console::readiness(Exchange*) {
         "; " + std::to_string(waiting) +
         " partitions are not served until there is space, or more files may be open: see the log";
   }
+  // Names of topics, groups and directories are for those who may read them in /metrics.
+  const bool with_names = (co_await admin_->admit(exchange->caller(), broker::HttpRoute::kMetrics,
+                                                  std::vector<broker::HttpRight>(1)))
+                              .has_value();
   for (const storage::DirectorySpace& space : node.directories) {
+    if (!with_names) break;
     if (!space.offline.empty()) text += "; " + space.offline;
     if (!space.full || !space.offline.empty()) continue;
     text += "; " + space.path + " has only " + std::to_string(space.free_bytes) +
@@ -122,7 +127,13 @@ rt::Task<Outcome> Console::readiness(Exchange*) {
   for (const broker::HealthKindInfo& info : broker::kHealthKinds) {
     const bool named_above = info.kind == broker::HealthKind::kDirectoryOffline ||
                              info.kind == broker::HealthKind::kDiskFull;
-    if (!named_above && health.of(info.kind).count > 0) text += "; " + health.sentence(info.kind);
+    const std::size_t count = health.of(info.kind).count;
+    if (count == 0) continue;
+    if (!with_names) {
+      text += "; " + std::to_string(count) + " " + std::string(count == 1 ? info.one : info.many);
+    } else if (!named_above) {
+      text += "; " + health.sentence(info.kind);
+    }
   }
   co_return last_words(200, text);
 }

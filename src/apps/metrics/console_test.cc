@@ -103,6 +103,16 @@ TEST_F(ConsoleTest, SaysWhatAStartIsAt) {
       "the log\n"));
 }
 
+TEST_F(ConsoleTest, ReadinessHasOnlyCountsForWhoMayNotReadTheMetrics) {
+  admin_.is_ready = true;
+  admin_.findings.add(broker::HealthKind::kUnderReplicated, "confidential-0", "a cause");
+  EXPECT_TRUE(get("/readyz").contains("confidential-0"));
+  admin_.admission = std::unexpected(broker::HttpRefusal{.status = 401, .text = "Log in."});
+  const std::string page = get("/readyz");
+  EXPECT_TRUE(page.starts_with("HTTP/1.1 200 ")) << page;
+  EXPECT_TRUE(page.ends_with("\nready; 1 partition is under-replicated\n")) << page;
+}
+
 TEST_F(ConsoleTest, AsksTheNodeWhoMayUseAllButTheHealthChecks) {
   admin_.admission = broker::Principal{.name = "alice"};
   EXPECT_TRUE(ask("GET /v1/whoami?a=b HTTP/1.1\r\nauthorization: Bearer t\r\nHost: h\r\n\r\n")
@@ -344,7 +354,14 @@ TEST_F(ConsoleTest, RefusesWhatItDoesNotServe) {
       ask("POST /metrics HTTP/1.1\r\nContent-Length: 0\r\n\r\n").starts_with("HTTP/1.1 405 "));
   EXPECT_TRUE(ask("what is this\r\n\r\n").starts_with("HTTP/1.1 400 "));
   const std::string endless = "GET /" + std::string(2 * kRequestBytesMax, 'a');
-  EXPECT_TRUE(ask(endless).starts_with("HTTP/1.1 400 "));
+  EXPECT_TRUE(ask(endless).starts_with("HTTP/1.1 431 "));
+  std::string many = "GET /healthz HTTP/1.1\r\n";
+  for (std::size_t i = 0; i < kHeadLinesMax; ++i) many += "a:b\r\n";
+  EXPECT_TRUE(ask(many + "\r\n").starts_with("HTTP/1.1 431 "));
+  const std::string start = "GET /healthz HTTP/1.1\r\na:";
+  const std::string value(kRequestBytesMax - start.size() - kHeadEnd.size(), 'b');
+  EXPECT_TRUE(ask(start + value + "\r\n\r\n").starts_with("HTTP/1.1 200 "));
+  EXPECT_TRUE(ask(start + value + "b\r\n\r\n").starts_with("HTTP/1.1 431 "));
 }
 
 // A silent connection kept the node from stopping, and 64 of them switched the console off.

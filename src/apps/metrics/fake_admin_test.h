@@ -24,6 +24,7 @@ class FakeAdmin final : public broker::Admin {
     clients.push_back(who);
     return client::ClusterOptions{};
   }
+  [[nodiscard]] std::uint64_t logins_version() const override { return logins; }
   std::size_t batch_bytes_max(const base::TopicName&) override { return std::size_t{1} << 20; }
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] std::size_t replicas_behind() const override { return behind; }
@@ -32,6 +33,7 @@ class FakeAdmin final : public broker::Admin {
 
   bool is_ready = false;
   std::size_t behind = 0;
+  std::uint64_t logins = 0;
   broker::HttpCaller asked;
   std::vector<broker::LocalClient> clients;
   broker::HttpAdmission admission;

@@ -137,6 +137,8 @@ TEST_F(RoutesTest, ALoginHoldsOnlyForItsHeaderAndForAWhile) {
   };
   EXPECT_FALSE(is_known("a"));
   EXPECT_TRUE(is_known("a"));
+  ++admin_.logins;
+  EXPECT_FALSE(is_known("a")) << "a password may have changed";
   EXPECT_FALSE(is_known("b"));
   world_.run_for(kLoginKept);
   admin_.admission = broker::Principal{};

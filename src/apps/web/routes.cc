@@ -198,8 +198,13 @@ rt::Task<Outcome> serve_call(Web* web, const ApiRow* row, Exchange* exchange) {
 // waits while its last document is being sent, so a slow browser makes nothing pile up.
 class EventStream {
  public:
-  EventStream(Web& web, Exchange& exchange, CallerClient& client)
-      : web_(&web), exchange_(&exchange), client_(&client), writing_(exchange.loop()) {}
+  // The caller was admitted at `logins_version`.
+  EventStream(Web& web, Exchange& exchange, CallerClient& client, std::uint64_t logins_version)
+      : web_(&web),
+        exchange_(&exchange),
+        client_(&client),
+        logins_version_(logins_version),
+        writing_(exchange.loop()) {}
 
   rt::Task<> follow(std::size_t index, const ApiRow* row, Call* call) {
     std::string sent;
@@ -238,12 +243,18 @@ class EventStream {
   rt::Task<> send(std::string text) {
     const auto guard = co_await writing_.lock();
     if (client_->cluster()->closing()) co_return;
+    const std::uint64_t version = exchange_->admin().logins_version();
+    if (std::exchange(logins_version_, version) != version &&
+        !co_await web_->door.admit(exchange_)) {
+      co_return client_->end();
+    }
     if (!co_await exchange_->write(std::move(text))) client_->end();
   }
 
   Web* web_;
   Exchange* exchange_;
   CallerClient* client_;
+  std::uint64_t logins_version_;
   rt::Mutex writing_;
 };
 
@@ -271,6 +282,7 @@ Refusable<Followed> followed_views(Web& web, Exchange& exchange) {
 }
 
 rt::Task<Outcome> serve_events(Web* web, Exchange* exchange) {
+  const std::uint64_t logins_version = exchange->admin().logins_version();
   const broker::Principal principal = CO_TRY(co_await web->door.admit(exchange));
   Followed views = CO_TRY(followed_views(*web, *exchange));
   auto options = CO_TRY(client_options_of(*exchange, principal, kViewTimeout));
@@ -278,7 +290,7 @@ rt::Task<Outcome> serve_events(Web* web, Exchange* exchange) {
   head.headers.push_back({"X-Accel-Buffering", "no"});
   CO_TRY(co_await exchange->begin_stream(std::move(head)));
   CallerClient client(*exchange, std::move(options));
-  EventStream stream(*web, *exchange, client);
+  EventStream stream(*web, *exchange, client, logins_version);
   rt::Scope scope(exchange->loop());
   for (std::size_t i = 0; i < views.size(); ++i) {
     views[i].second.cluster = client.cluster();

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "config/audit_topic.h"
+#include "config/guards.h"
+#include "config/providers.h"
 #include "config/stored_checks.h"
 #include "coordinator/group_host.h"
 #include "metadata/kafka_tier.h"
@@ -260,6 +262,10 @@ void MetadataPublisher::publish(metadata::Image image, base::Offset offset,
   auto published = std::make_shared<const metadata::Image>(std::move(image));
   image_.store(published);
   image_offset_.store(offset.value(), std::memory_order_release);
+  if (!published->scram().same_as(before->scram()) ||
+      !published->tokens().same_as(before->tokens())) {
+    options_.accounts();
+  }
   if (change_defaults(changes)) follow_broker_configs(*published);
   for (const auto& resource : changes.configs) {
     if (resource.type != metadata::ResourceType::kTopic) continue;
@@ -312,7 +318,12 @@ void MetadataPublisher::follow_broker_configs(const metadata::Image& image) {
 void MetadataPublisher::warn_of_broker_configs(const metadata::Image& image) {
   for (const std::string& resource : {std::to_string(options_.node_id.value()), std::string()}) {
     for (const auto& [name, value] : image.configs(metadata::ResourceType::kBroker, resource)) {
-      if (!config::is_readable(name, value)) {
+      if (config::is_secret_with_reference(name, value)) {
+        LOG_ERROR(loop_->log(), "metadata",
+                  "the stored value of the broker setting {key} has a reference to a config "
+                  "provider, which is neither resolved nor taken as a password; set or unset it",
+                  name);
+      } else if (!config::is_readable(name, value)) {
         LOG_ERROR(loop_->log(), "metadata",
                   "the stored value of the broker setting {key} cannot be read; topics that depend "
                   "on it keep all records until you set or unset that key",
@@ -320,6 +331,12 @@ void MetadataPublisher::warn_of_broker_configs(const metadata::Image& image) {
       }
       const auto reason = config::no_stored_effect(name);
       if (!reason || !warned_of_.insert(name).second) continue;
+      if (const auto open = config::unenforced_guard(name, value)) {
+        LOG_ERROR(loop_->log(), "metadata",
+                  "{key} is set in the cluster and is not enforced here: {reason}. {consequence}",
+                  name, *reason, *open);
+        continue;
+      }
       LOG_WARN(loop_->log(), "metadata",
                "{key} is set in the cluster and has no effect here: {reason}", name, *reason);
     }

@@ -52,6 +52,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
     std::function<void(const config::Layers&)> broker_configs;
     // Called on loop 0 with the first image, and when it has other quotas.
     std::function<void(const metadata::Image&)> quotas;
+    // Called on loop 0 when the image in force has other SCRAM users or delegation tokens.
+    std::function<void()> accounts = [] {};
     // Called on loop 0 after an image is in force here: its last offset.
     std::function<void(base::Offset)> applied;
     // Called on loop 0 before an image is published. False: the broker keeps its last image.

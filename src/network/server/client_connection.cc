@@ -37,6 +37,24 @@ std::size_t piece_bytes(const AnswerBudget& budget) {
   return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
 }
 
+bool only_nodes_send_controllers(wire::ApiKey key) {
+  using enum wire::ApiKey;
+  constexpr std::array kKeys{kFetch,
+                             kFetchSnapshot,
+                             kVote,
+                             kBeginQuorumEpoch,
+                             kEndQuorumEpoch,
+                             kUpdateRaftVoter,
+                             kBrokerRegistration,
+                             kBrokerHeartbeat,
+                             kControllerRegistration,
+                             kAlterPartition,
+                             kAllocateProducerIds,
+                             kAssignReplicasToDirs,
+                             kEnvelope};
+  return std::ranges::count(kKeys, key) > 0;
+}
+
 using FrameSize = std::array<std::byte, sizeof(std::int32_t)>;
 
 }  // namespace
@@ -47,6 +65,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       listener_(&listener),
       connection_(std::move(connection)),
       stream_(stream),
+      account_(processor.logins(), listener),
       frames_(*connection_,
               listener.kind == ListenerKind::kController ? processor.frame_budget_of_nodes()
                                                          : processor.frame_budget(),
@@ -63,7 +82,15 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
   // relay to each other could wait for ever.
   if (is_relayed()) frames_.prefer(std::numeric_limits<std::size_t>::max());
   if (stream == nullptr && has_sasl(listener.protocol)) {
-    login_ = std::make_unique<LoginSession>(processor, listener);
+    login_ = std::make_unique<LoginSession>(processor, listener, account_);
+  }
+  // An edge has checked the password. Whether the account still exists is known here.
+  if (stream != nullptr) {
+    const tunnel::Opening& opening = stream->opening();
+    const auto kind = static_cast<Account::Kind>(opening.account_kind);
+    if (kind == Account::Kind::kScram || kind == Account::Kind::kDelegationToken) {
+      account_.watch({.kind = kind, .name = opening.account_name});
+    }
   }
 }
 
@@ -76,6 +103,8 @@ void ClientConnection::expect_nodes(bool only) {
 
 ClientConnection::Look ClientConnection::look(base::Instant now) {
   if (is_link_) return {};
+  // An idle connection, too, has to see the deletion before a new user gets the name.
+  account_.standing();
   if (stream_ != nullptr) sent_bytes_ = stream_->bytes_sent();
   const std::uint64_t moved = frames_.received_bytes() + sent_bytes_;
   // An answer that waits for the one before it is not the peer's fault.
@@ -227,6 +256,31 @@ rt::Task<bool> ClientConnection::pause_ends() {
   co_return begun && !closing_;
 }
 
+// Nodes keep their connections as in Kafka. Otherwise one wrong `user delete` would take the
+// cluster apart, and nobody could create the user again.
+bool ClientConnection::has_lost_account() {
+  if (account_.standing() != Standing::kDeleted) return false;
+  if (stream_ != nullptr) return true;
+  if (listener_->kind == ListenerKind::kController) return !of_node_;
+  return !of_cluster_ && !processor_->logins().is_nodes_login(listener_->name, account().name);
+}
+
+void ClientConnection::close_for_lost_account() {
+  const std::string why = account().kind == Account::Kind::kDelegationToken
+                              ? "its delegation token is gone"
+                              : "its user " + account().name + " was deleted";
+  processor_->peer_log().write(base::LogLevel::kInfo,
+                               "closing the connection from {} on listener {}: {}",
+                               {peer().to_string(), listener_->name, why});
+  if (stream_ != nullptr) stream_->close_because(why);
+}
+
+bool ClientConnection::may_keep_link(bool of_node) {
+  const Standing standing = account_.standing();
+  if (standing == Standing::kValid) return true;
+  return (of_node || standing == Standing::kChanged) && login_->is_current();
+}
+
 rt::Task<> ClientConnection::close_without_login() {
   if (!co_await login_->times_out()) co_return;
   processor_->peer_log().write(base::LogLevel::kInfo,
@@ -310,6 +364,10 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     processor_->tell_no_seat(peer());
     co_return false;
   }
+  if (has_lost_account()) {
+    close_for_lost_account();
+    co_return false;
+  }
   if (asks_for_link(frame.bytes)) {
     co_await become_link(std::move(frame));
     co_return false;
@@ -325,6 +383,9 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     frame.share.release();
     co_await login_->refuse(std::move(request.context));
     co_return false;
+  }
+  if (listener_->kind == ListenerKind::kController && only_nodes_send_controllers(api->key)) {
+    of_node_ = true;
   }
   if (!api->pipelined) {
     while (running_ > 0 && !closing_) co_await changed_.wait();
@@ -359,7 +420,7 @@ rt::Task<> ClientConnection::become_link(Frame frame) {
   while (!slots_.empty() && !closing_) co_await changed_.wait();
   if (closing_) co_return;
   is_link_ = true;
-  co_await serve_tunnel(processor_, connection_.get(), context(), std::move(frame.bytes));
+  co_await serve_tunnel(processor_, this, connection_.get(), context(), std::move(frame.bytes));
 }
 
 void ClientConnection::speak_for_client(RequestContext& context, bool alone) {

@@ -23,6 +23,7 @@
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "server/account.h"
 #include "server/frame_reader.h"
 #include "server/request.h"
 #include "server/session.h"
@@ -70,6 +71,11 @@ class ClientConnection {
   // The peer may be another node; with `only`, it is closed unless it says so. Before run().
   void expect_nodes(bool only);
 
+  [[nodiscard]] const Account& account() const { return account_.account(); }
+  // For a connection that has become a link, which cannot log in again: false once its login would
+  // have ended any other connection. `of_node`: another node has opened it.
+  [[nodiscard]] bool may_keep_link(bool of_node);
+
   // What the Server sees when it looks, every second.
   struct Look {
     base::Duration idle{0};  // since bytes last moved, in either direction
@@ -110,6 +116,9 @@ class ClientConnection {
   [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
   // Completes the request's context; nothing when the connection has to be closed.
   [[nodiscard]] std::optional<ServedApi> read_header(Request& request);
+  // Its user is deleted or its token revoked, and it is no connection between nodes.
+  [[nodiscard]] bool has_lost_account();
+  void close_for_lost_account();
   rt::Task<> close_without_login();
   void refuse_size(std::int32_t size);
   rt::Task<> become_link(Frame frame);
@@ -145,6 +154,7 @@ class ClientConnection {
   tunnel::Stream* stream_;
   std::uint64_t stream_requests_ = 0;
   bool is_link_ = false;
+  AccountWatch account_;
   std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;
   std::deque<Slot> slots_;  // in order of arrival; references stay valid
@@ -155,6 +165,7 @@ class ClientConnection {
   std::size_t running_ = 0;           // slots without their answer
   bool alone_ = false;                // a request is served that others may not overlap
   bool of_cluster_ = false;           // a controller's or a follower's: it never waits for clients
+  bool of_node_ = false;              // it has sent a controller what only nodes send
   bool only_for_nodes_ = false;
   rt::StopSource closed_;
   rt::Mutex gate_;  // keeps the order of requests that wait for memory

@@ -45,8 +45,12 @@ bool read_login_body(const Request& request, Message& message) {
 
 }  // namespace
 
-LoginSession::LoginSession(Processor& processor, const ListenerInfo& listener)
-    : processor_(&processor), listener_(&listener), logins_(processor.logins().of(listener.name)) {
+LoginSession::LoginSession(Processor& processor, const ListenerInfo& listener,
+                           AccountWatch& account)
+    : processor_(&processor),
+      listener_(&listener),
+      watch_(&account),
+      logins_(processor.logins().of(listener.name)) {
   // A listener whose settings cannot be honoured offers no mechanism.
   if (logins_ == nullptr) logins_ = std::make_shared<const ListenerLogins>();
 }
@@ -173,7 +177,7 @@ rt::Task<Answer> LoginSession::authenticate(Request request) {
                             bare_ ? Answer() : login_answer(request.context, response));
   }
   if (done.principal) {
-    response.session_lifetime_ms = succeed(request.context, *done.principal, done.expires);
+    response.session_lifetime_ms = succeed(request.context, *done.principal, done);
   }
   response.error_message = std::nullopt;
   response.auth_bytes = base::SharedBytes::copy_of(done.reply);
@@ -197,6 +201,9 @@ rt::Task<LoginSession::Step> LoginSession::step(std::string message) {
                            "mechanism '" +
                            first_mechanism_ + "'"};
   }
+  // A client may wait between its handshake and its password.
+  if (auto newest = processor_->logins().of(listener_->name)) logins_ = std::move(newest);
+  if (!logins_->settings.has(mechanism_)) co_return Step{.failure = "the mechanism was turned off"};
   if (const auto scram = security::scram_named(mechanism_)) {
     co_return co_await scram_step(*scram, std::move(message));
   }
@@ -224,20 +231,43 @@ LoginSession::Step LoginSession::plain_step(std::string_view message) {
   if (!hello->acts_as.empty() && hello->acts_as != hello->user) {
     return {.failure = "it wants to act as another user", .told = std::string(kActsAsOther)};
   }
-  return {.principal = Principal{.type = "User", .name = hello->user}};
+  return {
+      .principal = Principal{.type = "User", .name = hello->user},
+      .account = {.kind = Account::Kind::kPlain, .name = hello->user, .verifier = hello->password}};
+}
+
+rt::Task<LoginSession::Step> LoginSession::finish_scram(security::ScramServer exchange,
+                                                        std::string message) {
+  auto reply = exchange.finish(message);
+  ScramAccount account = std::exchange(account_, {});
+  if (!account.refusal.empty()) co_return Step{.failure = std::string(account.refusal)};
+  if (!reply) co_return Step{.failure = std::string(reply.error())};
+  const std::string verifier(account.credential.stored_key.text());
+  if (processor_->logins().version() != asked_at_) {
+    account = co_await processor_->logins().scram_account(
+        &processor_->loop(), listener_->kind, query_.mechanism, query_.user, query_.by_token);
+    if (account.unavailable) co_return Step{.unavailable = true};
+    if (!account.refusal.empty()) co_return Step{.failure = std::string(account.refusal)};
+    // A token's password never changes, and each node salts it in its own way.
+    if (!query_.by_token && account.credential.stored_key.text() != verifier) {
+      co_return Step{.failure = "the password has changed during the login"};
+    }
+  }
+  using Kind = Account::Kind;
+  co_return Step{.reply = std::move(*reply),
+                 .principal = std::move(account.principal),
+                 .expires = account.expires,
+                 .account = {.kind = query_.by_token ? Kind::kDelegationToken : Kind::kScram,
+                             .name = query_.user,
+                             .verifier = verifier}};
 }
 
 rt::Task<LoginSession::Step> LoginSession::scram_step(security::ScramMechanism mechanism,
                                                       std::string message) {
   if (scram_) {
-    auto reply = scram_->finish(message);
+    security::ScramServer exchange = std::move(*scram_);
     scram_.reset();
-    ScramAccount account = std::exchange(account_, {});
-    if (!account.refusal.empty()) co_return Step{.failure = std::string(account.refusal)};
-    if (!reply) co_return Step{.failure = std::string(reply.error())};
-    co_return Step{.reply = std::move(*reply),
-                   .principal = std::move(account.principal),
-                   .expires = account.expires};
+    co_return co_await finish_scram(std::move(exchange), std::move(message));
   }
   auto hello = security::parse_scram_hello(message);
   if (!hello) co_return Step{.failure = std::string(hello.error())};
@@ -245,6 +275,8 @@ rt::Task<LoginSession::Step> LoginSession::scram_step(security::ScramMechanism m
   if (!hello->acts_as.empty() && hello->acts_as != hello->user) {
     co_return Step{.failure = "it wants to act as another user", .told = std::string(kActsAsOther)};
   }
+  query_ = {.mechanism = mechanism, .user = hello->user, .by_token = hello->by_token};
+  asked_at_ = processor_->logins().version();
   account_ = co_await processor_->logins().scram_account(&processor_->loop(), listener_->kind,
                                                          mechanism, hello->user, hello->by_token);
   if (account_.unavailable) co_return Step{.unavailable = true};
@@ -278,12 +310,12 @@ rt::Task<LoginSession::Step> LoginSession::bearer_step(std::string message) {
 }
 
 base::Milliseconds64 LoginSession::succeed(RequestContext context, const Principal& principal,
-                                           std::optional<base::Timestamp> expires) {
+                                           const Step& done) {
   rt::Loop& loop = processor_->loop();
   std::optional<base::Milliseconds64> lifetime;
-  const auto& limits = logins_->settings.session_max;
+  const SessionLimits limits = processor_->logins().session_limits(listener_->name);
   if (const auto limit = limits.find(mechanism_); limit != limits.end()) lifetime = limit->second;
-  if (expires) {
+  if (const auto& expires = done.expires) {
     const base::Milliseconds64 left(
         std::max<std::int64_t>(expires->value() - loop.wall_now().value(), 1));
     lifetime = std::min(left, lifetime.value_or(kSessionLifetimeMax));
@@ -293,6 +325,7 @@ base::Milliseconds64 LoginSession::succeed(RequestContext context, const Princip
   has_logged_in_ = true;
   first_mechanism_ = mechanism_;
   principal_ = principal;
+  watch_->watch(done.account);
   context.principal = principal;
   ++processor_->stats().logins;
   processor_->audit().login(context, mechanism_, "");

@@ -26,7 +26,8 @@ inline constexpr std::uint32_t kRequestsBeforeLoginMax = 8;
 
 class LoginSession {
  public:
-  LoginSession(Processor& processor, const ListenerInfo& listener);
+  // Tells `account` what each login rests on.
+  LoginSession(Processor& processor, const ListenerInfo& listener, AccountWatch& account);
 
   enum class Verdict : std::uint8_t {
     kServe,   // by its handler
@@ -59,6 +60,7 @@ class LoginSession {
     std::string reply{};
     std::optional<Principal> principal{};  // the login has succeeded
     std::optional<base::Timestamp> expires{};
+    Account account{};
     std::string failure{};  // it has failed: the reason
     std::string told{};     // what the client hears then; empty: that its credentials are invalid
     bool unavailable = false;
@@ -69,10 +71,11 @@ class LoginSession {
   rt::Task<Step> step(std::string message);
   [[nodiscard]] Step plain_step(std::string_view message);
   rt::Task<Step> scram_step(security::ScramMechanism mechanism, std::string message);
+  rt::Task<Step> finish_scram(security::ScramServer exchange, std::string message);
   rt::Task<Step> bearer_step(std::string message);
   // Yields the lifetime of the session; 0 when it has no end.
   base::Milliseconds64 succeed(RequestContext context, const Principal& principal,
-                               std::optional<base::Timestamp> expires);
+                               const Step& done);
   void note_failure(RequestContext context, std::string_view why);
   rt::Task<Answer> fail(RequestContext context, std::string why, Answer answer);
   // Yields how long it took.
@@ -80,6 +83,7 @@ class LoginSession {
 
   Processor* processor_;
   const ListenerInfo* listener_;
+  AccountWatch* watch_;
   ListenerLoginsRef logins_;
   State state_ = State::kHandshake;
   bool has_logged_in_ = false;
@@ -92,6 +96,9 @@ class LoginSession {
   base::Instant ends_ = base::kNever;
   std::optional<base::Instant> renewed_;
   std::optional<security::ScramServer> scram_;
+  // Of that exchange: what was asked, at which Logins::version(), and what was found.
+  ScramQuery query_;
+  std::uint64_t asked_at_ = 0;
   ScramAccount account_;
   std::string_view token_refusal_;  // the client has been told, and has to give up
   rt::StopSource stop_;

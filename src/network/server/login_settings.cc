@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "config/providers.h"
 #include "config/table.h"
 #include "config/value.h"
 #include "security/sasl_messages.h"
@@ -77,6 +78,7 @@ class MechanismKeys {
     const std::string module(security::login_module_of(mechanism_).value_or(""));
     if (const auto text = exactly(jaas_key())) {
       auto own = parse(jaas_key(), *text);
+      if (own && is_stored(jaas_key())) blank_references(*own);
       if (!own || own->module == module) return own;
       return std::unexpected(jaas_key() + " names the login module " + own->module + ", and " +
                              mechanism_ + " is served only with " + module);
@@ -87,12 +89,36 @@ class MechanismKeys {
     if (section != file->end()) return entry_in(section->first, section->second, module);
     if (const auto text = set(kJaasConfigKey)) {
       auto shared = parse(std::string(kJaasConfigKey), *text);
+      if (shared && is_stored(shared_jaas_key())) blank_references(*shared);
       if (!shared || shared->module == module) return shared;
     }
     return security::JaasEntry{.module = module, .options = {}};
   }
 
+  // Where entry() has found its options.
+  [[nodiscard]] std::string source(const JaasFile& file) const {
+    const bool in_jaas_file =
+        file && (file->contains(listener_ + ".KafkaServer") || file->contains("KafkaServer"));
+    if (!exactly(jaas_key()) && in_jaas_file) return "the JAAS file";
+    const std::string key = exactly(jaas_key()) ? jaas_key() : shared_jaas_key();
+    return is_stored(key) ? "the stored setting " + key : key + " in the node's settings";
+  }
+
  private:
+  [[nodiscard]] std::string shared_jaas_key() const {
+    const std::string own = of_listener_ + std::string(kJaasConfigKey);
+    return exactly(own) ? own : std::string(kJaasConfigKey);
+  }
+  [[nodiscard]] bool is_stored(const std::string& name) const {
+    return layers_->dynamic_broker.contains(name) || layers_->dynamic_default.contains(name);
+  }
+  // Kafka or an older release may have stored a reference. Its user gets no password, and the other
+  // users of the value keep theirs.
+  static void blank_references(security::JaasEntry& entry) {
+    for (auto& [name, value] : entry.options) {
+      if (config::has_reference(value)) value.clear();
+    }
+  }
   [[nodiscard]] std::optional<std::string> exactly(const std::string& name) const {
     for (const config::Values* layer :
          {&layers_->dynamic_broker, &layers_->dynamic_default, &layers_->file}) {
@@ -190,10 +216,11 @@ LoginRead read_mechanism(const MechanismKeys& keys, const JaasFile& file,
       {"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler",
        "oauthbearer.OAuthBearerValidatorCallbackHandler",
        "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"}));
-  const base::Milliseconds64 session_max = keys.time("connections.max.reauth.ms");
-  if (session_max.count() > 0) settings.session_max[mechanism] = session_max;
   const security::JaasEntry entry = TRY(keys.entry(file));
-  if (mechanism == security::kPlainMechanism) return read_plain_users(keys, entry, settings);
+  if (mechanism == security::kPlainMechanism) {
+    settings.plain_source = keys.source(file);
+    return read_plain_users(keys, entry, settings);
+  }
   if (mechanism == security::kBearerMechanism) return read_bearer_rules(keys, entry, settings);
   return {};
 }
@@ -202,6 +229,25 @@ LoginRead read_mechanism(const MechanismKeys& keys, const JaasFile& file,
 
 bool LoginSettings::has(std::string_view mechanism) const {
   return std::ranges::find(mechanisms, mechanism) != mechanisms.end();
+}
+
+SessionLimits session_limits_of(const config::Layers& layers, const std::string& listener) {
+  SessionLimits limits;
+  for (const std::string_view mechanism :
+       {security::kPlainMechanism, security::kBearerMechanism,
+        security::scram_name(security::ScramMechanism::kSha256),
+        security::scram_name(security::ScramMechanism::kSha512)}) {
+    const auto limit = MechanismKeys(layers, listener, mechanism).time("connections.max.reauth.ms");
+    if (limit.count() > 0) limits.emplace(mechanism, limit);
+  }
+  return limits;
+}
+
+void tighten(SessionLimits& limits, const SessionLimits& others) {
+  for (const auto& [mechanism, limit] : others) {
+    base::Milliseconds64& own = limits.try_emplace(mechanism, kLoginTimeMax).first->second;
+    own = std::min(own, limit);
+  }
 }
 
 LoginTimes login_times_of(const config::Layers& layers) {

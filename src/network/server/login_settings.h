@@ -34,11 +34,20 @@ struct KeySetSettings {
   friend bool operator==(const KeySetSettings&, const KeySetSettings&) = default;
 };
 
+// connections.max.reauth.ms by mechanism. The sessions of one that is absent have no end.
+using SessionLimits = std::map<std::string, base::Milliseconds64>;
+// Also of a listener without SASL: they hold for the clients of the edges that dial it.
+[[nodiscard]] SessionLimits session_limits_of(const config::Layers& layers,
+                                              const std::string& listener);
+
+// Leaves the shorter limit of each mechanism in `limits`.
+void tighten(SessionLimits& limits, const SessionLimits& others);
+
 struct LoginSettings {
   std::vector<std::string> mechanisms;
-  std::map<std::string, base::Milliseconds64> session_max;  // by mechanism; absent: no end
-  std::map<std::string, base::Secret> plain_users;          // with their passwords
-  std::optional<KeySetSettings> key_set;                    // with OAUTHBEARER
+  std::map<std::string, base::Secret> plain_users;  // with their passwords
+  std::string plain_source;                         // the setting that holds them, in words
+  std::optional<KeySetSettings> key_set;            // with OAUTHBEARER
   security::BearerRules bearer_rules;
   std::size_t frame_bytes_max = kLoginFrameBytesMax;
 

@@ -33,6 +33,11 @@ rt::Task<JaasFile> read_jaas_file(rt::Loop* loop, std::string path) {
 
 rt::Task<> refresh_key_set(std::shared_ptr<KeySet> set) { co_await set->refresh_unless_fresh(); }
 
+rt::Task<> notify_login_waiters(rt::Signal* changed) {
+  changed->notify_all();
+  co_return;
+}
+
 }  // namespace
 
 bool ListenerLogins::knows_plain(const std::string& user, std::string_view password) const {
@@ -46,8 +51,12 @@ Logins::Logins(Options options)
     : options_(std::move(options)),
       times_(login_times_of(options_.config->layers)),
       listeners_(std::make_shared<const ByListener>()),
+      session_limits_(std::make_shared<const std::map<std::string, SessionLimits>>()),
       scope_(*options_.loops.front()) {
-  for (rt::Loop* loop : options_.loops) stretching_.push_back(std::make_unique<rt::Mutex>(*loop));
+  for (rt::Loop* loop : options_.loops) {
+    changed_.push_back(std::make_unique<rt::Signal>(*loop));
+    stretching_.push_back(std::make_unique<rt::Mutex>(*loop));
+  }
 }
 
 rt::Task<std::expected<void, std::string>> Logins::load() {
@@ -56,6 +65,7 @@ rt::Task<std::expected<void, std::string>> Logins::load() {
   if (!path.empty()) jaas_file_ = co_await read_jaas_file(&scope_.loop(), path);
   const std::vector<std::string> problems = configure(config->layers, config->network);
   if (!problems.empty()) co_return std::unexpected(problems.front());
+  user_at_brokers_ = towards_brokers().value_or(std::nullopt).value_or(security::SaslLogin()).user;
   const auto listeners = listeners_.load();
   for (const auto& [name, listener] : *listeners) {
     if (listener->key_set == nullptr || !listener->key_set->keys()->empty()) continue;
@@ -80,13 +90,90 @@ void Logins::follow(const config::Layers& layers, const config::NetworkConfig& n
     LOG_ERROR(scope_.loop().log(), "login", "{error}; who may log in there stays as it was",
               problem);
   }
+  accounts_changed();
+}
+
+void Logins::accounts_changed() {
+  ++version_;
+  if (!awaited_ || scope_.stop_requested()) return;
+  for (rt::Loop* loop : options_.loops) scope_.spawn(wake_waiters(loop));
+}
+
+rt::Task<> Logins::wake_waiters(rt::Loop* loop) {
+  co_await rt::call(scope_.loop(), *loop, notify_login_waiters(changed_[loop->index()].get()));
+}
+
+std::uint64_t Logins::version() const {
+  return options_.remote_accounts != nullptr ? options_.remote_accounts->version()
+                                             : version_.load();
+}
+
+rt::Task<> Logins::wait_for_change(rt::Loop* loop, std::uint64_t seen, rt::StopToken token) {
+  awaited_ = true;
+  while (version() == seen && !token.stop_requested()) {
+    co_await changed_[loop->index()]->wait(token);
+  }
+}
+
+Standing Logins::standing_of(const Account& account, const ListenerInfo& listener) const {
+  using Kind = Account::Kind;
+  if (account.kind == Kind::kPlain) {
+    const ListenerLoginsRef logins = of(listener.name);
+    if (logins == nullptr || !logins->settings.plain_users.contains(account.name)) {
+      return Standing::kDeleted;
+    }
+    const bool same = logins->settings.plain_users.at(account.name) == account.verifier;
+    return same ? Standing::kValid : Standing::kChanged;
+  }
+  // The broker behind an edge watches the cluster's accounts for it.
+  if (options_.remote_accounts != nullptr) return Standing::kValid;
+  if (account.kind == Kind::kDelegationToken) {
+    return options_.image()->tokens().contains(account.name) ? Standing::kValid
+                                                             : Standing::kDeleted;
+  }
+  Standing standing = Standing::kDeleted;
+  for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+    const auto found = find_user(listener.kind, mechanism, account.name);
+    if (!found) continue;
+    if (found->stored_key.text() == account.verifier.reveal()) return Standing::kValid;
+    standing = Standing::kChanged;
+  }
+  return standing;
+}
+
+SessionLimits Logins::session_limits(const std::string& listener) const {
+  const auto all = session_limits_.load();
+  const auto own = all->find(listener);
+  SessionLimits limits = own == all->end() ? SessionLimits() : own->second;
+  if (options_.remote_accounts != nullptr) {
+    tighten(limits, options_.remote_accounts->session_limits());
+  }
+  return limits;
+}
+
+bool Logins::is_nodes_login(const std::string& listener, const std::string& user) const {
+  return listener == options_.config->network.inter_broker_listener && user == user_at_brokers_;
+}
+
+std::vector<wire::PlainUser> Logins::plain_users() const {
+  std::vector<wire::PlainUser> users;
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners) {
+    for (const auto& [user, password] : listener->settings.plain_users) {
+      if (password.empty()) continue;
+      users.push_back({.name = user, .listener = name, .source = listener->settings.plain_source});
+    }
+  }
+  return users;
 }
 
 std::vector<std::string> Logins::configure(const config::Layers& layers,
                                            const config::NetworkConfig& network) {
   ByListener made;
   std::vector<std::string> problems;
+  std::map<std::string, SessionLimits> limits;
   const auto add = [&](const config::Listener& listener, ListenerKind kind) {
+    limits[listener.name] = session_limits_of(layers, listener.name);
     if (!has_sasl(listener.protocol)) return;
     auto settings = login_settings_of(layers, jaas_file_, listener.name);
     if (!settings) {
@@ -107,6 +194,8 @@ std::vector<std::string> Logins::configure(const config::Layers& layers,
     scope_.loop().fill_random(random);
     salt_secret_ = base::as_text(random);
   }
+  session_limits_.store(
+      std::make_shared<const std::map<std::string, SessionLimits>>(std::move(limits)));
   listeners_.store(std::make_shared<const ByListener>(std::move(made)));
   return problems;
 }

@@ -2,8 +2,13 @@
 // SCRAM credentials, delegation tokens and the keys of bearer tokens. It also says how this node
 // logs in at others. One for each node; loop 0 sets it up, and any loop asks it. What takes
 // milliseconds is done off the loops, one at a time for each loop.
+//
+// Whoever remembers a login also remembers version(), and checks the login again when that has
+// moved: connections (AccountWatch), HTTP, the console's sessions, and the verifiers on an edge.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <expected>
 #include <functional>
 #include <map>
@@ -17,10 +22,13 @@
 #include "rt/loop.h"
 #include "rt/published.h"
 #include "rt/scope.h"
+#include "rt/sync.h"
 #include "security/scram.h"
+#include "server/account.h"
 #include "server/key_set.h"
 #include "server/login_settings.h"
 #include "server/request_context.h"
+#include "wire/plain_users.h"
 
 namespace moldau::broker {
 
@@ -64,6 +72,10 @@ class ScramAccounts {
  public:
   virtual ~ScramAccounts() = default;
   virtual rt::Task<ScramAccount> find(rt::Loop* loop, ScramQuery query) = 0;
+  // As Logins::version().
+  [[nodiscard]] virtual std::uint64_t version() const = 0;
+  // What the cluster asks of the sessions at this process.
+  [[nodiscard]] virtual const SessionLimits& session_limits() const = 0;
 };
 
 using ScramUsers = std::map<metadata::ScramKey, security::ScramCredential>;
@@ -91,6 +103,8 @@ class Logins {
   // Takes settings that have changed while the node runs; a listener whose new ones cannot be
   // honoured keeps those it has, and a new one lets nobody in. Loop 0.
   void follow(const config::Layers& layers, const config::NetworkConfig& network);
+  // The image in force has other SCRAM users or delegation tokens. Loop 0.
+  void accounts_changed();
   // Loop 0. Logins that are under way may go on.
   rt::Task<> stop() { co_await scope_.stop_and_join(); }
 
@@ -98,6 +112,16 @@ class Logins {
   using NodeLogin = std::expected<std::optional<security::SaslLogin>, std::string>;
   [[nodiscard]] NodeLogin towards_controllers() const;
   [[nodiscard]] NodeLogin towards_brokers() const;
+
+  // Moves whenever a user, a password, a delegation token or a listener's settings change.
+  [[nodiscard]] std::uint64_t version() const;
+  // Until version() differs from `seen`, or the token stops.
+  rt::Task<> wait_for_change(rt::Loop* loop, std::uint64_t seen, rt::StopToken token);
+  [[nodiscard]] Standing standing_of(const Account& account, const ListenerInfo& listener) const;
+  [[nodiscard]] SessionLimits session_limits(const std::string& listener) const;
+  // Whether this node logs in as that user at that listener of other brokers.
+  [[nodiscard]] bool is_nodes_login(const std::string& listener, const std::string& user) const;
+  [[nodiscard]] std::vector<wire::PlainUser> plain_users() const;
 
   // Null when the listener has no SASL.
   [[nodiscard]] ListenerLoginsRef of(const std::string& listener) const;
@@ -123,6 +147,7 @@ class Logins {
   // Yields what is wrong, one sentence for each listener.
   std::vector<std::string> configure(const config::Layers& layers,
                                      const config::NetworkConfig& network);
+  rt::Task<> wake_waiters(rt::Loop* loop);
   std::shared_ptr<KeySet> key_set_for(const KeySetSettings& settings, const ByListener& made);
   [[nodiscard]] std::vector<ListenerLoginsRef> for_http() const;
   [[nodiscard]] std::optional<security::ScramCredential> find_user(
@@ -139,7 +164,12 @@ class Logins {
   JaasFile jaas_file_;
   ScramUsers users_at_start_;
   base::Offset log_end_at_start_{0};
+  std::string user_at_brokers_;
   rt::Published<ByListener> listeners_;
+  rt::Published<std::map<std::string, SessionLimits>> session_limits_;  // by listener
+  std::atomic<std::uint64_t> version_{0};
+  std::atomic<bool> awaited_{false};                    // somebody has waited for a change
+  std::vector<std::unique_ptr<rt::Signal>> changed_;    // by loop
   std::vector<std::unique_ptr<rt::Mutex>> stretching_;  // by loop
   rt::Scope scope_;                                     // last: its frames use the members above
 };

@@ -5,43 +5,10 @@
 #include <memory>
 #include <utility>
 
+#include "rt/rewound_connection.h"
 #include "server/processor.h"
 
 namespace moldau::broker {
-namespace {
-
-// A connection under the address of its client, with the bytes that came behind the header.
-class ProxiedConnection final : public rt::Connection {
- public:
-  ProxiedConnection(rt::ConnectionPtr wire, rt::Endpoint client, base::Bytes early)
-      : wire_(std::move(wire)), client_(std::move(client)), early_(base::as_text(early)) {}
-
-  void close() override {
-    early_.clear();
-    wire_->close();
-  }
-  [[nodiscard]] const rt::Endpoint& peer() const override { return client_; }
-  [[nodiscard]] const rt::Endpoint& local() const override { return wire_->local(); }
-  [[nodiscard]] bool submit(rt::NetOperation& operation) override {
-    if (operation.kind != rt::NetOperation::Kind::kReceive || early_.empty()) {
-      return wire_->submit(operation);
-    }
-    const std::size_t count = std::min(early_.size(), operation.into.size());
-    std::ranges::copy(base::as_bytes(early_).first(count), operation.into.begin());
-    early_.erase(0, count);
-    early_.shrink_to_fit();
-    operation.result = count;
-    return true;
-  }
-  void abandon(rt::NetOperation& operation) override { wire_->abandon(operation); }
-
- private:
-  rt::ConnectionPtr wire_;
-  rt::Endpoint client_;
-  std::string early_;
-};
-
-}  // namespace
 
 std::expected<std::vector<Subnet>, std::string> trusted_balancers(const ListenerInfo& listener) {
   std::vector<Subnet> subnets;
@@ -84,7 +51,7 @@ rt::Task<ProxyGate::Passed> ProxyGate::pass(rt::ConnectionPtr connection) {
   const bool late = wait->late;
   waits_.erase(wait);
   if (std::optional<ProxyHeader> header = read.value_or(std::nullopt)) {
-    co_return Passed{.connection = std::make_unique<ProxiedConnection>(
+    co_return Passed{.connection = std::make_unique<rt::RewoundConnection>(
                          std::move(connection), header->client.value_or(balancer),
                          std::span(block).first(size).subspan(header->size)),
                      .authority = std::move(header->authority)};

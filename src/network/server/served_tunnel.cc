@@ -17,10 +17,22 @@
 namespace moldau::broker {
 namespace {
 
+tunnel::Welcome welcome_to(const Processor& processor, const RequestContext& asker,
+                           const tunnel::Hello& hello) {
+  tunnel::Welcome welcome = processor.welcome(asker, hello);
+  if (welcome.refusal.empty() && hello.role == tunnel::Role::kEdge) {
+    welcome.tells_of_logins = true;
+    welcome.session_limits = processor.logins().session_limits(asker.listener->name);
+  }
+  return welcome;
+}
+
 class ServedTunnel {
  public:
-  ServedTunnel(Processor& processor, RequestContext asker, tunnel::Hello hello)
+  ServedTunnel(Processor& processor, ClientConnection& carrier, RequestContext asker,
+               tunnel::Hello hello)
       : processor_(&processor),
+        carrier_(&carrier),
         asker_(std::move(asker)),
         hello_(std::move(hello)),
         tunnel_(processor.loop(), hello_, processor.served_tunnels(),
@@ -49,9 +61,11 @@ class ServedTunnel {
   void note_login(const ListenerInfo& listener, const tunnel::Opening& opening);
   rt::Task<> serve(tunnel::StreamPtr stream);
   rt::Task<> tell_account(tunnel::Stream* stream);
+  rt::Task<> tell_of_logins(tunnel::Stream* stream);
   rt::Task<> watch();
 
   Processor* processor_;
+  ClientConnection* carrier_;
   RequestContext asker_;
   tunnel::Hello hello_;
   tunnel::Tunnel tunnel_;
@@ -95,6 +109,9 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
         {opening.peer.to_string(), asker_.principal.to_string(), asker_.peer.to_string(), why});
     co_return stream->close_because(why);
   }
+  if (opening.purpose == tunnel::Purpose::kLoginNews) {
+    co_return co_await tell_of_logins(stream.get());
+  }
   if (opening.purpose == tunnel::Purpose::kScramAccount)
     co_return co_await tell_account(stream.get());
   // An edge asks for the broker's versions on a stream of its own.
@@ -129,10 +146,21 @@ rt::Task<> ServedTunnel::tell_account(tunnel::Stream* stream) {
   stream->finish();
 }
 
+rt::Task<> ServedTunnel::tell_of_logins(tunnel::Stream* stream) {
+  Logins* logins = &processor_->logins();
+  while (!scope_.stop_requested()) {
+    const std::uint64_t told = logins->version();
+    stream->send_frame(base::ByteChain(tunnel::encoded(welcome_to(*processor_, asker_, hello_))));
+    if (!co_await stream->drained()) co_return;
+    co_await logins->wait_for_change(&processor_->loop(), told, scope_.token());
+  }
+}
+
 rt::Task<> ServedTunnel::watch() {
   rt::Loop& loop = processor_->loop();
   while (co_await rt::sleep_for(loop, tunnel::kPingInterval, scope_.token())) {
-    if (!processor_->may_keep_tunnel(asker_, hello_)) {
+    if (!processor_->may_keep_tunnel(asker_, hello_) ||
+        !carrier_->may_keep_link(hello_.role == tunnel::Role::kNode)) {
       LOG_WARN(loop.log(), "relay", "ending the link from {peer}: {principal} may have none now",
                asker_.peer.to_string(), asker_.principal.to_string());
       co_return tunnel_.end("the permission for the link is gone");
@@ -154,8 +182,8 @@ rt::Task<> ServedTunnel::watch() {
 
 }  // namespace
 
-rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, RequestContext asker,
-                        base::SharedBytes frame) {
+rt::Task<> serve_tunnel(Processor* processor, ClientConnection* carrier, rt::Connection* connection,
+                        RequestContext asker, base::SharedBytes frame) {
   wire::Reader in(frame);
   static_cast<void>(in.i16());
   const std::int16_t version = in.i16();
@@ -166,7 +194,7 @@ rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, Reques
                          : std::nullopt;
   tunnel::Welcome welcome;
   welcome.refusal = "the request is malformed, or of a version that this node lacks";
-  if (hello) welcome = processor->welcome(asker, *hello);
+  if (hello) welcome = welcome_to(*processor, asker, *hello);
   if (!welcome.refusal.empty()) {
     processor->peer_log().write(base::LogLevel::kWarn,
                                 "refusing a link of {} from {} on listener {}: {}",
@@ -181,7 +209,7 @@ rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, Reques
   const base::SharedBytes response = out.finish().value_or(base::ByteChain()).flatten();
   const auto sent = co_await connection->send(response.span());
   if (!sent || !hello || !welcome.refusal.empty()) co_return;
-  ServedTunnel tunnel(*processor, std::move(asker), *hello);
+  ServedTunnel tunnel(*processor, *carrier, std::move(asker), *hello);
   co_await tunnel.run(connection);
 }
 

@@ -14,12 +14,13 @@ class Stream;
 
 namespace moldau::broker {
 
+class ClientConnection;
 class Processor;
 
 // Responds to the request for a tunnel, which `asker` has sent as `frame`, and returns when the
-// tunnel has ended. Closing the connection ends it.
-rt::Task<> serve_tunnel(Processor* processor, rt::Connection* connection, RequestContext asker,
-                        base::SharedBytes frame);
+// tunnel has ended. Closing the connection ends it, and so does the end of the login of `carrier`.
+rt::Task<> serve_tunnel(Processor* processor, ClientConnection* carrier, rt::Connection* connection,
+                        RequestContext asker, base::SharedBytes frame);
 
 // Returns when the tunnel has taken the frame. False when the stream has ended.
 rt::Task<bool> send_on_stream(rt::Loop* loop, tunnel::Stream* stream, base::ByteChain frame);

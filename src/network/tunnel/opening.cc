@@ -70,6 +70,12 @@ base::SharedBytes encoded(const Welcome& welcome) {
   put_text(out, welcome.refusal);
   put_text(out, welcome.cluster_id);
   out.i32(welcome.node.value());
+  if (!welcome.tells_of_logins) return written(out);
+  put_byte(out, static_cast<std::uint8_t>(welcome.session_limits.size()));
+  for (const auto& [mechanism, limit] : welcome.session_limits) {
+    put_text(out, mechanism);
+    out.i64(limit.count());
+  }
   return written(out);
 }
 
@@ -77,6 +83,12 @@ std::optional<Welcome> welcome_of(base::SharedBytes bytes) {
   wire::Reader in(std::move(bytes));
   Welcome welcome{
       .refusal = take_text(in), .cluster_id = take_text(in), .node = base::BrokerId(in.i32())};
+  welcome.tells_of_logins = in.remaining() > 0;
+  for (int left = welcome.tells_of_logins ? take_byte(in) : 0; left > 0; --left) {
+    const std::string mechanism = take_text(in);
+    const base::Milliseconds64 limit(in.i64());
+    if (limit.count() > 0) welcome.session_limits[mechanism] = limit;
+  }
   if (!in.ok()) return std::nullopt;
   return welcome;
 }
@@ -98,6 +110,9 @@ base::SharedBytes encoded(const Opening& opening) {
   put_byte(out, std::to_underlying(opening.purpose));
   out.i32(opening.entry.value());
   put_text(out, opening.edge);
+  if (opening.account_kind == 0) return written(out);
+  put_byte(out, opening.account_kind);
+  put_text(out, opening.account_name);
   return written(out);
 }
 
@@ -117,9 +132,14 @@ std::optional<Opening> opening_of(base::SharedBytes bytes) {
                   .hops = take_byte(in),
                   .purpose = static_cast<Purpose>(take_byte(in)),
                   .entry = base::BrokerId(in.i32()),
-                  .edge = take_text(in)};
-  if (!in.ok() || opening.protocol >= kSecurityProtocols ||
-      opening.purpose > Purpose::kScramAccount) {
+                  .edge = take_text(in),
+                  .account_kind = 0,
+                  .account_name = {}};
+  if (in.remaining() > 0) {
+    opening.account_kind = take_byte(in);
+    opening.account_name = take_text(in);
+  }
+  if (!in.ok() || opening.protocol >= kSecurityProtocols || opening.purpose > Purpose::kLoginNews) {
     return std::nullopt;
   }
   return opening;

@@ -4,11 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/time.h"
 #include "rt/net.h"
 
 namespace moldau::tunnel {
@@ -40,11 +42,16 @@ struct Welcome {
   std::string refusal;  // a clause; empty when the tunnel is open
   std::string cluster_id;
   base::BrokerId node{-1};
+  // For an edge, from release 0.3.0 on: the broker serves Purpose::kLoginNews, and these are the
+  // values of connections.max.reauth.ms at the listener, by mechanism.
+  bool tells_of_logins = false;
+  std::map<std::string, base::Milliseconds64> session_limits{};
 };
 
 enum class Purpose : std::uint8_t {
   kClient,
   kScramAccount,  // an edge asks what to hold one login against
+  kLoginNews,     // an edge gets a Welcome at once, and again whenever logins have changed
 };
 
 // The client that a stream speaks for.
@@ -66,6 +73,9 @@ struct Opening {
   // principal of the edge before that node, if there is one.
   base::BrokerId entry{-1};
   std::string edge;
+  // What the client's login at an edge rests on: a broker::Account. 0: nothing of the cluster's.
+  std::uint8_t account_kind = 0;
+  std::string account_name;
 
   friend bool operator==(const Opening&, const Opening&) = default;
 };

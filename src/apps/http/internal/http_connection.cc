@@ -14,12 +14,38 @@ namespace {
 
 // What is read ahead, and what has to arrive or leave within kRequestTimeMax.
 constexpr std::size_t kHttpPieceBytes = std::size_t{64} << 10;
+static_assert(kRequestBytesMax <= kHttpPieceBytes);
 constexpr std::size_t kHttpReceiveBytes = std::size_t{16} << 10;
 
 std::unexpected<Response> body_too_large(std::size_t bytes_max) {
   return refusal(413, "The body has more than " + std::to_string(bytes_max) +
                           " bytes, which is the limit of this route or moldau.http.body.bytes. "
                           "Send it in smaller parts.");
+}
+
+// Only a browser's request is redirected: a client that followed would go on sending its password
+// in the clear, and a load balancer takes a redirect for health. Not with 308, which a browser
+// remembers for a port that may have no TLS tomorrow.
+Response pointer_to_tls(const HttpRequest& head, const rt::Endpoint& local, bool vital) {
+  constexpr std::string_view kHostCharacters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]";
+  std::string host(head.header("host"));
+  if (host.empty() || host.find_first_not_of(kHostCharacters) != std::string::npos) {
+    host = local.to_string();
+  }
+  const bool redirects = (head.method == "GET" || head.method == "HEAD") && !vital &&
+                         head.header("authorization").empty() && head.target.starts_with('/');
+  Response response =
+      last_words(redirects ? 307 : 400, "This port uses TLS: ask https://" + host + "/.");
+  if (redirects) response.headers.push_back({"Location", "https://" + host + head.target});
+  return response;
+}
+
+Response head_too_large() {
+  return last_words(431, "The head of the request has more than " +
+                             std::to_string(kRequestBytesMax) + " bytes or " +
+                             std::to_string(kHeadLinesMax) +
+                             " lines. Send fewer headers, or a token with fewer claims.");
 }
 
 }  // namespace
@@ -80,7 +106,9 @@ rt::Task<> HttpConnection::run() {
     if (*head != HttpParse::kDone) {
       now_ = {};
       now_.body_unread = true;
-      co_await respond(last_words(400, "This is not a request that can be read here."));
+      co_await respond(*head == HttpParse::kBad
+                           ? last_words(400, "This is not a request that can be read here.")
+                           : head_too_large());
       break;
     }
     if (!co_await serve_request()) break;
@@ -125,9 +153,14 @@ rt::Task<std::optional<HttpParse>> HttpConnection::read_head(bool first) {
   }
   close_after(kRequestTimeMax);
   HttpParse state = HttpParse::kNeedMore;
-  while (open) {
-    state = parse_request(std::string_view(input_).substr(0, kRequestBytesMax), now_.request);
-    if (state != HttpParse::kNeedMore || input_.size() >= kRequestBytesMax) break;
+  for (std::size_t seen = 0; open;) {
+    const std::string_view head = std::string_view(input_).substr(0, kRequestBytesMax);
+    // The parser begins anew each time, so a long head is parsed only once it is whole.
+    if (seen <= kShortHeadBytes || head.substr(seen - kHeadEnd.size()).contains(kHeadEnd)) {
+      state = parse_request(head, now_.request);
+    }
+    seen = head.size();
+    if (state != HttpParse::kNeedMore || seen == kRequestBytesMax) break;
     open = co_await more_input();
   }
   close_after(std::nullopt);
@@ -141,6 +174,10 @@ rt::Task<bool> HttpConnection::serve_request() {
   const HttpRequest& head = now_.request;
   now_.body_unread = head.chunked || head.content_length > 0;
   auto match = server_->find_route(head);
+  if (server_->options_.tls != nullptr && connection_->tls() == nullptr) {
+    co_return co_await respond(
+        pointer_to_tls(head, connection_->local(), match && match->entry->vital));
+  }
   if (!match) co_return co_await respond(std::move(match).error());
   const HttpServer::Entry* entry = match->entry;
   if (!entry->vital && server_->busy_ >= server_->options_.limits.connections_max / 4 * 3) {
@@ -247,6 +284,8 @@ rt::Task<Refusable<broker::Principal>> HttpConnection::admit(
     std::vector<broker::HttpRight> rights) {
   CO_TRY(check_site());
   broker::HttpCaller asking = now_.caller;
+  const std::uint64_t version = admin().logins_version();
+  if (login_ && login_->logins_version != version) login_.reset();
   if (!asking.known && login_ && login_->authorization == asking.authorization &&
       loop().now() < login_->until) {
     asking.known = login_->principal;
@@ -259,7 +298,7 @@ rt::Task<Refusable<broker::Principal>> HttpConnection::admit(
   }
   // Whether the anonymous user is let in depends on each request's Host.
   if (logs_in && admitted->name != broker::Principal().name) {
-    login_ = Login{asking.authorization, *admitted, loop().now() + kLoginKept};
+    login_ = Login{asking.authorization, *admitted, loop().now() + kLoginKept, version};
   }
   now_.principal = *admitted;
   co_return std::move(*admitted);

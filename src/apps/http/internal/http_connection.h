@@ -58,6 +58,7 @@ class HttpConnection final : public Exchange {
     base::Secret authorization;
     broker::Principal principal;
     base::Instant until;
+    std::uint64_t logins_version = 0;
   };
   struct Deadline : rt::Timer {
     explicit Deadline(HttpConnection& owner);

@@ -50,7 +50,9 @@ rt::Task<Admitted> Door::admit(console::Exchange* exchange) {
   const std::string token = caller.authorization.empty() ? token_of(*exchange) : "";
   const base::Instant now = exchange->loop().now();
   const Session* session = token.empty() ? nullptr : sessions_.find(token, now);
-  const bool checks = session != nullptr && now - session->checked >= kLoginCheckPeriod;
+  const std::uint64_t version = exchange->admin().logins_version();
+  const bool checks = session != nullptr && (now - session->checked >= kLoginCheckPeriod ||
+                                             session->logins_version != version);
   if (checks) {
     caller.authorization = session->authorization;
   } else if (session != nullptr) {
@@ -61,6 +63,7 @@ rt::Task<Admitted> Door::admit(console::Exchange* exchange) {
   if (!admitted && admitted.error().status == 401) sessions_.end(token);
   if (Session* checked = sessions_.find(token, now); checked != nullptr && admitted) {
     checked->checked = now;
+    checked->logins_version = version;
   }
   co_return admitted;
 }
@@ -70,15 +73,18 @@ rt::Task<console::Refusable<console::HttpHeader>> Door::log_in(console::Exchange
   if (authorization.empty()) {
     co_return console::refusal(400, "A login needs an Authorization header: Basic or Bearer.");
   }
+  const std::uint64_t version = exchange->admin().logins_version();
   const broker::Principal principal = CO_TRY(co_await admit_caller(exchange, exchange->caller()));
   std::array<std::byte, 33> random{};
   exchange->loop().fill_random(random);
   const std::string token = base::to_base64(base::as_text(random));
   const base::Instant now = exchange->loop().now();
   sessions_.end(token_of(*exchange));
-  sessions_.begin(
-      token,
-      {.principal = principal, .authorization = authorization, .begun = now, .checked = now});
+  sessions_.begin(token, {.principal = principal,
+                          .authorization = authorization,
+                          .begun = now,
+                          .checked = now,
+                          .logins_version = version});
   co_return set_cookie(*exchange, token);
 }
 

@@ -1,10 +1,11 @@
 // Sessions remembers who has logged in to the pages, so that a browser keeps no password. A session
 // holds the header with which it logged in: checking that again ends the sessions of a user who is
-// removed, or whose token has expired. Pure.
+// removed, whose password has changed, or whose token has expired. Pure.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@ struct Session {
   base::Secret authorization;
   base::Instant begun;
   base::Instant checked;
+  std::uint64_t logins_version = 0;  // at that check
 };
 
 class Sessions {

@@ -1,11 +1,14 @@
 // DescribeUserScramCredentials: which users have credentials in the metadata, never what they are.
 // kafka-configs asks for them whenever it describes a user. Messages as in ScramImage.java (4.4).
+#include <algorithm>
 #include <map>
 #include <string>
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "server/logins.h"
+#include "wire/plain_users.h"
 
 namespace moldau::broker {
 
@@ -20,6 +23,11 @@ rt::Task<wire::DescribeUserScramCredentialsResponse> handle_describe_scram_crede
     response.results.resize(request.users ? request.users->size() : 0);
     for (auto& result : response.results) result.error_code = response.error_code;
     co_return response;
+  }
+  if (std::ranges::count(request.unknown_tags, wire::kPlainUsersTag, &wire::UnknownTag::tag) > 0) {
+    response.unknown_tags.push_back(
+        {.tag = wire::kPlainUsersTag,
+         .bytes = wire::plain_users_field(shard.logins().plain_users())});
   }
   const ImagePtr image = shard.image();
   std::map<std::string, std::vector<Response::CredentialInfo>> known;

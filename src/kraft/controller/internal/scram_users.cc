@@ -1,5 +1,6 @@
 // Sets and deletes SCRAM credentials. Source: ScramControlManager.java (4.4).
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/result.h"
@@ -68,6 +69,28 @@ ScramOutcome scram_upsertion(const View& view, const ScramRequest::ScramCredenti
                                     asked.salt.text(), asked.iterations);
 }
 
+bool deletes_last_credential(const View& view, const wire::RemoveUserScramCredentialRecord& gone) {
+  using security::ScramMechanism;
+  const auto other = gone.mechanism == std::to_underlying(ScramMechanism::kSha256)
+                         ? ScramMechanism::kSha512
+                         : ScramMechanism::kSha256;
+  return !view.image().scram().contains(
+      metadata::ScramKey{static_cast<std::int8_t>(other), gone.name});
+}
+
+// A deleted user knows the HMAC of the tokens that it owns or has asked for. Kafka keeps them.
+// These records may exceed kRecordsInDecisionMax: a user must not be able to prevent its deletion.
+std::vector<metadata::Record> token_revocations(const View& view,
+                                                const std::set<std::string>& principals) {
+  std::vector<metadata::Record> records;
+  if (principals.empty()) return records;
+  for (const auto& [id, token] : view.image().tokens()) {
+    if (!principals.contains(token.owner) && !principals.contains(token.requester)) continue;
+    records.push_back(view.record(wire::RemoveDelegationTokenRecord{.token_id = id}));
+  }
+  return records;
+}
+
 }  // namespace
 
 Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(const View& view,
@@ -97,7 +120,11 @@ Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(const View& 
     note(asked.name, [&] { return scram_upsertion(view, asked, room); });
   }
   Decision<wire::AlterUserScramCredentialsResponse> decision;
+  std::set<std::string> deleted;
   for (auto& [user, outcome] : outcomes) {
+    const auto* gone =
+        outcome ? std::get_if<wire::RemoveUserScramCredentialRecord>(&*outcome) : nullptr;
+    if (gone != nullptr && deletes_last_credential(view, *gone)) deleted.insert("User:" + user);
     if (outcome) {
       decision.records.push_back(view.record(std::move(*outcome)));
       auto error =
@@ -109,6 +136,9 @@ Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(const View& 
     result.error_code = outcome ? wire::ErrorCode::kNone : outcome.error().code;
     result.error_message = outcome ? std::nullopt : outcome.error().message;
   }
+  // First, since they may fill batches of their own, and the last record makes a decision final.
+  const std::vector<metadata::Record> revoked = token_revocations(view, deleted);
+  decision.records.insert(decision.records.begin(), revoked.begin(), revoked.end());
   return decision;
 }
 

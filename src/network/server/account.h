@@ -1,0 +1,54 @@
+// What a login rests on, and whether that still exists. A connection keeps an AccountWatch, which
+// asks Logins again only when Logins::version() has moved. One loop.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/secret.h"
+
+namespace moldau::broker {
+
+class Logins;
+struct ListenerInfo;
+
+struct Account {
+  // The numbers travel in a stream's opening (frozen).
+  enum class Kind : std::uint8_t {
+    kNone = 0,  // a certificate, a bearer token, or no login: nothing that the cluster can revoke
+    kPlain = 1,
+    kScram = 2,
+    kDelegationToken = 3,
+  };
+  Kind kind = Kind::kNone;
+  std::string name{};       // of the user, or the token's id
+  base::Secret verifier{};  // differs for each password
+};
+
+enum class Standing : std::uint8_t {
+  kValid,
+  kChanged,  // the user exists, with another password
+  kDeleted,
+};
+
+class AccountWatch {
+ public:
+  // Both outlive it.
+  AccountWatch(const Logins& logins, const ListenerInfo& listener)
+      : logins_(&logins), listener_(&listener) {}
+
+  void watch(Account account);
+  [[nodiscard]] const Account& account() const { return account_; }
+  // Once deleted it stays so: a new user of that name is somebody else.
+  Standing standing();
+
+ private:
+  const Logins* logins_;
+  const ListenerInfo* listener_;
+  Account account_;
+  std::optional<std::uint64_t> version_;  // at which standing_ was found
+  Standing standing_ = Standing::kValid;
+};
+
+}  // namespace moldau::broker
