@@ -1,6 +1,7 @@
 #include "node/format_node.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 
 #include "base/result.h"
@@ -9,6 +10,7 @@
 #include "node/random_uuid.h"
 #include "quorum/named_nodes.h"
 #include "raft/snapshot.h"
+#include "security/scram.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"
 #include "storage/snapshot_files.h"
@@ -94,6 +96,27 @@ std::expected<base::SharedBytes, std::string> bootstrap_bytes(const FormatReques
     values.push_back(std::move(*value));
   }
   return raft::bootstrap_checkpoint(values, now);
+}
+
+// Those of the request win.
+std::expected<void, std::string> add_users_of_settings(rt::Loop& loop,
+                                                       const config::BrokerConfig& config,
+                                                       FormatRequest& request) {
+  std::string_view rest = config::trim(config.layers.get("moldau.format.users").value_or(""));
+  while (!rest.empty()) {
+    // A password may have a semicolon.
+    const std::string_view text = rest.substr(0, std::min(rest.find("];"), rest.size()) + 1);
+    rest = config::trim(rest.substr(std::min(text.size() + 1, rest.size())));
+    std::array<std::byte, security::kScramRandomBytes> salt{};
+    loop.fill_random(salt);
+    auto user = security::parse_add_scram(text, base::as_text(salt));
+    if (!user) return std::unexpected("moldau.format.users cannot be read: " + user.error());
+    const bool named = std::ranges::any_of(request.users, [&user](const auto& other) {
+      return other.name == user->name && other.mechanism == user->mechanism;
+    });
+    if (!named) request.users.push_back(std::move(*user));
+  }
+  return {};
 }
 
 // A data directory as it was found.
@@ -230,6 +253,7 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
                                                                 const config::BrokerConfig& config,
                                                                 FormatRequest request) {
   if (const auto problem = quorum_problem(config, request)) co_return std::unexpected(*problem);
+  if (config.is_controller) CO_TRY(add_users_of_settings(loop, config, request));
   const base::SharedBytes bootstrap = CO_TRY(bootstrap_bytes(request, loop.wall_now()));
   const raft::VoterSet voters = CO_TRY(initial_voters(config, request));
   FormatOutcome outcome{.cluster_id = request.cluster_id, .formatted = {}, .untouched = {}};

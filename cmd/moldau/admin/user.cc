@@ -6,6 +6,8 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <fmt/core.h>
+
 #include "base/text_file.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -15,6 +17,7 @@
 #include "wire/alter_user_scram_credentials_response.h"
 #include "wire/describe_user_scram_credentials_request.h"
 #include "wire/describe_user_scram_credentials_response.h"
+#include "wire/plain_users.h"
 
 namespace moldau::cmd {
 namespace {
@@ -50,6 +53,33 @@ rt::Task<client::ClientResult<std::vector<ScramUser>>> scram_users(client::Clust
   co_return std::move(response.results);
 }
 
+// Of the broker that responds; all of them when `name` is empty. None when the caller may not
+// describe the cluster, or the broker is Kafka or a release before 0.3.0.
+rt::Task<std::vector<wire::PlainUser>> plain_users(client::Cluster* cluster, std::string name) {
+  wire::DescribeUserScramCredentialsRequest request;
+  if (!name.empty()) request.users.emplace().emplace_back().name = name;
+  request.unknown_tags.push_back({.tag = wire::kPlainUsersTag, .bytes = {}});
+  const auto response = co_await cluster->call_any<wire::DescribeUserScramCredentialsResponse>(
+      std::move(request), cluster->default_deadline());
+  std::vector<wire::PlainUser> users;
+  if (!response) co_return users;
+  for (const wire::UnknownTag& field : response->unknown_tags) {
+    if (field.tag == wire::kPlainUsersTag) users = wire::plain_users_in(field.bytes);
+  }
+  if (!name.empty()) std::erase_if(users, [&name](const auto& user) { return user.name != name; });
+  co_return users;
+}
+
+void warn_of_plain_passwords(const std::vector<wire::PlainUser>& users) {
+  for (const wire::PlainUser& user : users) {
+    print_error(fmt::format(
+        "the PLAIN password of {0} on listener {1} stays valid. To end it, remove the option "
+        "user_{0} from {2}, on every node that has it; with the last user, also remove PLAIN from "
+        "sasl.enabled.mechanisms. A changed file needs a restart of its node.",
+        printable(user.name), printable(user.listener), printable(user.source)));
+  }
+}
+
 // A request may name a user only once, so there is one for each mechanism.
 rt::Task<client::ClientResult<void>> change_scram_user(client::Cluster* cluster,
                                                        ScramChange change) {
@@ -79,11 +109,20 @@ rt::Task<int> list_users(client::Cluster* cluster, const UserOptions* options) {
   }
   if (options->client.json) {
     print_json(documents);
-  } else if (users->empty()) {
+    co_return kExitDone;
+  }
+  if (users->empty()) {
     std::cout << "No SCRAM users: `moldau user set alice` adds one.\n";
   } else {
     table.print();
   }
+  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, "");
+  if (plain.empty()) co_return kExitDone;
+  std::cout << "\nThe broker that was asked also has these users, which `moldau user` does not "
+               "change:\n";
+  Table others({"PLAIN USER", "LISTENER", "FROM"});
+  for (const wire::PlainUser& user : plain) others.add({user.name, user.listener, user.source});
+  others.print();
   co_return kExitDone;
 }
 
@@ -130,7 +169,8 @@ std::string random_scram_bytes(rt::Loop& loop) {
 }
 
 void report_user(const UserOptions& options, std::string_view done,
-                 const std::vector<ScramMechanism>& mechanisms, const std::string& generated) {
+                 const std::vector<ScramMechanism>& mechanisms, const std::string& generated,
+                 const std::vector<wire::PlainUser>& plain) {
   boost::json::array names;
   for (const ScramMechanism mechanism : mechanisms) {
     names.emplace_back(security::scram_name(mechanism));
@@ -141,10 +181,16 @@ void report_user(const UserOptions& options, std::string_view done,
   if (options.client.json) {
     boost::json::object document{{"user", options.name}, {"mechanisms", std::move(names)}};
     if (!generated.empty()) document["password"] = generated;
+    boost::json::array staying;
+    for (const wire::PlainUser& user : plain) {
+      staying.push_back(boost::json::object{{"listener", user.listener}, {"source", user.source}});
+    }
+    if (!staying.empty()) document["plain"] = std::move(staying);
     print_json(document);
-  } else if (!generated.empty()) {
-    std::cout << "password: " << generated << "\n";
+    return;
   }
+  if (!generated.empty()) std::cout << "password: " << generated << "\n";
+  warn_of_plain_passwords(plain);
 }
 
 rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
@@ -155,6 +201,8 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
     print_error(password.error());
     co_return kExitUsage;
   }
+  // First: the caller may be changing its own password.
+  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, options->name);
   std::vector<ScramMechanism> done;
   int status = kExitDone;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
@@ -175,11 +223,12 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
       status = failed(changed.error());
     }
   }
-  if (!done.empty()) report_user(*options, "set", done, options->generate ? *password : "");
+  if (!done.empty()) report_user(*options, "set", done, options->generate ? *password : "", plain);
   co_return status;
 }
 
 rt::Task<int> delete_user(client::Cluster* cluster, const UserOptions* options) {
+  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, options->name);
   std::vector<ScramMechanism> done;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     if (!options->concerns(mechanism)) continue;
@@ -195,9 +244,10 @@ rt::Task<int> delete_user(client::Cluster* cluster, const UserOptions* options) 
   }
   if (done.empty()) {
     print_error("user " + options->name + " has no such SCRAM password; see `moldau user list`");
+    warn_of_plain_passwords(plain);
     co_return kExitFailed;
   }
-  report_user(*options, "deleted", done, "");
+  report_user(*options, "deleted", done, "", plain);
   co_return kExitDone;
 }
 
@@ -244,8 +294,9 @@ void add_user(CLI::App& app, Action& action) {
       "  moldau user set billing --generate");
 
   auto gone = std::make_shared<UserOptions>();
-  command = add_client_command(*user, "delete", "Delete a user's passwords; its ACLs stay", gone,
-                               &user_task<delete_user>, action);
+  command = add_client_command(*user, "delete",
+                               "Delete a user's passwords and delegation tokens; its ACLs stay",
+                               gone, &user_task<delete_user>, action);
   add_user_name(*command, *gone);
   command->footer("Example:\n  moldau user delete alice");
 }

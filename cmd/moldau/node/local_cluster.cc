@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <iostream>
 #include <unistd.h>
+#include <utility>
 
 #include <fmt/core.h>
 
@@ -64,6 +65,8 @@ class Launcher {
   rt::Task<int> run() {
     if (!start_missing()) co_return kExitFailed;
     print_nodes();
+    print_way_in();
+    std::cout << std::flush;
     rt::Scope scope(*loop_);
     scope.spawn(announce_when_ready(scope.token()));
     const bool supervised = co_await supervise();
@@ -102,10 +105,25 @@ class Launcher {
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto& http = nodes_[i].config.network.http;
       table.add({std::to_string(nodes_[i].config.node_id.value()), nodes_[i].address().to_string(),
-                 http ? rt::Endpoint{http->host, http->port}.to_string() : "-",
+                 http ? (nodes_[i].config.network.http_tls ? "https://" : "") +
+                            rt::Endpoint{http->host, http->port}.to_string()
+                      : "-",
                  std::to_string(processes_[i].id()), nodes_[i].log()});
     }
     table.print();
+  }
+
+  void print_way_in() const {
+    const config::NetworkConfig& network = nodes_.front().config.network;
+    if (profile_.empty() || !network.http) return;
+    const rt::Endpoint console{network.http->host.empty() ? "localhost" : network.http->host,
+                               network.http->port};
+    const std::string folder = std::filesystem::path(profile_).parent_path().string();
+    std::cout << fmt::format(
+        "The console is at {0}://{1}/. Log in as admin, with the password in\n"
+        "  {2}/admin-password\nThe browser warns of the certificate unless it trusts ca.pem of "
+        "that folder.\n",
+        network.http_tls ? "https" : "http", console.to_string(), folder);
   }
 
   // Returns the cluster id if the node's metadata lists every broker that runs.
@@ -116,6 +134,11 @@ class Launcher {
     client::Cluster cluster(*loop_, std::move(options));
     const auto metadata = co_await cluster.refresh(std::nullopt, loop_->now() + kProbeTimeout);
     co_await cluster.close();
+    if (!metadata && metadata.error().kind == client::ClientErrorKind::kAuthentication &&
+        !std::exchange(told_of_refusal_, true)) {
+      print_error(metadata.error().message + "; the nodes keep running. If the password of admin " +
+                  "was changed, write the new one into " + profile_ + " and admin-password");
+    }
     if (!metadata || metadata->brokers.size() < running()) co_return std::nullopt;
     co_return metadata->cluster_id;
   }
@@ -212,6 +235,7 @@ class Launcher {
   client::ChannelSecurity security_;
   std::string profile_;  // empty for an open cluster
   bool ready_ = false;
+  bool told_of_refusal_ = false;
 };
 
 rt::Task<int> launch(rt::Loop* loop, LocalClusterOptions options) {

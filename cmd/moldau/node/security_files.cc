@@ -6,11 +6,14 @@
 
 #include <fmt/core.h>
 
+#include "base/base64.h"
 #include "base/result.h"
 #include "cmd/moldau/common/client_security.h"
+#include "cmd/moldau/node/settings_file.h"
 #include "config/access_settings.h"
 #include "io/certificates.h"
 #include "security/jaas.h"
+#include "security/scram.h"
 
 namespace moldau::cmd {
 namespace {
@@ -18,7 +21,25 @@ namespace {
 constexpr std::string_view kNodeSubject = "moldau-node";
 constexpr std::string_view kPlainModule =
     "org.apache.kafka.common.security.plain.PlainLoginModule required";
+constexpr std::string_view kScramModule =
+    "org.apache.kafka.common.security.scram.ScramLoginModule required";
+constexpr std::string_view kPlainUsersKey = "listener.name.clients.plain.sasl.jaas.config";
 constexpr int kAuthorityDays = 7300;
+
+// Salted, so that the nodes' files do not hold the password itself.
+std::string scram_credentials_of_admin(const std::string& password) {
+  std::string users;
+  for (const auto mechanism :
+       {security::ScramMechanism::kSha256, security::ScramMechanism::kSha512}) {
+    const std::string salt = io::random_password();
+    const std::string salted = security::stretch_password(security::digest_for(mechanism), password,
+                                                          salt, security::kScramIterationsMin);
+    users += fmt::format("{}{}=[name=admin,salt={},saltedpassword={}]", users.empty() ? "" : ";",
+                         security::scram_name(mechanism), base::to_base64(salt),
+                         base::to_base64(salted));
+  }
+  return users;
+}
 
 std::expected<io::IssuedCertificate, std::string> find_authority(const SecurityFolder& folder) {
   if (folder.is_new) {
@@ -37,7 +58,7 @@ std::expected<io::IssuedCertificate, std::string> find_authority(const SecurityF
 }
 
 std::expected<void, std::string> write_admin(SecurityFolder& folder, const std::string& bootstrap) {
-  const std::string path = folder.path + "/admin-password";
+  const std::string path = folder.admin_password_file();
   folder.admin_password = read_secret_line("the password file", path).value_or("");
   if (folder.admin_password.empty()) {
     if (!folder.is_new) {
@@ -46,6 +67,10 @@ std::expected<void, std::string> write_admin(SecurityFolder& folder, const std::
     folder.admin_password = io::random_password();
     TRY(write_private_file(path, folder.admin_password + "\n"));
   }
+  const auto first_node = read_settings_file(folder.path + "/node1.properties");
+  folder.has_plain_admin =
+      first_node && first_node->get(kPlainUsersKey).value_or("").contains("user_admin=");
+  folder.admin_credentials = scram_credentials_of_admin(folder.admin_password);
   std::error_code ignored;
   if (std::filesystem::exists(folder.admin_settings(), ignored)) return {};
   config::Properties admin;
@@ -53,8 +78,9 @@ std::expected<void, std::string> write_admin(SecurityFolder& folder, const std::
   admin.set("security.protocol", "SASL_SSL");
   admin.set("ssl.truststore.type", "PEM");
   admin.set("ssl.truststore.location", folder.path + "/ca.pem");
-  admin.set("sasl.mechanism", "PLAIN");
-  admin.set("sasl.jaas.config", fmt::format("{} username=\"admin\" password={};", kPlainModule,
+  admin.set("sasl.mechanism", folder.has_plain_admin ? "PLAIN" : "SCRAM-SHA-512");
+  admin.set("sasl.jaas.config", fmt::format("{} username=\"admin\" password={};",
+                                            folder.has_plain_admin ? kPlainModule : kScramModule,
                                             security::jaas_quoted(folder.admin_password)));
   return write_private_file(folder.admin_settings(),
                             admin.to_text("For moldau --profile, and Kafka's --command-config."));
@@ -122,15 +148,21 @@ void add_security_settings(config::Properties& settings, const SecurityFolder& f
   settings.set("listener.name.internal.ssl.client.auth", "required");
   settings.set("listener.name.controller.ssl.client.auth", "required");
   settings.set("moldau.http.tls", "true");
-  settings.set("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN");
+  settings.set("sasl.enabled.mechanisms", folder.has_plain_admin
+                                              ? "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"
+                                              : "SCRAM-SHA-512,SCRAM-SHA-256");
   for (const std::string_view scram : {"scram-sha-512", "scram-sha-256"}) {
     settings.set(fmt::format("listener.name.clients.{}.sasl.jaas.config", scram),
-                 "org.apache.kafka.common.security.scram.ScramLoginModule required;");
+                 fmt::format("{};", kScramModule));
   }
-  // In the file and not in the metadata log, so that it also serves a cluster that exists already.
-  settings.set(
-      "listener.name.clients.plain.sasl.jaas.config",
-      fmt::format("{} user_admin={};", kPlainModule, security::jaas_quoted(folder.admin_password)));
+  if (folder.has_plain_admin) {
+    settings.set(kPlainUsersKey, fmt::format("{} user_admin={};", kPlainModule,
+                                             security::jaas_quoted(folder.admin_password)));
+  } else {
+    settings.set("moldau.format.users", folder.admin_credentials);
+  }
+  // Without a limit, a connection would outlive the change of its password for ever.
+  settings.set("connections.max.reauth.ms", "600000");
   settings.set("authorizer.class.name", config::kStandardAuthorizer);
   settings.set("super.users", fmt::format("User:CN={};User:admin", kNodeSubject));
 }

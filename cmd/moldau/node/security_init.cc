@@ -98,9 +98,17 @@ void print_first_steps(const std::vector<SecuredNode>& nodes, const SecurityFold
       std::cout << "\n\nNodes 4 and up are brokers only: leave --initial-controllers out there.";
     }
   }
+  std::cout
+      << "\n\nOnly you can read these files. If the Debian package's service runs a node, "
+         "give it the\nnode's files and its data before the start:\n\n  chown -R moldau:moldau '"
+      << folder.path << "' /var/lib/moldau";
   std::cout << "\n\nThen, as admin:\n\n  "
             << shell_command({"cluster", "--profile", folder.admin_settings()})
-            << "\n\nAnyone who has ca-key.pem can join the cluster: keep it off the nodes.\n";
+            << "\n\nThe console takes the user admin, with the password in "
+            << folder.admin_password_file()
+            << ".\nadmin is created when the nodes are formatted. For a cluster that has data, see "
+               "docs/operating/security.md.\nAnyone who has ca-key.pem can join the cluster: keep "
+               "it off the nodes.\n";
 }
 
 std::expected<void, std::string> init_security(const SecurityInitOptions& options) {

@@ -8,6 +8,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/run_on_loop.h"
 #include "cmd/moldau/node/node_options.h"
+#include "config/providers.h"
 #include "node/format_node.h"
 #include "quorum/named_nodes.h"
 #include "security/scram.h"
@@ -41,6 +42,12 @@ rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
                           const FormatOptions& options) {
   broker::FormatRequest request = options.request;
   for (const std::string& text : options.users) {
+    if (config::has_reference(text)) {
+      print_error(
+          "--add-scram has a ${...} reference, which is not resolved here: give the password "
+          "itself, or put the user into moldau.format.users, where references are resolved");
+      co_return kExitUsage;
+    }
     std::array<std::byte, security::kScramRandomBytes> salt{};
     loop.fill_random(salt);
     auto user = security::parse_add_scram(text, base::as_text(salt));

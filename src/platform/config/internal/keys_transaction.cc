@@ -56,6 +56,11 @@ constexpr Key kTransactionRows[] = {
      kNoJava, "Classes that provide algorithms."},
     {"connections.max.reauth.ms", Type::kLong, "0", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured, "How long a SASL session lasts before it must authenticate again."},
+    {"moldau.format.users", Type::kPassword, kNull, any(), Importance::kLow, Update::kReadOnly,
+     kHonoured,
+     "The SCRAM users that a new cluster starts with, each as --add-scram takes it, with "
+     "semicolons "
+     "between them. Read only when a controller's directories are formatted."},
     {"moldau.sasl.jaas.file", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured,
      "A JAAS file, for listeners without sasl.jaas.config. When it is not set, "
