@@ -4,9 +4,9 @@
 usage: packaging/image.py BINARY FOLDER
        packaging/image.py --unpacked BINARY FOLDER     only its files, for the Dockerfile; as root
 
-It holds the binary, the three libraries that it is linked to, their licences, its settings and its
-user. `podman load`, `skopeo copy oci-archive:` and `docker load` take it. The same input makes the
-same bytes.
+It holds the binary, the three libraries that it is linked to, Debian's bundle of authorities, their
+licences, its settings and its user. `podman load`, `skopeo copy oci-archive:` and `docker load`
+take it. The same input makes the same bytes.
 """
 
 import gzip
@@ -29,6 +29,10 @@ USER = 10001
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 SETTINGS = "/etc/moldau/server.properties"
 DATA = "/var/lib/moldau"
+# Where compose files for other images of Kafka mount volumes. A new one takes its owner from here.
+FOREIGN_DATA = ["/var/lib/kafka", "/var/lib/kafka/data", "/bitnami", "/bitnami/kafka",
+                "/bitnami/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs"]
+AUTHORITIES = pathlib.Path("/usr/share/ca-certificates/mozilla")
 
 
 def output_of(*command):
@@ -40,6 +44,14 @@ def libraries_of(binary):
     return sorted(set(re.findall(r"(/\S+) \(0x", output_of("ldd", str(binary)))))
 
 
+def bundle_of_authorities() -> bytes:
+    """Of Debian's package: the bundle in /etc also has those that only this machine trusts."""
+    files = sorted(AUTHORITIES.glob("*.crt"))
+    if not files:
+        sys.exit(f"{AUTHORITIES} has no certificates: apt-get install ca-certificates")
+    return b"".join(file.read_bytes().rstrip() + b"\n" for file in files)
+
+
 class Tar:
     """Files in order, owned by root, without times."""
 
@@ -48,14 +60,14 @@ class Tar:
         self.tar = tarfile.open(fileobj=self.bytes, mode="w", format=tarfile.PAX_FORMAT)
         self.folders = set()
 
-    def folder(self, name, mode=0o755, owner=0):
+    def folder(self, name, mode=0o755, owner=0, group=0):
         name = name.strip("/")
         if name in self.folders or name in ("", "."):
             return
         self.folder(str(pathlib.PurePosixPath(name).parent))
         self.folders.add(name)
         entry = tarfile.TarInfo(name)
-        entry.type, entry.mode, entry.uid, entry.gid = tarfile.DIRTYPE, mode, owner, owner
+        entry.type, entry.mode, entry.uid, entry.gid = tarfile.DIRTYPE, mode, owner, group
         self.tar.addfile(entry)
 
     def file(self, name, content, mode=0o644):
@@ -77,13 +89,18 @@ def layer_of(binary):
         layer.file("/usr/bin/moldau", stripped.read_bytes(), 0o755)
     for library in libraries_of(binary):
         layer.file(library, pathlib.Path(library).resolve().read_bytes(), 0o755)
-    for name, content in share.licences([*share.linked_packages(binary), "libc6"]).items():
+    layer.file("/etc/ssl/certs/ca-certificates.crt", bundle_of_authorities())
+    packages = [*share.linked_packages(binary), "libc6", "ca-certificates"]
+    for name, content in share.licences(packages).items():
         layer.file(f"/usr/share/{name}", content)
     layer.file(SETTINGS, (HERE / "image.properties").read_bytes())
     layer.file("/etc/passwd", f"moldau:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode())
     layer.file("/etc/group", f"moldau:x:{USER}:\n".encode())
     layer.folder("/tmp", 0o1777)
-    layer.folder(DATA, 0o750, USER)
+    layer.folder(DATA, 0o750, USER, USER)
+    # A container that runs as the owner of an old volume has the group 0.
+    for name in FOREIGN_DATA:
+        layer.folder(name, 0o775, USER)
     return layer.close()
 
 

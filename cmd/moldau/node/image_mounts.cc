@@ -24,7 +24,9 @@ bool is_on_a_volume(std::filesystem::path directory) {
   while (directory.has_relative_path() && ::stat(directory.c_str(), &own) != 0) {
     directory = directory.parent_path();
   }
-  return directory.has_relative_path() && ::stat("/", &root) == 0 && own.st_dev != root.st_dev;
+  // A read-only container has a /tmp of its own, which keeps nothing.
+  return directory.has_relative_path() && directory != "/tmp" && ::stat("/", &root) == 0 &&
+         own.st_dev != root.st_dev;
 }
 
 }  // namespace

@@ -133,6 +133,14 @@ void apply_cluster_variables(VariableReader& reader, bool was_alone) {
       (reader.is_from_variable(kVotersSetting) || reader.is_from_variable(kServersSetting))) {
     leave_lone_settings(reader);
   }
+  const Values& variables = reader.applied().variables;
+  if (const auto zookeeper = variables.find("zookeeper.connect");
+      zookeeper != variables.end() && is_for_lone_node(reader)) {
+    reader.applied().hints.push_back(
+        zookeeper->second +
+        " leads to no other node, because Moldau does not use ZooKeeper: this node is a cluster of "
+        "its own. For several nodes, set KAFKA_CONTROLLER_QUORUM_VOTERS and a controller listener");
+  }
 
   FirstFormat& first = reader.applied().first_format;
   const std::string id = reader.value("KAFKA_CLUSTER_ID");
