@@ -113,7 +113,7 @@ rt::Task<rt::ConnectionPtr> HttpServer::secure(rt::ConnectionPtr connection) {
   timer.spawn(close_when_silent(loop_, connection.get(), timer.token()));
   bool heard = false;
   if (!scope_.stop_requested()) {
-    const rt::OnStop guard(scope_.token(), [silent = connection.get()] { silent->close(); });
+    const rt::CloseOnStop guard(*connection, scope_.token());
     heard = (co_await connection->receive(first)).has_value();
   }
   co_await timer.stop_and_join();

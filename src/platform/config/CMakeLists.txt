@@ -1,1 +1,1 @@
-add_module(config DEPS base PRIVATE_LIBS dep::re2)
+add_module(config DEPS base pattern)

@@ -4,11 +4,10 @@
 #include <array>
 #include <utility>
 
-#include <re2/re2.h>
-
 #include "base/result.h"
 #include "base/text_file.h"
 #include "config/table.h"
+#include "pattern/pattern.h"
 
 namespace moldau::config {
 namespace {
@@ -63,12 +62,10 @@ std::expected<void, std::string> check_allowed_path(const Properties& settings,
 Resolved from_environment(const Properties& settings, const ProviderSources& sources,
                           const std::string& provider, const std::string& variable) {
   const std::string key = "config.providers." + provider + ".param.allowlist.pattern";
-  if (const auto pattern = settings.get(key)) {
-    const re2::RE2 allowed(std::string(*pattern), re2::RE2::Quiet);
-    if (!allowed.ok()) return std::unexpected(key + " cannot be read: " + allowed.error());
-    if (!re2::RE2::FullMatch(variable, allowed)) {
-      return std::unexpected(variable + " does not match " + key);
-    }
+  if (const auto text = settings.get(key)) {
+    const auto allowed = pattern::Pattern::compile(*text);
+    if (!allowed) return std::unexpected(key + " cannot be read: " + allowed.error());
+    if (!allowed->matches(variable)) return std::unexpected(variable + " does not match " + key);
   }
   const auto found = sources.environment.find(variable);
   if (found != sources.environment.end()) return found->second;
