@@ -44,7 +44,7 @@ def recipe_new_secured_cluster(site):
         host.wait_until_started()
     client = connect_a_client(site, admin, nodes)
     renew_certificates(admin, nodes, init)
-    change_the_password(admin, nodes, client)
+    change_the_password(admin, nodes)
     eventually(lambda: client.values("orders"), ["order 1"])
 
 
@@ -79,8 +79,8 @@ def renew_certificates(admin, nodes, init):
     eventually(lambda: served() & before, set())
 
 
-def change_the_password(admin, nodes, watcher):
-    (line,) = section(SECURITY, "Change the admin's password")
+def change_the_password(admin, nodes):
+    change, recover = section(SECURITY, "Change the admin's password")
     old = admin.path(f"{FOLDER}/admin-password").read_text().strip()
     profile = f"--profile {FOLDER}/admin.properties"
 
@@ -90,16 +90,14 @@ def change_the_password(admin, nodes, watcher):
                 for host in nodes]
 
     expect_equal(statuses(old), ["200"] * 3)
-    admin.run(f"moldau acl allow alice describe cluster 'topic:*' {profile}")
-    for node_id, host in enumerate(nodes, 1):
-        file = f"{FOLDER}/node{node_id}.properties"
-        host.configure(line, file)
-        host.node.stop()
-        host.launch(f"moldau start --config {file}").wait_until_started()
-        eventually(lambda: watcher.health()["short"], 0)
-    expect_equal(statuses(old), ["401"] * 3)
-    expect_equal(statuses("new-password"), ["200"] * 3)
+    admin.run(change)
+    eventually(lambda: statuses(old), ["401"] * 3)
+    eventually(lambda: statuses("new-password"), ["200"] * 3)
     admin.run(f"sed -i s/{old}/new-password/ {FOLDER}/admin.properties")
+    admin.run(f"moldau user set admin --generate {profile}")
+    eventually(lambda: statuses("new-password"), ["401"] * 3)
+    nodes[0].run(recover)
+    eventually(lambda: statuses("new-password"), ["200"] * 3)
     admin.run(f"moldau topic create allowed {profile}")
 
 

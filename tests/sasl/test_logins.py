@@ -233,6 +233,10 @@ def test_what_cannot_be_honoured_stops_the_start(place):
             ("sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos"),
             ("sasl.mechanism.controller.protocol=GSSAPI", "Kerberos"),
             (f"{own}.plain.sasl.server.callback.handler.class=com.example.Ldap", "example.Ldap"),
+            *((f"{key}=com.example.Own", key) for key in (
+                "authorizer.class.name", "principal.builder.class", "sasl.login.class",
+                "sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
+                "sasl.oauthbearer.jwt.validator.class")),
             (f'{own}.plain.sasl.jaas.config=com.example.Own required a="b-secret";', "example.Own"),
             (f"{own}.plain.sasl.jaas.config={PLAIN_USERS[:-2]}", "closing quote"),
             ("sasl.oauthbearer.expected.audience=", "expected.audience"),

@@ -1,6 +1,7 @@
 """Clusters with TLS between their nodes, and the commands that make them."""
 
 import os
+import re
 import signal
 import subprocess
 import time
@@ -104,6 +105,9 @@ def test_one_command_starts_a_secured_cluster(folder):
             in command("metrics", "expiry", "--http", f"https://127.0.0.1:{port + 9}", *admin),
             "metrics",
         )
+        said = (folder / "out").read_text()
+        expect(f"https://127.0.0.1:{port + 9}/" in said and str(secrets / "admin-password") in said,
+               said)
         password = (secrets / "admin-password").read_text().strip()
         for path in (folder / "c").rglob("*"):
             content = path.read_bytes() if path.is_file() and path.stat().st_size < 1e6 else b""
@@ -155,6 +159,39 @@ def test_init_writes_a_node_and_renews_it(folder):
     finally:
         process.terminate()
         process.wait()
+
+
+def test_the_user_command_manages_the_admin(folder):
+    process = started_from_init(folder)
+    try:
+        secrets = folder / "security"
+        admin = ["--profile", secrets / "admin.properties"]
+        expect("admin" in command("user", "list", *admin), "admin is not listed")
+        expect("PLAIN" not in command("user", "set", "admin", *admin, text="new\n"), "a warning")
+        expect("cannot log in" in command("topic", "list", *admin, status=1), "the old password")
+        changed = [*admin, "--sasl-user", "admin"]
+        command("user", "delete", "admin", *changed, MOLDAU_PASSWORD="new")
+        command("topic", "list", *changed, status=1, MOLDAU_PASSWORD="new")
+        internal = re.search(r"INTERNAL://([^,]+)",
+                             (secrets / "node1.properties").read_text().replace("\\", ""))[1]
+        command("user", "set", "admin", "-b", internal, "--tls-ca", secrets / "ca.pem",
+                "--tls-cert", secrets / "node1.pem", text="third\n")
+        command("topic", "create", "orders", *changed, MOLDAU_PASSWORD="third")
+    finally:
+        process.terminate()
+        process.wait()
+
+
+def test_a_new_node_of_a_folder_with_a_plain_admin_gets_that_admin(folder):
+    secrets, key = folder / "security", "listener.name.clients.plain.sasl.jaas.config"
+    expect("chown -R moldau" in command("security", "init", secrets, "--node", "a"), "no chown")
+    first = secrets / "node1.properties"
+    password = (secrets / "admin-password").read_text().strip()
+    expect(password not in first.read_text(), "a node's file has the password")
+    first.write_text(f'{key}=PlainLoginModule required user_admin="{password}";\n')
+    command("security", "init", secrets, "--node", "a", "--node", "b")
+    second = (secrets / "node2.properties").read_text()
+    expect(key in second and password in second and "format.users" not in second, "no PLAIN admin")
 
 
 @thorough

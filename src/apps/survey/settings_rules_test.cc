@@ -73,6 +73,7 @@ constexpr Case kCases[] = {
     {"message.max.bytes=200000000", "message-above-request", Gravity::kDanger},
     {"message.max.bytes=20000000", "large-messages", Gravity::kNote},
     {"log.cleaner.enable=false", "no-cleaner", Gravity::kDanger},
+    {"alter.config.policy.class.name=com.example.Policy", "guard-not-enforced", Gravity::kDanger},
     {"broker.session.timeout.ms=1000", "hasty-sessions", Gravity::kWarning},
     {"auto.create.topics.enable=true", "auto-create", Gravity::kNote},
     {"compression.type=gzip", "recompression", Gravity::kNote},

@@ -105,6 +105,19 @@ class TunnelTest : public testing::Test {
   rt::Scope far_scope_{far_.loop(0)};
 };
 
+TEST(Welcome, TellsOfLoginsOnlyInBytesThatOlderReleasesIgnore) {
+  Welcome welcome{.refusal = "", .cluster_id = "c", .node = base::BrokerId(1)};
+  const base::SharedBytes older = encoded(welcome);
+  welcome.tells_of_logins = true;
+  welcome.session_limits["PLAIN"] = 2s;
+  const base::SharedBytes newer = encoded(welcome);
+  EXPECT_TRUE(newer.text().starts_with(older.text()));
+  EXPECT_FALSE(welcome_of(older).value().tells_of_logins);
+  EXPECT_TRUE(welcome_of(newer).value().tells_of_logins);
+  EXPECT_EQ(welcome_of(newer).value().session_limits, welcome.session_limits);
+  EXPECT_FALSE(welcome_of(newer.slice(0, newer.size() - 1)));
+}
+
 TEST_F(TunnelTest, CarriesTheOpeningAndFramesOfAnySizeInOrder) {
   connect();
   Opening opening;
@@ -113,6 +126,8 @@ TEST_F(TunnelTest, CarriesTheOpeningAndFramesOfAnySizeInOrder) {
   opening.peer = {.host = "192.0.2.7", .port = 4711};
   opening.advertised = {.host = "kafka.example", .port = 443};
   opening.hops = 1;
+  opening.account_kind = 3;
+  opening.account_name = "a token";
   open(opening);
   EXPECT_EQ(served_[0]->opening(), opening);
   const Frames frames{"a", "", noise(3 * kWindowBytesMin, 1), "b", noise(kPieceBytesMax - 4, 2)};
