@@ -69,9 +69,9 @@ def test_lookups_the_console_and_compaction_read_a_batch_of_240_mb(folder):
         expect(produce(cluster, "packed", zstd_batch(keys, 8)) == 0, "the batch was refused")
 
         def offsets():
-            with urllib.request.urlopen(
-                    f"http://127.0.0.1:{cluster[1].http}/v1/topics/packed/records?limit=250") as page:
-                return {record["offset"] for record in json.load(page)["records"]}
+            url = f"http://127.0.0.1:{cluster[1].http}/v1/topics/packed/records"
+            with urllib.request.urlopen(url + "?order=oldest&limit=3") as page:
+                return {record["offset"] for record in json.load(page)["items"]}
 
         def compacted():
             produce(cluster, "packed", zstd_batch(["last"], 1))
