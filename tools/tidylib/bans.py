@@ -61,8 +61,8 @@ INCLUDES = [
     Ban(r"liburing|sys/uio|sys/mman|fcntl\.h|unistd\.h|sys/stat|sys/file|filesystem|fstream",
         "use rt::Disk", ("io", "cmd", TESTS)),
     Ban(r"openssl/(?:ssl|bio|tls1)", "use rt::Net; TLS is io's", ("io",)),
-    Ban(r"openssl/", "use security/digest.h or security/jwt.h",
-        ("io", "security/digest.cc", "security/jwt.cc")),
+    Ban(r"openssl/", "use security/digest.h, security/cipher.h or security/jwt.h",
+        ("io", "security/digest.cc", "security/cipher.cc", "security/jwt.cc")),
     Ban(r"gperftools/|malloc\.h", "use io/internal/heap.h", ("io/internal/heap.cc",)),
     Ban(r"re2/", "use pattern/pattern.h, which limits what a client's expression may take",
         ("pattern", "security/principal_rules.cc", "logs/log_lines.cc")),  # no client's text

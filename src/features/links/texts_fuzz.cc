@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "config/residency.h"
+#include "links/link_keys.h"
 #include "links/link_spec.h"
 #include "links/linked_topic.h"
 #include "links/versions.h"
@@ -34,6 +35,13 @@ void read_as_settings(const std::string& text) {
   static_cast<void>(config::check_region_bindings(text).has_value());
   static_cast<void>(config::bound_region(text, "User:a"));
   static_cast<void>(links::LinkSpec{.settings = {{"source", text}}}.source().has_value());
+  static_cast<void>(links::LinkKeys::parse(text).has_value());
+  static const links::LinkKeys keys = *links::LinkKeys::parse(std::string(43, 'A'));
+  const links::LinkSpec link{.settings = {{"sasl.password", text}}};
+  links::LinkSpec stored = keys.encrypted(link, "twelve bytes");
+  ASSERT(keys.decrypted(stored) == link);
+  stored.settings["encrypted.0"] = text;
+  static_cast<void>(keys.decrypted(stored).has_value());
 }
 
 }  // namespace

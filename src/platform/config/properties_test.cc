@@ -24,6 +24,14 @@ TEST(Properties, SplitsKeyAndValueAsJavaDoes) {
   EXPECT_EQ(get("=1", ""), "1");
 }
 
+TEST(Properties, TakesNoLineOfAPemTextForAKey) {
+  const std::string pem = "-----BEGIN A-----\nMIIE+/x\nAB==\n-----END A-----";
+  const std::string file = "key=" + pem + "\n" + pem + "\nlisteners=\ncut=-----BEGIN A-----\na.b=1";
+  EXPECT_EQ(get(file, "key"), pem + "\n" + pem);
+  EXPECT_EQ(get(file, "listeners"), "");
+  EXPECT_EQ(get(file, "a.b"), "1");
+}
+
 TEST(Properties, KnowsCommentsAndBlankLines) {
   EXPECT_EQ(get("# a=1\n! a=2\n\n \t\na=3\n#a=4", "a"), "3");
   EXPECT_EQ(get("a=1#2", "a"), "1#2");
