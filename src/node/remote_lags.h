@@ -18,7 +18,7 @@ class Broker;
 inline constexpr std::size_t kRemoteLagFetchesMax = 64;
 
 // How a group stands in a partition; its record's time may be known from the last scrape.
-struct Standing {
+struct LogStanding {
   std::size_t number = 0;  // of the listed offset
   base::TopicIdPartition id;
   base::Offset committed;
@@ -31,7 +31,7 @@ struct Standing {
 };
 
 // Fills in what the leader reports in time.
-rt::Task<std::vector<Standing>> look_at_leader(Broker* broker, base::BrokerId leader,
-                                               std::vector<Standing> standings);
+rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId leader,
+                                                  std::vector<LogStanding> standings);
 
 }  // namespace moldau::broker
