@@ -61,7 +61,7 @@ bool is_committed(const PartitionOffsets* offsets) {
 }
 
 std::size_t stored_bytes(const base::TopicName& topic, const PartitionOffsets* offsets) {
-  if (offsets == nullptr) return 0;
+  if (offsets == nullptr || (!offsets->committed && offsets->transactional.empty())) return 0;
   std::size_t bytes =
       topic.view().size() +
       (offsets->committed ? kOffsetOverheadBytes + offsets->committed->metadata.size() : 0);
