@@ -23,7 +23,7 @@ def main():
     place = Place(folder)
     ran = failed = 0
     for path in sorted(pathlib.Path(__file__).parent.glob("test_*.py")):
-        for name, test in vars(importlib.import_module(path.stem)).items():
+        for name, test in list(vars(importlib.import_module(path.stem)).items()):
             if not name.startswith("test_") or (words and not any(w in name for w in words)):
                 continue
             ran += 1

@@ -279,9 +279,9 @@ def test_references_are_resolved_or_refused(place):
 
 def test_a_guard_that_needs_java_is_an_error_and_a_danger(place):
     own = "create.topic.policy.class.name"
-    stored = "listener.name.secure.ssl.trustmanager.algorithm"
+    stored = "listener.name.open.principal.builder.class"
     node = place.started("guards", [f"{own}=com.example.Policy"])
-    moldau("config", "set", "broker", "1", f"{stored}=Revoking", "-b", node.open)
+    moldau("config", "set", "broker", "1", f"{stored}=com.example.Names", "-b", node.open)
     found = json.loads(subprocess.run([MOLDAU, "check", "--json", "-b", node.open], check=False,
                                       capture_output=True).stdout)
     dangers = {each["what"].split()[0] for each in found

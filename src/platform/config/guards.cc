@@ -15,6 +15,9 @@ struct JavaGuard {
   std::string_view consequence;
 };
 
+// client/tls_keys.cc refuses these where TLS is used.
+constexpr std::string_view kStopsTls = "A listener with TLS does not start with this setting.";
+
 constexpr JavaGuard kJavaGuards[] = {
     {"alter.config.policy.class.name", "",
      "Changes of settings that the policy would refuse are accepted."},
@@ -26,12 +29,9 @@ constexpr JavaGuard kJavaGuards[] = {
     {"security.providers", "",
      "The providers' algorithms, and their checks of certificates, are not used."},
     {"ssl.engine.factory.class", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory",
-     "Certificates that the class would refuse are accepted if the trust store accepts them."},
-    {"ssl.provider", "SunJSSE",
-     "TLS is OpenSSL's, without the provider's limits on algorithms and certificates."},
-    {"ssl.trustmanager.algorithm", "SunX509,SunPKIX,X509,X.509",
-     "Certificates that the trust manager would refuse are accepted if the trust store accepts "
-     "them."},
+     kStopsTls},
+    {"ssl.provider", "SunJSSE", kStopsTls},
+    {"ssl.trustmanager.algorithm", "SunX509,SunPKIX,X509,X.509", kStopsTls},
 };
 
 }  // namespace

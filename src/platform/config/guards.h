@@ -1,5 +1,5 @@
 // The settings with which Kafka keeps somebody out, and which this node cannot enforce. A node
-// starts with them, and is more open than its settings say. Pure; any loop.
+// that starts with one is more open than its settings say. Pure; any loop.
 #pragma once
 
 #include <optional>
