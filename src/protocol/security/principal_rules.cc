@@ -65,16 +65,43 @@ std::optional<std::pair<int, std::size_t>> group_reference(std::string_view text
   return std::pair(group, length);
 }
 
-// ASCII and the letters of Latin-1.
+// Every `step`th code point from `first` to `last` is a capital, `distance` before its small
+// letter.
+struct CaseRange {
+  int first;
+  int last;
+  int step;
+  int distance;
+};
+// Latin and Cyrillic. Both letters of a pair have as many bytes, one or two.
+constexpr CaseRange kCaseRanges[] = {
+    {'A', 'Z', 1, 32},    {0xC0, 0xD6, 1, 32},  {0xD8, 0xDE, 1, 32},   {0x100, 0x12E, 2, 1},
+    {0x132, 0x136, 2, 1}, {0x139, 0x147, 2, 1}, {0x14A, 0x176, 2, 1},  {0x178, 0x178, 1, -121},
+    {0x179, 0x17D, 2, 1}, {0x1F8, 0x21E, 2, 1}, {0x400, 0x40F, 1, 80}, {0x410, 0x42F, 1, 32},
+    {0x48A, 0x4BE, 2, 1}, {0x4D0, 0x52E, 2, 1},
+};
+
+int in_case(int point, bool to_upper) {
+  for (const auto& [first, last, step, distance] : kCaseRanges) {
+    const int capital = to_upper ? point - distance : point;
+    if (capital < first || capital > last || (capital - first) % step != 0) continue;
+    return to_upper ? capital : capital + distance;
+  }
+  return point;
+}
+
 void change_case(std::string& name, bool to_upper) {
   for (std::size_t i = 0; i < name.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(name[i]);
-    const bool accented = i > 0 && name[i - 1] == '\xC3';
-    const int first = (accented ? 0x80 : 'A') + (to_upper ? 0x20 : 0);
-    const int place = byte - first;
-    // Multiplication and division signs stand among the accented letters.
-    const bool letter = place >= 0 && (accented ? place < 31 && place != 0x17 : place < 26);
-    if (letter) name[i] = static_cast<char>(byte ^ 0x20);
+    const int byte = static_cast<unsigned char>(name[i]);
+    if (byte < 0x80) {
+      name[i] = static_cast<char>(in_case(byte, to_upper));
+    } else if (to_upper && name.compare(i, 2, "ß") == 0) {
+      name.replace(i++, 2, "SS");
+    } else if (byte >= 0xC2 && byte < 0xE0 && i + 1 < name.size() && (name[i + 1] & 0xC0) == 0x80) {
+      const int point = in_case((byte & 0x1F) << 6 | (name[i + 1] & 0x3F), to_upper);
+      name[i] = static_cast<char>(0xC0 | point >> 6);
+      name[++i] = static_cast<char>(0x80 | (point & 0x3F));
+    }
   }
 }
 

@@ -27,6 +27,11 @@ TEST(PrincipalRules, ReplacementsAreJavas) {
   EXPECT_EQ(mapped_name("RULE:.*/x/", "CN=a"), "xx");
 }
 
+TEST(PrincipalRules, TheCaseOfLatinAndCyrillicLettersChangesAsInJava) {
+  EXPECT_EQ(mapped_name("RULE:CN=(.+)/$1/L", "CN=ŽOFIE ŁŸ×Ș ЁЖ 中"), "žofie łÿ×ș ёж 中");
+  EXPECT_EQ(mapped_name("RULE:CN=(.+)/$1/U", "CN=Žofie łÿ÷ș ёж ß"), "ŽOFIE ŁŸ÷Ș ЁЖ SS");
+}
+
 TEST(PrincipalRules, NobodyGetsAnEmptyName) {
   EXPECT_EQ(mapped_name("RULE:CN=(.*)/$1/,DEFAULT", "CN="), "(none)");
   EXPECT_EQ(mapped_name("DEFAULT", ""), "(none)");
