@@ -1,0 +1,40 @@
+#include "server/login_settings.h"
+
+#include <chrono>
+
+#include <gtest/gtest.h>
+
+namespace moldau::broker {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Kafka and releases before 0.3.0 have stored such values.
+TEST(LoginSettings, AStoredReferenceIsNobodysPassword) {
+  const std::string users =
+      "org.apache.kafka.common.security.plain.PlainLoginModule required "
+      R"(user_app="${file:/passwords:app}" user_tool="two";)";
+  for (const std::string key : {"listener.name.outer.plain.sasl.jaas.config",
+                                "listener.name.outer.sasl.jaas.config", "sasl.jaas.config"}) {
+    config::Layers layers;
+    layers.file["sasl.enabled.mechanisms"] = "PLAIN";
+    layers.dynamic_broker[key] = users;
+    const LoginSettings settings = login_settings_of(layers, JaasFile(), "OUTER").value();
+    EXPECT_TRUE(settings.plain_users.at("app").empty()) << key;
+    EXPECT_EQ(settings.plain_users.at("tool").reveal(), "two") << key;
+    EXPECT_EQ(settings.plain_source, "the stored setting " + key);
+  }
+}
+
+TEST(LoginSettings, TheShorterSessionLimitOfEachMechanismCounts) {
+  config::Layers layers;
+  layers.file["listener.name.edges.plain.connections.max.reauth.ms"] = "5000";
+  layers.file["listener.name.edges.scram-sha-512.connections.max.reauth.ms"] = "2000";
+  EXPECT_TRUE(session_limits_of(layers, "OTHER").empty());
+  SessionLimits limits{{"PLAIN", 1s}, {"SCRAM-SHA-512", 9s}, {"OAUTHBEARER", 7s}};
+  tighten(limits, session_limits_of(layers, "EDGES"));
+  EXPECT_EQ(limits, (SessionLimits{{"PLAIN", 1s}, {"SCRAM-SHA-512", 2s}, {"OAUTHBEARER", 7s}}));
+}
+
+}  // namespace
+}  // namespace moldau::broker
