@@ -51,7 +51,7 @@ class EmptyVoter {
 
   rt::Task<MetVoters> meet(rt::Listener* listener, rt::StopToken token) {
     scope_.spawn(accept_all(listener));
-    for (const NamedNode& other : meeting_.others) scope_.spawn(knock_until_met(other));
+    for (const NamedNode& other : meeting_.others) scope_.spawn(keep_knocking(other));
     base::Instant report_at = loop_->now() + 2 * kGreetingWait;
     while (!outcome() && co_await rt::sleep_for(*loop_, kKnockPause / 4, token)) {
       if (loop_->now() < report_at) continue;
@@ -69,9 +69,12 @@ class EmptyVoter {
   }
 
   [[nodiscard]] std::optional<MetVoters> outcome() const {
-    if (formatted_.size() >= meeting_.formatted_min) return MetVoters::kFormatted;
     if (empty_.size() == meeting_.others.size()) return MetVoters::kAllEmpty;
-    return std::nullopt;
+    // One that was met empty may just have met all others, and counts on this node's vote.
+    const auto was_never_empty = [this](base::BrokerId id) { return !empty_.contains(id); };
+    const bool joins = meeting_.is_static ? 2 * formatted_.size() > meeting_.others.size()
+                                          : std::ranges::any_of(formatted_, was_never_empty);
+    return joins ? std::optional(MetVoters::kFormatted) : std::nullopt;
   }
 
   [[nodiscard]] std::string waiting_for() const {
@@ -121,9 +124,9 @@ class EmptyVoter {
       const std::string own = greeting_of(meeting_.self);
       if (heard == greeting_of(id) && co_await (*connection)->send(base::as_bytes(own))) {
         note_empty(id);
+        co_return;
       }
     }
-    if (empty_.contains(id)) co_return;
     if (!heard) {
       formatted_.insert(id);
       states_[id] = "is formatted";
@@ -133,9 +136,9 @@ class EmptyVoter {
     states_[id] = heard->empty() ? "cannot be reached" : "has another cluster id or node id";
   }
 
-  rt::Task<> knock_until_met(NamedNode other) {
+  rt::Task<> keep_knocking(NamedNode other) {
     const base::BrokerId id = other.id.value_or(base::kNoBroker);
-    while (!empty_.contains(id) && !scope_.stop_requested()) {
+    while (!scope_.stop_requested()) {
       co_await knock(id, other.address);
       co_await rt::sleep_for(*loop_, kKnockPause, scope_.token());
     }
@@ -143,8 +146,8 @@ class EmptyVoter {
 
   rt::Loop* loop_;
   VoterMeeting meeting_;
-  std::set<base::BrokerId> empty_;
-  std::set<base::BrokerId> formatted_;
+  std::set<base::BrokerId> empty_;                // at any time
+  std::set<base::BrokerId> formatted_;            // at the last look
   std::map<base::BrokerId, std::string> states_;  // for the log
   rt::Scope scope_;
 };

@@ -4,7 +4,6 @@
 // greets whoever connects. A formatted node, of Moldau or Kafka, never speaks first. One loop.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <string>
@@ -22,11 +21,11 @@ struct VoterMeeting {
   base::BrokerId self;
   rt::Endpoint listener;
   std::vector<NamedNode> others;  // each with its id
-  // With so many formatted voters, those that are empty cannot elect one of themselves.
-  std::size_t formatted_min = 1;
-  std::string remedy;  // a sentence for the log, while the node waits
+  bool is_static = false;         // the quorum: an empty node is then a voter, whatever it finds
+  std::string remedy;             // a sentence for the log, while the node waits
 };
 
+// kFormatted: so many are formatted that the empty ones cannot elect one of themselves.
 enum class MetVoters : std::uint8_t { kAllEmpty, kFormatted, kStopped };
 
 // Waits as long as it takes. The error is a sentence.

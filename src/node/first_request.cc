@@ -78,9 +78,8 @@ VoterMeeting meeting_with(const config::BrokerConfig& config, const std::string&
     if (listener.name != config.network.controller_listener_names.front()) continue;
     meeting.listener = {.host = listener.host, .port = listener.port};
   }
-  // In a static quorum an empty node is a voter whatever it finds.
-  if (const std::size_t voters = config.quorum.voters.size(); voters > 0) {
-    meeting.formatted_min = voters - voters / 2;
+  if (!config.quorum.voters.empty()) {
+    meeting.is_static = true;
     meeting.remedy =
         "If most voters have lost their disks, recover the quorum as the manual says, with the "
         "cluster's id in CLUSTER_ID";
