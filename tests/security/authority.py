@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from harness import Cluster
+import ports
 
 PASSWORD = "store-secret"
 ISSUING = """[ca]
@@ -62,6 +63,34 @@ class Authority:
         return both
 
 
+def certify(folder, name, subject, issuer=None, extensions=(), days=365, key=None, digest="sha256"):
+    """NAME.pem, NAME.key and NAME.crt with these extensions and no others, not even key ids.
+
+    `issuer` is the name of another one, else it signs itself; so is `key`, else it has a new one.
+    """
+    if key:
+        (folder / f"{name}.key").write_text((folder / f"{key}.key").read_text())
+    own = ["-key", f"{name}.key"] if key else Authority.new_key(name)
+    tool(folder, "openssl", "req", "-new", *own, "-subj", subject, "-out", f"{name}.csr")
+    lines = ["subjectKeyIdentifier=none", "authorityKeyIdentifier=none", *extensions]
+    (folder / f"{name}.ext").write_text("".join(f"{line}\n" for line in lines))
+    signer = (["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"] if issuer
+              else ["-signkey", f"{name}.key"])
+    tool(folder, "openssl", "x509", "-req", "-in", f"{name}.csr", *signer, "-days", days,
+         f"-{digest}", "-extfile", f"{name}.ext", "-out", f"{name}.crt")
+    return joined(folder, f"{name}.pem", f"{name}.key", f"{name}.crt")
+
+
+def joined(folder, name, *parts):
+    """Appears whole, for a node may be watching it."""
+    (folder / "partial").write_text("".join((folder / part).read_text() for part in parts))
+    return (folder / "partial").rename(folder / name)
+
+
+def keytool(folder, *arguments):
+    return tool(folder, "keytool", "-J-XX:TieredStopAtLevel=1", "-noprompt", *arguments)
+
+
 def as_pkcs12(pem, *options):
     store = pem.with_suffix(".p12")
     tool(pem.parent, "openssl", "pkcs12", "-export", "-in", pem, "-name", "own", "-passout",
@@ -88,6 +117,16 @@ class TlsCluster(Cluster):
     def run(self, *arguments, flags=None, **options):
         return super().run(*arguments, *(self.flags if flags is None else flags), **options)
 
+    def add_listeners(self, keys_by_name):
+        """More SSL listeners on node 1, each with its own ssl.* keys. Gives their addresses."""
+        node, addresses = self[1], {}
+        for name, keys in keys_by_name.items():
+            addresses[name] = f"127.0.0.1:{ports.free_ports(1)[0]}"
+            node.settings["listeners"] += f",{name}://{addresses[name]}"
+            node.settings["listener.security.protocol.map"] += f",{name}:SSL"
+            node.settings |= {f"listener.name.{name}.ssl.{key}": keys[key] for key in keys}
+        return addresses
+
     def wait_for_line(self, node, pattern):
         self.wait(f"node {node.id} logs {pattern}",
                   lambda: re.search(pattern, node.log.read_text(errors="replace")))
@@ -98,14 +137,20 @@ def endpoint(address):
     return host, int(port)
 
 
-def connect(address, authority, own=None, version=None):
-    """A TLS connection on which a request has had its response."""
+def client_context(authority, own=None, version=None):
     context = ssl.create_default_context(cafile=authority.pem)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    context.set_ciphers("DEFAULT:@SECLEVEL=0")  # What is too weak, the node has to refuse.
     if version:
         context.minimum_version = context.maximum_version = version
     if own:
         context.load_cert_chain(own)
+    return context
+
+
+def connect(address, authority, own=None, version=None):
+    """A TLS connection on which a request has had its response."""
+    context = client_context(authority, own, version)
     connection = context.wrap_socket(socket.create_connection(endpoint(address), timeout=30),
                                      server_hostname="127.0.0.1")
     try:

@@ -1,5 +1,6 @@
 """One node with TLS: stores, data, refusals, and certificates that change while it runs."""
 
+import base64
 import json
 import random
 import socket
@@ -15,6 +16,8 @@ from authority import (
     connect,
     endpoint,
     is_served,
+    joined,
+    keytool,
     serial,
     tool,
 )
@@ -56,10 +59,8 @@ def test_every_kind_of_store_serves(folder):
     cluster = TlsCluster(folder, start=False)
     node, authority = cluster[1], cluster.authority
     own = authority.issue("rsa", rsa=True)
-    tool(
+    keytool(
         folder,
-        "keytool",
-        "-J-XX:TieredStopAtLevel=1",
         "-importkeystore",
         "-srckeystore",
         as_pkcs12(own),
@@ -89,14 +90,9 @@ def test_every_kind_of_store_serves(folder):
         },
         "saved": {"location": saved},
     }
-    addresses = {name: cluster.add_node().bootstrap for name in stores}
-    cluster.nodes = {1: node}
-    for name, keys in stores.items():
-        node.settings["listeners"] += f",{name}://{addresses[name]}"
-        node.settings["listener.security.protocol.map"] += f",{name}:SSL"
-        node.settings |= {
-            f"listener.name.{name}.ssl.keystore.{key}": value for key, value in keys.items()
-        }
+    addresses = cluster.add_listeners(
+        {name: {f"keystore.{key}": keys[key] for key in keys} for name, keys in stores.items()}
+    )
     node.settings |= {
         "listener.name.jks.ssl.key.password": "key-s\\u00e9cret",
         "listener.name.inline.ssl.key.password": "hidden",
@@ -115,11 +111,59 @@ def test_every_kind_of_store_serves(folder):
         expect("keystore.password" in shown and PASSWORD not in shown, "a password is shown")
 
 
+def with_hidden_key(folder, name, *cipher):
+    tool(folder, "openssl", "pkcs8", "-topk8", "-in", "node.key", "-out", f"{name}.key", *cipher,
+         "-passout", f"pass:{PASSWORD}", "-provider", "legacy", "-provider", "default")
+    return joined(folder, f"{name}.pem", f"{name}.key", "node.crt")
+
+
+def test_old_ciphers_and_settings_with_which_kafka_serves(folder):
+    cluster = TlsCluster(folder, start=False)
+    listeners = {
+        f"pbe{number}": {
+            "keystore.location": with_hidden_key(folder, cipher, "-v1", cipher),
+            "key.password": PASSWORD,
+        }
+        for number, cipher in enumerate([
+            "PBE-MD5-DES", "PBE-SHA1-DES", "PBE-MD5-RC2-64", "PBE-SHA1-RC2-64", "PBE-SHA1-RC2-40",
+            "PBE-SHA1-RC2-128", "PBE-SHA1-RC4-40", "PBE-SHA1-RC4-128", "PBE-SHA1-3DES",
+        ])
+    }
+    unserved = "TLS_ECDH_ECDSA_WITH_AES_128_GCM_SHA256"
+    addresses = cluster.add_listeners(listeners | {
+        "scrypt": {"keystore.location": with_hidden_key(folder, "scrypt", "-scrypt"),
+                   "key.password": PASSWORD},
+        "suites": {"cipher.suites": f"{unserved},TLS_AES_256_GCM_SHA384"},
+        "outgoing": {"endpoint.identification.algorithm": "none"},
+        "ruleless": {"principal.mapping.rules": "", "client.auth": "requested"},
+    })
+    with cluster:
+        cluster.format()
+        cluster.start()
+        for name, address in addresses.items():
+            expect(is_served(address, cluster.authority), name)
+        cluster.wait_for_line(cluster[1], f"WARN.*is not served: {unserved}")
+        expect(not is_served(addresses["ruleless"], cluster.authority, cluster.own), "no rule")
+
+
 def test_what_cannot_be_honoured_stops_the_start(folder):
     cluster = TlsCluster(folder, start=False)
     node, store = cluster[1], as_pkcs12(cluster.own)
     cluster.format()
     good = node.settings
+
+    # PBE-MD5-DES with 2^31 - 1 rounds, and eight bytes under it.
+    slow = bytes.fromhex("3029301d06092a864886f70d01050330100408") + bytes(8)
+    slow += bytes.fromhex("02047fffffff0408") + bytes(8)
+    block = "-----BEGIN {0}-----\n{1}\n-----END {0}-----\n"
+    (folder / "slow.pem").write_text(
+        block.format("ENCRYPTED PRIVATE KEY", base64.b64encode(slow).decode())
+    )
+
+    def hidden(name, *cipher):
+        store = with_hidden_key(folder, name, *cipher)
+        return {"ssl.keystore.location": store, "ssl.key.password": PASSWORD}
+
     for settings, said in [
         ({"ssl.keystore.location": ""}, "has no certificate"),
         ({"ssl.keystore.location": folder / "none"}, "cannot read ssl.keystore.location"),
@@ -128,6 +172,12 @@ def test_what_cannot_be_honoured_stops_the_start(folder):
             {"ssl.keystore.location": store, "ssl.keystore.password": "not-this"},
             "password is wrong",
         ),
+        ({"ssl.keystore.location": folder / "slow.pem"}, "more than 20000000 rounds"),
+        (hidden("aes", "-v2", "aes-128-cbc") | {"ssl.key.password": "not-this"}, "or wrong"),
+        (hidden("des", "-v1", "PBE-MD5-DES") | {"ssl.key.password": "not-this"}, "or wrong"),
+        (hidden("cast", "-v2", "cast5-cbc"), "encrypted with cast5-cbc"),
+        ({"ssl.truststore.location": "", "ssl.truststore.password": "not-this"}, "without its"),
+        ({"ssl.endpoint.identification.algorithm": "none"}, "it is https, or empty"),
         ({"ssl.keystore.type": "PKCS11"}, "ssl.keystore.type=PKCS11"),
         ({"ssl.enabled.protocols": "TLSv1.1"}, "needs TLSv1.2 or TLSv1.3"),
         ({"ssl.cipher.suites": "TLS_RSA_WITH_NULL_SHA256"}, "is not served"),
@@ -238,18 +288,15 @@ def test_new_certificates_are_taken_and_unfit_ones_are_not(folder):
 
 def test_commands_refuse_a_broker_with_the_wrong_certificate(folder):
     cluster = TlsCluster(folder, start=False)
-    node, authority = cluster[1], cluster.authority
+    authority = cluster.authority
     wrong = {
         "late": (authority.issue("late", days=-1), "has expired"),
         "moved": (authority.issue("moved", names="DNS:elsewhere"), "it is for DNS:elsewhere"),
         "foreign": (Authority(folder, "other").issue("foreign"), "is not trusted"),
     }
-    addresses = {name: cluster.add_node().bootstrap for name in wrong}
-    cluster.nodes = {1: node}
-    for name, (own, _) in wrong.items():
-        node.settings["listeners"] += f",{name}://{addresses[name]}"
-        node.settings["listener.security.protocol.map"] += f",{name}:SSL"
-        node.settings[f"listener.name.{name}.ssl.keystore.location"] = own
+    addresses = cluster.add_listeners(
+        {name: {"keystore.location": own} for name, (own, _) in wrong.items()}
+    )
     profile = folder / "client.properties"
     profile.write_text(
         f"security.protocol=SSL\nssl.truststore.location={authority.pem}\n"
