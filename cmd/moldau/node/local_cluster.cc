@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <iostream>
 #include <unistd.h>
-#include <utility>
 
 #include <fmt/core.h>
 
@@ -134,8 +133,8 @@ class Launcher {
     client::Cluster cluster(*loop_, std::move(options));
     const auto metadata = co_await cluster.refresh(std::nullopt, loop_->now() + kProbeTimeout);
     co_await cluster.close();
-    if (!metadata && metadata.error().kind == client::ClientErrorKind::kAuthentication &&
-        !std::exchange(told_of_refusal_, true)) {
+    if (!metadata && metadata.error().kind == client::ClientErrorKind::kAuthentication) {
+      refused_ = ready_ = true;
       print_error(metadata.error().message + "; the nodes keep running. If the password of admin " +
                   "was changed, write the new one into " + profile_ + " and admin-password");
     }
@@ -153,7 +152,7 @@ class Launcher {
           cluster_id = *id;
           break;
         }
-        if (!co_await rt::sleep_for(*loop_, kChildPollInterval, token)) co_return;
+        if (refused_ || !co_await rt::sleep_for(*loop_, kChildPollInterval, token)) co_return;
       }
     }
     if (token.stop_requested()) co_return;
@@ -235,7 +234,7 @@ class Launcher {
   client::ChannelSecurity security_;
   std::string profile_;  // empty for an open cluster
   bool ready_ = false;
-  bool told_of_refusal_ = false;
+  bool refused_ = false;  // asking again would only fill the audit trail
 };
 
 rt::Task<int> launch(rt::Loop* loop, LocalClusterOptions options) {
