@@ -7,6 +7,7 @@ install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
 install(DIRECTORY ${share}/ DESTINATION share)
 install(FILES server.properties moldau.service compose.yaml kubernetes.yaml
         DESTINATION share/doc/moldau/examples)
+install(DIRECTORY helm DESTINATION share/doc/moldau/examples)
 
 # Only in the package: these two have places outside /usr.
 install(FILES server.properties DESTINATION etc/moldau COMPONENT system EXCLUDE_FROM_ALL)

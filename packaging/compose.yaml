@@ -1,7 +1,8 @@
 # Three combined nodes on one machine:  docker compose -f packaging/compose.yaml up
 # Clients on the host use localhost:19092, :29092 or :39092; containers use moldau-1:9092.
+# The console is at http://localhost:19644/
 # In a clone it builds the image by the Dockerfile; elsewhere, load the image first
-# (docs/operating/install.md). No container engine has run this file: the tests check it against the
+# (docs/operating/containers.md). No container engine has run this file: the tests check it against the
 # compose schema, and start three processes with its variables.
 name: moldau
 
@@ -20,8 +21,9 @@ x-settings: &settings
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: PLAINTEXT
   KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
-  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_MIN_INSYNC_REPLICAS: "2"
+  # The console shows records without a login, so publish its port on loopback only.
+  KAFKA_MOLDAU_HTTP_DATA_LOCALHOST: "true"
 
 services:
   moldau-1:

@@ -43,8 +43,6 @@ spec:
   replicas: 3
   # No node becomes ready without a majority of the voters.
   podManagementPolicy: Parallel
-  # A ready node may still be catching up. This gives it time before the next pod is replaced.
-  minReadySeconds: 30
   selector:
     matchLabels: {app: moldau}
   template:
@@ -91,14 +89,14 @@ spec:
             - name: KAFKA_ADVERTISED_LISTENERS
               value: PLAINTEXT://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9092,CONTROLLER://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9093
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
-            - {name: KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
             - {name: http, containerPort: 9644}
+          # A rollout goes on to the next pod when this one's replicas are in sync again.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz/in-sync, port: http}
             periodSeconds: 2
           livenessProbe:
             httpGet: {path: /healthz, port: http}

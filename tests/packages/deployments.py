@@ -2,7 +2,7 @@
 cluster of three processes with the image's properties file. No container engine takes part: host
 names and ports are replaced by free ports on loopback.
 
-usage: PYTHON tests/packages/deployments.py LOG_FOLDER      the Python of `need schemas`
+usage: PYTHON tests/packages/deployments.py LOG_FOLDER [CHECK...]      the Python of `need schemas`
 """
 
 import pathlib
@@ -11,15 +11,15 @@ import signal
 import subprocess
 import sys
 import traceback
+import urllib.error
+import urllib.request
 
 import yaml
 
 sys.dont_write_bytecode = True
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster")]
 
-from harness import MOLDAU, Cluster, expect
-import ports
+from containers import ROOT, Containers, pods_of
+from harness import MOLDAU, expect
 
 COMPOSE, KUBERNETES = ROOT / "packaging/compose.yaml", ROOT / "packaging/kubernetes.yaml"
 TOOLS = pathlib.Path(sys.executable).parent
@@ -61,41 +61,30 @@ def service_of_one_address(folder):
     expect(selector.items() <= pods.items(), f"{selector} does not select the pods {pods}")
 
 
-def forms_a_cluster(folder, containers):
-    """containers: for each host name, its image and its variables."""
+def expect_our_image(image):
     version = subprocess.run([MOLDAU, "version", "--json"], capture_output=True, check=True).stdout
-    cluster = Cluster(folder, len(containers), start=False)
-    addresses = {}
-    for node, host in zip(cluster, containers, strict=True):
-        addresses |= {f"{host}:9092": node.bootstrap, f"{host}:9093": node.controller,
-                      f"{host}:9094": f"127.0.0.1:{ports.free_ports(1)[0]}",
-                      f"{host}:9644": f"127.0.0.1:{node.http}"}
+    expect(image == f"moldau:{yaml.safe_load(version)['version']}", f"the image is {image}")
 
-    def on_loopback(text, host):
-        # Listeners on all addresses, and ports that compose publishes on the host.
-        text = re.sub(r"(//|0\.0\.0\.0):(9\d{3})", lambda found: (
-            "//" if found[1] == "//" else "") + f"{host}:{found[2]}", text)
-        text = re.sub(r"localhost:\d9092", f"{host}:9094", text)
-        return re.sub(r"[\w.-]+:9\d{3}\b", lambda found: addresses.get(found[0], found[0]), text)
 
-    for node, (host, (image, variables)) in zip(cluster, containers.items(), strict=True):
-        expect(image == f"moldau:{yaml.safe_load(version)['version']}", f"the image is {image}")
-        node.id = int(variables["KAFKA_NODE_ID"])
-        text = on_loopback((ROOT / "packaging/image.properties").read_text(), host)
-        node.settings = dict(re.findall(r"^([\w.]+)=(.*)$", text, re.MULTILINE))
-        node.settings["log.dirs"] = node.data
-        node.environment |= {name: on_loopback(value, host) for name, value in variables.items()}
-    cluster.nodes = {node.id: node for node in cluster}
-    with cluster:
-        cluster.start()
-        cluster.create_topic("orders", 1)
-        expect(len(cluster.partitions("orders")[0]["replicas"]) == 3, "not three replicas")
-        cluster.run("produce", "orders", text="one\n")
-        leader = cluster.leader("orders")
-        leader.kill()
-        cluster.wait_until_out_of_isr(leader, "orders")
-        read = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
-        expect(read == "one\n", f"read {read!r}")
+def outlives_a_node(cluster):
+    cluster.write_one()
+    cluster.expect_one("orders", "--group", "readers")
+    for topic in "orders", "__consumer_offsets":
+        expect(len(cluster.partitions(topic)[0]["replicas"]) == 3, f"{topic}: not three replicas")
+    leader = cluster.leader("orders")
+    leader.kill()
+    cluster.wait_until_out_of_isr(leader, "orders")
+    cluster.expect_one()
+
+
+def status_as(node, host):
+    request = urllib.request.Request(f"http://127.0.0.1:{node.http}/v1/whoami",
+                                     headers={"Host": host})
+    try:
+        with urllib.request.urlopen(request, timeout=30) as response:
+            return response.status
+    except urllib.error.HTTPError as error:
+        return error.code
 
 
 def compose_cluster(folder):
@@ -103,36 +92,35 @@ def compose_cluster(folder):
     built = {service["image"] for service in services.values()
              if "build" in service and (COMPOSE.parent / service["build"] / "Dockerfile").is_file()}
     for name, service in services.items():
+        expect_our_image(service["image"])
         expect(service["image"] in built, f"no Dockerfile builds the image of {name}")
-        expect("KAFKA_MOLDAU_HTTP_DATA" not in service["environment"]
-               and all(port.startswith("127.0.0.1:") for port in service["ports"]),
-               f"{name} gives records to other machines, or to web pages by DNS rebinding")
-    forms_a_cluster(folder, {name: (service["image"], service["environment"])
-                             for name, service in services.items()})
+        expect(all(port.startswith("127.0.0.1:") for port in service["ports"]),
+               f"{name} gives records to other machines")
+    variables = {name: service["environment"] for name, service in services.items()}
+    with Containers(folder, variables) as nodes:
+        # As in the image: a listener on loopback would serve the console in any case.
+        nodes[1].settings["moldau.http.listener"] = f"0.0.0.0:{nodes[1].http}"
+        nodes.start()
+        statuses = [status_as(nodes[1], host) for host in ("localhost:19644", "rebound.example")]
+        expect(statuses == [200, 403], f"the console responds with {statuses}")
+        outlives_a_node(nodes)
 
 
 def kubernetes_cluster(folder):
-    spec = next(each["spec"] for each in yaml.safe_load_all(KUBERNETES.read_text())
-                if each["kind"] == "StatefulSet")
-    container = spec["template"]["spec"]["containers"][0]
-    pods = {}
-    for index in range(spec["replicas"]):
-        fields = {"metadata.namespace": "test",
-                  "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
-        variables = {}
-        for entry in container["env"]:
-            value = entry.get("value") or fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-            for name, known in variables.items():
-                value = value.replace(f"$({name})", known)
-            variables[entry["name"]] = value
-        pods[f"moldau-{index}.{spec['serviceName']}.test.svc"] = container["image"], variables
-    forms_a_cluster(folder, pods)
+    nodes = next(each for each in yaml.safe_load_all(KUBERNETES.read_text())
+                 if each["kind"] == "StatefulSet")
+    container = nodes["spec"]["template"]["spec"]["containers"][0]
+    expect_our_image(container["image"])
+    with Containers(folder, pods_of(nodes)) as cluster:
+        cluster.start()
+        probe = container["readinessProbe"]["httpGet"]["path"]
+        cluster.wait("ready pods", lambda: all(each.get(probe)[0] == 200 for each in cluster))
+        outlives_a_node(cluster)
 
 
-def main():
+def run_checks(checks):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    checks = [compose_schema, kubernetes_schema, service_of_one_address, compose_cluster,
-              kubernetes_cluster]
+    checks = [check for check in checks if check.__name__ in sys.argv[2:] or not sys.argv[2:]]
     failed = 0
     for check in checks:
         try:
@@ -146,4 +134,5 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_checks([compose_schema, kubernetes_schema, service_of_one_address, compose_cluster,
+                         kubernetes_cluster]))

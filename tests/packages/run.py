@@ -17,6 +17,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tarfile
@@ -275,12 +276,19 @@ def check_image(checks, archive, logs, root):
     for layer in manifest["layers"]:
         with tarfile.open(blob(layer)) as tar:
             tar.extractall(root, numeric_owner=True)
-    check_licences(checks, "image", root / "usr/share", ["libc6", "LGPL-2.1"])
+    check_licences(checks, "image", root / "usr/share", ["libc6", "LGPL-2.1", "ca-certificates"])
+    trust = ssl.create_default_context(cafile=root / "etc/ssl/certs/ca-certificates.crt")
+    checks.check("image: a bundle of authorities", len(trust.get_ca_certs()) > 50)
+    volumes = re.search(r"^moldau.image.volumes=(.*)", (root / SETTINGS).read_text(), re.M)[1]
+    checks.check("image: its user owns the folders of other images' volumes",
+                 all((root / name[1:]).stat().st_uid == image.USER for name in volumes.split(",")))
     name = index["manifests"][0]["annotations"].get("io.containerd.image.name", "")
     checks.check("image: containerd's name", name.startswith("docker.io/library/moldau:"), name)
     bootstrap = with_free_ports(root / SETTINGS)
     serve(checks, "image", root, config["Entrypoint"] + config["Cmd"],
           f"{config['User']}:{config['User']}", logs, bootstrap)
+    checks.check("image: without a volume the data is in its own folder",
+                 (root / "var/lib/moldau/meta.properties").exists())
 
 
 def main():

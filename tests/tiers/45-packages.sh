@@ -1,9 +1,15 @@
 #!/usr/bin/env bash
-# the Debian package and the image, installed and used; the files for compose and Kubernetes
+# the Debian package and the image, installed and used; its variables; compose, Kubernetes, Helm
 source "$(dirname "$0")/lib.sh"
 need build service schemas
 timed_build release moldau
 group deployments "$MOLDAU_SCHEMAS/python" tests/packages/deployments.py "$LOGS"
+group variables tests/cluster/run.py "$LOGS" --folder tests/packages
+if [ -n "${MOLDAU_HELM:-}" ]; then
+  group chart "$MOLDAU_SCHEMAS/python" tests/packages/chart.py "$LOGS"
+else
+  cannot_run 5 "helm comes from conda-forge, and micromamba is missing or could not install it"
+fi
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo -n)
 mkdir -p "$LOGS/packages"

@@ -1,0 +1,10 @@
+# No Kubernetes has run this chart: the tests render it, check it against Kubernetes' schemas, and
+# start processes with its variables.
+apiVersion: v2
+name: moldau
+description: Apache Kafka in C++, one binary
+type: application
+version: 0.3.0
+appVersion: 0.3.0
+# The node id comes from the label apps.kubernetes.io/pod-index.
+kubeVersion: ">=1.28.0-0"

@@ -1,0 +1,58 @@
+image:
+  repository: moldau  # Push the image to your registry, and name it here.
+  tag: ""             # The default is the chart's version.
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Every pod is a broker. Drain the last ones before you lower this: moldau cluster drain
+replicas: 3
+# The first so many pods also vote in the metadata quorum, at most all.
+voters: 3
+# From moldau storage random-uuid. The default follows from the release's name and namespace.
+clusterId: ""
+
+storage:
+  size: 10Gi
+  className: ""
+
+racks:
+  # Spreads the pods over zones, and the replicas of each partition too.
+  enabled: false
+  label: topology.kubernetes.io/zone
+  # Kubernetes 1.35 copies the zone's label from the machine to the pod. Set this if something else
+  # does, on an older version or for another label.
+  podsHaveLabel: false
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. The certificate needs the names *.RELEASE-nodes.NAMESPACE.svc,
+  # RELEASE.NAMESPACE.svc and that of oneAddress.
+  secretName: ""
+  # An entry of that Secret with both key and certificate, such as cert-manager's tls-combined.pem.
+  # Nodes reload it when it is renewed. Without one they need a restart for that.
+  combinedEntry: ""
+  # none, requested or required. Nodes show their own certificate to each other.
+  clientAuth: none
+
+users:
+  # A Secret with users and passwords, two lists with commas, and node-password.
+  # They become the SCRAM-SHA-512 users of a new cluster. After that, use moldau user.
+  secretName: ""
+  acls: true
+  superUsers: [admin]
+
+# One further Service through which clients reach every partition.
+oneAddress:
+  host: ""  # The name under which clients know it. Empty: there is no such Service.
+  port: 9094
+  type: LoadBalancer
+  annotations: {}
+
+# Any further keys, such as log.retention.hours: 24. They win over those of the chart.
+settings: {}
+
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
