@@ -1,0 +1,163 @@
+"""Every kind of listener of a node or an edge in 256 MB, under the loads of loads.py."""
+
+import contextlib
+import pathlib
+import ssl
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
+
+import loads
+import ports
+from balancers import Edge, add_listener, make_certificates, stores
+from container import LIMIT, Watch, contained
+from harness import MOLDAU, expect, thorough
+from loads import PARTITIONS, TOPIC, Door
+
+KAFKA_DOORS = ("plain", "tls", "routed", "edge")
+LOADS = {**dict.fromkeys(KAFKA_DOORS, loads.KAFKA_LOADS),
+         "controller": (loads.largest_requests, loads.begun_requests),
+         "http": (loads.growing_bodies, loads.begun_bodies),
+         "syslog": (loads.syslog_senders, loads.syslog_flood)}
+
+
+def fill(cluster, records=40_000):
+    """Batches of nearly 1 MB: the least that a fetch brings is one."""
+    cluster.create_topic(TOPIC, PARTITIONS)
+    cluster.run("bench", "produce", "-t", TOPIC, "-n", records, "--batch-bytes", 900_000,
+                "--linger", 200, "--keep")
+
+
+@contextlib.contextmanager
+def all_doors(folder):
+    """Two nodes, so that a routed listener has something to relay. The doors are those of one."""
+    make_certificates(folder, "broker")
+    port = {"syslog": ports.free_ports(1)[0]}
+
+    def prepare(cluster):
+        port["routed"] = add_listener(cluster, "ROUTED", settings={"moldau.routing": "any"})[1]
+        port["tls"] = add_listener(cluster, "TLS", "SSL", settings=stores(folder, "broker"))[1]
+        port["edges"] = add_listener(cluster, "EDGES",
+                                     settings={"moldau.edge.principals": "User:ANONYMOUS"})[1]
+        cluster[1].settings["moldau.syslog.listeners"] = f"tcp://127.0.0.1:{port['syslog']}"
+
+    with contained(folder, roles=2, prepare=prepare) as cluster:
+        fill(cluster)
+        cluster.create_topic("logs")
+        edge = Edge(folder, [port["edges"]], {**LIMIT, "socket.listen.backlog.size": 4096})
+        with edge, Watch("the edge", edge):
+            edge.start()
+            trust = ssl.create_default_context(cafile=folder / "ca.pem")
+            trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
+            yield cluster, {
+                "plain": Door(cluster[1].bootstrap), "tls": Door(f"127.0.0.1:{port['tls']}", trust),
+                "routed": Door(f"127.0.0.1:{port['routed']}"), "edge": Door(edge.bootstrap),
+                "controller": Door(cluster[1].controller),
+                "http": Door(f"127.0.0.1:{cluster[1].http}"),
+                "syslog": Door(f"127.0.0.1:{port['syslog']}")}
+
+
+def serves_again(cluster, kind, door):
+    if kind == "http":
+        return loads.post(door, f"/v1/topics/{TOPIC}/records", b"a", "text/plain", False) == 200
+    if kind == "syslog":
+        written = 'moldau_intake_records_total{source="syslog"}'
+        before = cluster[1].metric(written)
+        with loads.crowd(door, 1, b"<13>1 - host app - - - again\n"):
+            time.sleep(0.2)
+        return cluster[1].metric(written) > before
+    return door.serves()
+
+
+def walk(folder, chosen):
+    with all_doors(folder) as (cluster, doors):
+        expect(doors.keys() == LOADS.keys(), "a kind of listener has no loads")
+        for kind, door in doors.items():
+            for load in chosen(kind):
+                began = time.monotonic()
+                load(door)
+                cluster.wait(f"{kind} serves after {load.__name__}",
+                             lambda kind=kind, door=door: serves_again(cluster, kind, door))
+                print(f"  {kind}, {load.__name__}: {time.monotonic() - began:.1f} s", flush=True)
+
+
+def test_each_kind_of_listener_outlives_its_heaviest_load(folder):
+    walk(folder, lambda kind: LOADS[kind][:1])
+
+
+@thorough
+def test_each_kind_of_listener_outlives_every_load(folder):
+    walk(folder, LOADS.get)
+
+
+@thorough
+def test_all_listeners_under_load_together(folder):
+    def drive(kind, door):
+        for load in LOADS[kind]:
+            # Others may have taken all connections, so that none of this load is served.
+            with contextlib.suppress(loads.Unserved):
+                load(door)
+
+    with all_doors(folder) as (cluster, doors), ThreadPoolExecutor(len(doors)) as pool:
+        list(pool.map(drive, doors, doors.values()))
+        for kind, door in doors.items():
+            cluster.wait(f"{kind} serves again",
+                         lambda kind=kind, door=door: serves_again(cluster, kind, door))
+
+
+def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(folder):
+    """The clients take every connection and the memory for responses, and go on doing so."""
+    roles = ["broker,controller", "broker"]
+    with contained(folder, {"min.insync.replicas": 1}, roles) as cluster:
+        fill(cluster, 20_000)
+        cluster[2].stop()
+        cluster.run("bench", "produce", "-t", TOPIC, "-n", 5000, "--keep")
+        door = Door(cluster[1].bootstrap)
+        with loads.crowd(door, 2100) as clients:
+            cluster.wait("the leader takes no more clients", lambda: not door.serves())
+            cluster[2].launch()
+            sipping = clients[:400]
+            for client in sipping:
+                client.socket.sendall(loads.fetch() * 50)
+                client.socket.setblocking(False)
+
+            def has_caught_up():
+                # Fast enough that the leader does not cut them off.
+                for client in sipping:
+                    with contextlib.suppress(OSError):
+                        client.socket.recv(1 << 16)
+                return all(cluster[2].digest(TOPIC, each)[0] == size
+                           for each, size in enumerate(sizes))
+
+            sizes = [cluster[1].digest(TOPIC, each)[0] for each in range(PARTITIONS)]
+            cluster.wait("the follower has all records", has_caught_up)
+            expect(not door.serves(), "the clients have left before the follower caught up")
+        expect("container's memory has for connections" in cluster[1].log.read_text(),
+               "the log does not say why clients were refused")
+        cluster.wait_for_full_isr(TOPIC)
+
+
+def test_a_cgroups_limit_has_the_effect_of_the_key(folder):
+    """In a mount namespace whose /sys/fs/cgroup is a folder of this test."""
+    if subprocess.run(["unshare", "-rm", "true"], capture_output=True, check=False).returncode:
+        print("      not checked: this machine allows no user namespaces")
+        return
+    for name in ("memory.max", "memory/memory.limit_in_bytes"):
+        (folder / "cgroup" / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / "cgroup" / name).write_text(f"{128 << 20}\n")
+
+    def prepare(cluster):
+        del cluster[1].settings["moldau.memory.limit.bytes"]
+        script = 'mount --bind "$0" /sys/fs/cgroup && exec "$@"'
+        cluster[1].command[:1] = ["unshare", "-rm", "sh", "-c", script, str(folder / "cgroup"),
+                                  MOLDAU]
+
+    with contained(folder, prepare=prepare) as cluster:
+        shown = cluster.run("config", "describe", "broker", 1, "--all").stdout.splitlines()
+        for key, value in (("moldau.memory.limit.bytes", 128 << 20),
+                           ("socket.request.max.bytes", 8 << 20)):
+            expect(any(line.split()[:2] == [key, str(value)] for line in shown),
+                   f"{key} is not {value}: {[line for line in shown if key in line]}")
