@@ -51,7 +51,8 @@ def crowd(door, count, first=b""):
     """The connections that could send `first`. They are all open before any sends."""
     connections, sent = [], []
     try:
-        for _ in range(count):
+        # A refused handshake is slow, and tells nothing new.
+        for _ in range(min(count, 600) if door.tls else count):
             with contextlib.suppress(OSError):
                 connections.append(door.connect())
         for connection in connections:
@@ -126,9 +127,12 @@ def large_polls(door):
 
 def dense_requests(door):
     """Eight bytes for each partition, which become far more when they are decoded."""
-    partitions = array(struct.pack(">ii", each, -1) for each in range(60_000))
-    body = struct.pack(">hhi", -1, 1, 1000) + array([string(TOPIC) + partitions])
-    call_at_once(door, 40, frame(PRODUCE, 3, body))
+    for count in (10_000, 50_000, 200_000):
+        partitions = array(struct.pack(">ii", each, -1) for each in range(count))
+        body = struct.pack(">hhi", -1, 1, 1000) + array([string(TOPIC) + partitions])
+        served = call_at_once(door, 30, frame(PRODUCE, 3, body))
+        if count == 10_000 and not served:
+            raise Unserved(f"no request with {count} partitions was served")
 
 
 def unread_descriptions(door):

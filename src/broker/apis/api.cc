@@ -30,6 +30,14 @@ rt::Task<base::Milliseconds32> pause_after_request(ApiContext& shard, RequestCon
 }
 
 Answer refuse_malformed(ApiContext& shard, const RequestContext& context, const wire::Reader& in) {
+  if (shard.limits().in_container && in.status().error() == wire::WireError::kOverBudget) {
+    shard.peer_log().write(
+        base::LogLevel::kWarn,
+        "closing the connection from {}: its request with api key {} names more than the node has "
+        "memory for; send it in parts, or raise socket.request.max.bytes",
+        {context.peer.to_string(), static_cast<std::int16_t>(context.api_key)});
+    return {.frame = std::nullopt, .close = true};
+  }
   shard.peer_log().write(
       base::LogLevel::kWarn,
       "closing the connection from {}: malformed request, api key {} version {}, at byte {} of its "

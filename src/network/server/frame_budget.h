@@ -28,6 +28,10 @@ inline constexpr std::size_t kSmallFrameBytes = std::size_t{8} << 10;
 // A full fetch of 200,000 partitions fits.
 inline constexpr std::size_t kFollowerFrameBytes = std::size_t{8} << 20;
 
+// A handler keeps state and a part of the response for each entry of its request: about so many
+// times what the entry has decoded to.
+inline constexpr std::size_t kServedPerDecodedByte = 4;
+
 // Any loop.
 struct Overdraft {
   Allowance bytes;
@@ -81,11 +85,12 @@ class FrameBudget {
     // What a complete frame takes beside its bytes. Never waits, so the budget may be overdrawn:
     // new frames wait then.
     void add(std::size_t bytes);
-    // In a container a request may take no more beside its frame than the largest frame has.
+    // What a request may decode to. In a container, serving it takes no more than the largest
+    // frame.
     [[nodiscard]] std::size_t added_bytes_max(std::size_t most) const {
-      return budget_->is_tight()
-                 ? std::min(most, std::max(budget_->overdraft_bytes_, budget_->bytes_max_))
-                 : most;
+      if (!budget_->is_tight()) return most;
+      const std::size_t largest = std::max(budget_->overdraft_bytes_, budget_->bytes_max_);
+      return std::min(most, largest / kServedPerDecodedByte);
     }
     // Of the whole budget.
     [[nodiscard]] std::size_t free_bytes() const { return budget_->free_bytes(); }
@@ -126,8 +131,10 @@ class FrameBudget {
 
   // The node is in a container. Only then can the next two be true.
   [[nodiscard]] bool is_tight() const { return overdraft_ != nullptr; }
-  // What requests have decoded to is more than the budget: no other should start.
-  [[nodiscard]] bool decoded_too_much() const { return is_tight() && added_bytes_ > bytes_max_; }
+  // Serving what requests have decoded to takes more than the budget: no other should start.
+  [[nodiscard]] bool decoded_too_much() const {
+    return is_tight() && added_bytes_ * kServedPerDecodedByte > bytes_max_;
+  }
   // No other request should park, or nothing would be left for those that they wait for.
   [[nodiscard]] bool parked_too_much() const {
     return is_tight() && parked_bytes_ > bytes_max_ / 2;
