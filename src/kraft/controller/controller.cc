@@ -59,7 +59,7 @@ const metadata::Image& Controller::image() const { return state_->image; }
 
 base::Offset Controller::last_offset() const { return state_->last_offset; }
 
-std::int64_t Controller::stored_bytes() const { return state_->stored_bytes; }
+std::int64_t Controller::stored_bytes() const { return state_->used_bytes(); }
 
 // --- state ---
 

@@ -220,10 +220,11 @@ DescribedConfigs answer_to(Question question) {
   return answer;
 }
 
-// A topic counts 2.5 KiB as metadata and is described in about as much, without documentation.
+// Enough for all topics without synonyms and documentation: then each takes less than 2 KiB, and
+// on a single broker it counts 5 KiB as metadata.
 std::size_t described_bytes_max(const ApiContext& shard) {
   const std::int64_t stored = shard.broker().config().controller.metadata_bytes_max;
-  return std::min(kAnswerBytesMax, static_cast<std::size_t>(stored));
+  return std::min(kAnswerBytesMax, static_cast<std::size_t>(stored / 2));
 }
 
 // Takes what the principal may not see out of the request, and yields the answers for it.

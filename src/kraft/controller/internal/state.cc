@@ -35,6 +35,8 @@ void index_partition(State& state, const base::TopicIdPartition& id, const Parti
                      const Partition* after) {
   if (before != nullptr) count_leader(state, before->leader, -1);
   if (after != nullptr) count_leader(state, after->leader, 1);
+  if (before != nullptr) state.replicas -= std::ssize(before->replicas);
+  if (after != nullptr) state.replicas += std::ssize(after->replicas);
   put(state.without_leader, id, after != nullptr && !after->has_leader());
   put(state.without_preferred_leader, id, after != nullptr && !after->has_preferred_leader());
 }
@@ -167,6 +169,8 @@ std::expected<void, ReplayError> apply_run(State& state, std::span<const Record>
 }
 
 }  // namespace
+
+std::int64_t State::used_bytes() const { return stored_bytes + replica_bytes(image, replicas); }
 
 std::expected<State, ReplayError> apply(const State& state, std::span<const Record> records,
                                         base::Offset base_offset) {

@@ -44,12 +44,16 @@ struct State {
   PartitionSet without_preferred_leader;
   // Names with '.' or '_' by their form with '_' only: two such names would share metric names.
   metadata::PersistentMap<std::string, std::set<std::string>> colliding_names;
-  // What counts against moldau.metadata.bytes, and the tokens' part of it.
+  std::int64_t replicas = 0;
+  // What the image's entries count against moldau.metadata.bytes, and the tokens' part of it.
   std::int64_t stored_bytes = 0;
   std::int64_t token_bytes = 0;
   metadata::PersistentMap<std::string, TokenUse> token_owners;
   // The state when the open metadata transaction began; null when none is open.
   std::shared_ptr<const State> before_transaction;
+
+  // Of moldau.metadata.bytes: the entries and the replicas.
+  [[nodiscard]] std::int64_t used_bytes() const;
 };
 
 [[nodiscard]] std::expected<State, ReplayError> apply(const State& state,

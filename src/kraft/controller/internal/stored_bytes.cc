@@ -1,5 +1,6 @@
 #include "controller/internal/stored_bytes.h"
 
+#include <algorithm>
 #include <concepts>
 #include <string_view>
 #include <variant>
@@ -8,7 +9,8 @@ namespace moldau::controller {
 namespace {
 
 constexpr std::int64_t kStoredTopicBytes = 1'024;
-constexpr std::int64_t kStoredPartitionBytes = 1'536;
+constexpr std::int64_t kStoredPartitionBytes = 1'024;
+constexpr std::int64_t kStoredReplicaBytes = 3'072;
 constexpr std::int64_t kStoredSettingBytes = 512;
 constexpr std::int64_t kStoredQuotaBytes = 1'024;
 constexpr std::int64_t kStoredAclBytes = 1'280;
@@ -148,6 +150,11 @@ std::int64_t stored_bytes(const wire::DelegationTokenRecord& token) {
     bytes += kStoredRenewerBytes + text_cost(renewer);
   }
   return bytes;
+}
+
+std::int64_t replica_bytes(const metadata::Image& image, std::int64_t replicas) {
+  const auto brokers = static_cast<std::int64_t>(std::max<std::size_t>(image.brokers().size(), 1));
+  return replicas * kStoredReplicaBytes / brokers;
 }
 
 std::int64_t stored_bytes(const metadata::Image& image) {

@@ -1,7 +1,6 @@
 // What the metadata counts against moldau.metadata.bytes. The numbers are estimates for a node that
-// is broker and controller: it has two images, a replica of each partition, and a response that
-// lists the entries. Each entry counts by itself, so the sum over records is that over their image.
-// Pure; any loop.
+// is broker and controller: it has two images, and a response that lists the entries. Each entry
+// counts by itself, so the sum over records is that over their image. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -17,5 +16,7 @@ namespace moldau::controller {
 // Looks at every entry but the partitions.
 [[nodiscard]] std::int64_t stored_bytes(const metadata::Image& image);
 [[nodiscard]] std::int64_t stored_bytes(const wire::DelegationTokenRecord& token);
+// On top of that: a broker's part of so many replicas, once each has been written to.
+[[nodiscard]] std::int64_t replica_bytes(const metadata::Image& image, std::int64_t replicas);
 
 }  // namespace moldau::controller

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "controller/internal/controller_fixture.h"
+#include "controller/internal/state.h"
 #include "wire/registry.h"
 
 namespace moldau::controller {
@@ -115,7 +116,7 @@ class MetadataLimit : public ControllerTest {
     return 0;
   }
   void expect_counted_as_in_snapshot() {
-    EXPECT_EQ(controller_.stored_bytes(), stored_bytes(controller_.image()));
+    EXPECT_EQ(controller_.stored_bytes(), state_of(controller_.image(), next_).used_bytes());
   }
 };
 
@@ -158,7 +159,7 @@ TEST_F(MetadataLimit, EachApiOfTheControllerStoresNothingOrIsRefusedAtTheLimit) 
 
 TEST_F(MetadataLimit, TopicsLeaveRoomToAdministratorsAndDeletingGivesItBack) {
   const std::int64_t before = controller_.stored_bytes();
-  ASSERT_EQ(create_error("large", 100, 1, {{"retention.ms", "1000"}}), "NONE: ");
+  ASSERT_EQ(create_error("large", 40, 1, {{"retention.ms", "1000"}}), "NONE: ");
   fill(stores().at("CreateTopics"));
   EXPECT_TRUE(create_error("more", 5).contains("raise moldau.metadata.bytes"));
   EXPECT_GT(fill(stores().at("CreateAcls")), 5);
@@ -200,6 +201,13 @@ TEST_F(MetadataLimit, BeyondItReplayAndWhatTheClusterNeedsGoOn) {
   start_broker(2);
   EXPECT_EQ(create_error("__consumer_offsets", 50), "NONE: ");
   EXPECT_TRUE(beat(1, true).is_fenced);
+  expect_counted_as_in_snapshot();
+}
+
+TEST_F(MetadataLimit, MoreBrokersMakeRoomForMorePartitions) {
+  const int on_one = fill(stores().at("CreatePartitions"));
+  start_broker(2);
+  EXPECT_GT(fill(stores().at("CreatePartitions"), on_one), on_one / 2);
   expect_counted_as_in_snapshot();
 }
 

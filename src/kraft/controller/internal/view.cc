@@ -101,11 +101,14 @@ ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, 
         setting != nullptr && config::is_link_key(setting->name) &&
         setting->resource_type == std::to_underlying(metadata::ResourceType::kTopic);
     if (!is_link_state) growth += growth_by(image(), record);
+    if (const auto* partition = std::get_if<wire::PartitionRecord>(&record.record)) {
+      growth += replica_bytes(image(), std::ssize(partition->replicas));
+    }
   }
   if (growth <= 0) return {};
   const std::int64_t max = settings.controller.metadata_bytes_max;
   const std::int64_t limit = claim == Claim::kBulk ? max / 8 * 7 : max;
-  const std::int64_t used = state.stored_bytes + admitted_bytes_;
+  const std::int64_t used = state.used_bytes() + admitted_bytes_;
   if (used + growth <= limit) {
     admitted_bytes_ += growth;
     return {};
