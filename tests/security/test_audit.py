@@ -18,7 +18,7 @@ TOPIC = "__moldau_audit"
 AUDITED = {"moldau.audit.enable": "true"}
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 
-# An API that is not here must leave an entry in test_every_api_and_route_is_accounted_for.
+# An API that is not here must leave an entry in test_every_api_is_accounted_for.
 NO_ADMIN_CHANGE = {
     "reads": """Fetch ListOffsets Metadata OffsetFetch FindCoordinator DescribeGroups ListGroups
         ApiVersions OffsetForLeaderEpoch DescribeAcls DescribeConfigs DescribeLogDirs
@@ -48,9 +48,9 @@ ROUTES = {
         "/v1/topics/web/fork", {"name": "web2"}, "began to fork topic web as web2"),
     "POST /v1/groups/{group}/reset": (
         "/v1/groups/page/reset", {"to": "end", "topic": "web", "execute": True, "confirm": "page"},
-        "set the offsets of group page: web-0=0"),
-    "DELETE /v1/groups/{group}": ("/v1/groups/page", {"confirm": "page"}, "deleted group page"),
-    "DELETE /v1/topics/{topic}": ("/v1/topics/web", {"confirm": "web"}, "deleted topic web"),
+        "set the offsets of group page: web-0=1"),
+    "DELETE /v1/groups/{group}": ("/v1/groups/page?confirm=page", None, "deleted group page"),
+    "DELETE /v1/topics/{topic}": ("/v1/topics/web?confirm=web", None, "deleted topic web"),
 }
 
 
@@ -183,6 +183,11 @@ def change_links(cluster):
         yield "ManageLink", f"forgot the copies in cluster {east.id} for topic a"
 
 
+def test_every_route_is_accounted_for(folder):
+    with Cluster(folder, 1, AUDITED | {"moldau.console.write": "true"}) as cluster:
+        change_by_console(cluster)
+
+
 def change_by_console(cluster):
     described = json.loads(cluster[1].get("/v1/openapi.json")[1])["paths"]
     routes = {f"{method.upper()} {path}" for path, methods in described.items()
@@ -191,18 +196,20 @@ def change_by_console(cluster):
     expect(routes == declared, f"declare whether these routes are audited: {routes ^ declared}")
     for route, (path, body, _) in ROUTES.items():
         request = urllib.request.Request(
-            f"http://127.0.0.1:{cluster[1].http}{path}", json.dumps(body).encode(),
+            f"http://127.0.0.1:{cluster[1].http}{path}", body and json.dumps(body).encode(),
             {"Content-Type": "application/json"}, method=route.split()[0])
         urllib.request.urlopen(request, timeout=WAIT_SECONDS_MAX).close()
+        if route == "POST /v1/topics":
+            cluster.run("produce", "web", text="a record to fork\n")
     for _, _, detail in ROUTES.values():
         wait_for_entry(cluster, detail, client="moldau-console")
 
 
-def test_every_api_and_route_is_accounted_for(folder):
+def test_every_api_is_accounted_for(folder):
     settings = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true", "super.users": "User:ANONYMOUS",
-        "moldau.console.write": "true", "delegation.token.secret.key": "of-tokens",
+        "delegation.token.secret.key": "of-tokens",
         "inter.broker.listener.name": "PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
         "listener.security.protocol.map":
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -213,7 +220,6 @@ def test_every_api_and_route_is_accounted_for(folder):
     node.settings["log.dirs"] = ",".join(map(str, node.folders))
     node.settings["listeners"] += f",USERS://{cluster.users}"
     with cluster:
-        change_by_console(cluster)
         caused = [entry for part in (change_topics, change_groups, change_access, change_nodes,
                                      change_links) for entry in part(cluster)]
         for api, detail in caused:
@@ -300,13 +306,14 @@ def test_an_overflow_leaves_a_counted_gap(folder):
         second = cluster.add_node("broker")
         second.format()
         cluster.start(second)
-        cluster.wait(f"entries and gaps make {sent}", lambda: sent == accounted(
+        # The creation of the topic is one more.
+        cluster.wait(f"entries and gaps make {sent + 1}", lambda: sent + 1 == accounted(
             cluster.run("consume", TOPIC, "--from", "beginning", "--exit").stdout))
     file.unlink()
 
 
 def accounted(lines):
-    return lines.count("asked to abort") + sum(map(int, re.findall(r'"count":(\d+)', lines)))
+    return lines.count('"event":"change"') + sum(map(int, re.findall(r'"count":(\d+)', lines)))
 
 
 def test_a_change_that_outlasts_its_timeout_leaves_an_entry(folder):

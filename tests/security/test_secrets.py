@@ -116,6 +116,7 @@ def test_no_output_shows_a_planted_secret(folder):
             hmac = raw.create_token()[1]
         run("user", "set", "bob", text=MARK + "\n", status=0)
         run("topic", "create", "t", status=0)
+        run("produce", "t", text="a record to fork\n", status=0)
         run("topic", "fork", "t", "fork", status=0)
         plant_links(cluster, run, own)
         keys = plant_settings(cluster, run)
