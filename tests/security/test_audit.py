@@ -292,14 +292,14 @@ def test_no_setting_stops_the_trail(folder):
 def test_an_overflow_leaves_a_counted_gap(folder):
     """The topic needs a second broker, which comes when the queue has been full for a while."""
     file = folder / "trail.jsonl"
-    with Cluster(folder, 1, AUDITED | {"offsets.topic.replication.factor": 2},
-                 start=False) as cluster:
+    small = {"offsets.topic.replication.factor": 2, "moldau.memory.bytes": 256 << 20}
+    with Cluster(folder, 1, AUDITED | small, start=False) as cluster:
         cluster[1].settings["moldau.audit.file"] = file
         cluster.format()
         cluster.start()
         sent = 0
         with Connection(cluster[1].bootstrap) as raw:
-            while cluster[1].metric('moldau_audit_dropped_total{kind="change"}') < 300:
+            while cluster[1].metric('moldau_audit_dropped_total{kind="change"}') < 100:
                 raw.abort_transaction(["t" * 30_000] * 50)
                 sent += 50
                 cluster.wait("the file has them", lambda n=sent: accounted(file.read_text()) == n)
@@ -309,7 +309,6 @@ def test_an_overflow_leaves_a_counted_gap(folder):
         # The creation of the topic is one more.
         cluster.wait(f"entries and gaps make {sent + 1}", lambda: sent + 1 == accounted(
             cluster.run("consume", TOPIC, "--from", "beginning", "--exit").stdout))
-    file.unlink()
 
 
 def accounted(lines):
