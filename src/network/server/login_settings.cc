@@ -116,7 +116,7 @@ class MechanismKeys {
   // users of the value keep theirs.
   static void blank_references(security::JaasEntry& entry) {
     for (auto& [name, value] : entry.options) {
-      if (config::has_reference(value)) value.clear();
+      if (config::has_reference(value.reveal())) value = {};
     }
   }
   [[nodiscard]] std::optional<std::string> exactly(const std::string& name) const {
@@ -140,7 +140,7 @@ class MechanismKeys {
       if (each.module == module) merged.options.insert(each.options.begin(), each.options.end());
     }
     for (const auto& [name, value] : merged.options) {
-      if (!value.contains("${")) continue;
+      if (!value.reveal().contains("${")) continue;
       return std::unexpected("section " + section +
                              " of the JAAS file has a value with ${...}, and there are no Java "
                              "system properties: use sasl.jaas.config with a config provider");

@@ -23,7 +23,7 @@ rt::Task<FromProvider<rt::TlsContextRef>> provider_tls(rt::Loop* loop,
     const auto lookup = [request](std::string_view key) -> std::optional<TlsKey> {
       const auto found = request->tls.find(std::string(key));
       if (found == request->tls.end()) return std::nullopt;
-      return TlsKey{.name = found->first, .value = found->second};
+      return TlsKey{.name = found->first, .value = found->second.reveal()};
     };
     rt::TlsSettings settings = CO_TRY(tls_settings_of(lookup, rt::TlsRole::kClient));
     rt::TlsSettings read = CO_TRY(co_await rt::read_tls_stores(&loop->disk(), std::move(settings)));

@@ -36,7 +36,7 @@ struct ProviderRequest {
   std::string form;            // a POST's body; empty for a GET
   base::Secret authorization;  // the header's value, if any
   // ssl.* keys for https, as the options of the login module have them.
-  std::map<std::string, std::string> tls;
+  std::map<std::string, base::Secret> tls;
   base::Duration connect_timeout = std::chrono::seconds(10);
   base::Duration read_timeout = std::chrono::seconds(10);
 

@@ -112,13 +112,13 @@ class JaasReader {
 std::optional<std::string> JaasEntry::option(std::string_view name) const {
   const auto found = options.find(name);
   if (found == options.end()) return std::nullopt;
-  return found->second;
+  return found->second.reveal();
 }
 
 std::string JaasEntry::to_text() const {
   std::string text = jaas_quoted(module) + " required";
   for (const auto& [name, value] : options) {
-    text += " " + jaas_quoted(name) + "=" + jaas_quoted(value);
+    text += " " + jaas_quoted(name) + "=" + jaas_quoted(value.reveal());
   }
   return text + ";";
 }

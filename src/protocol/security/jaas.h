@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/secret.h"
+
 namespace moldau::security {
 
 inline constexpr std::string_view kPlainLoginModule =
@@ -21,8 +23,9 @@ inline constexpr std::string_view kBearerLoginModule =
 
 struct JaasEntry {
   std::string module;
-  std::map<std::string, std::string, std::less<>> options;
+  std::map<std::string, base::Secret, std::less<>> options;
 
+  // Reveals it, as does to_text().
   [[nodiscard]] std::optional<std::string> option(std::string_view name) const;
   // As sasl.jaas.config has it.
   [[nodiscard]] std::string to_text() const;

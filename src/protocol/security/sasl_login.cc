@@ -70,7 +70,8 @@ LoginChecked add_client_credentials(const SettingLookup& get, const JaasEntry& e
 LoginChecked read_bearer_login(const SettingLookup& get, const JaasEntry& entry, SaslLogin& login) {
   constexpr std::string_view kExtension = "extension_";
   for (const auto& [name, value] : entry.options) {
-    if (name.starts_with(kExtension)) login.extensions[name.substr(kExtension.size())] = value;
+    if (!name.starts_with(kExtension)) continue;
+    login.extensions[name.substr(kExtension.size())] = value.reveal();
   }
   const std::string extensions = get("sasl.oauthbearer.extensions").value_or("");
   for (const std::string_view pair : split_at(extensions, ',')) {
