@@ -1,6 +1,8 @@
 // A connection of a client to a whole simulated node.
 #include "server/client_connection.h"
 
+#include <deque>
+
 #include "base/endian.h"
 #include "metadata/delta.h"
 #include "node/api_tests/node_test.h"
@@ -226,6 +228,23 @@ TEST_F(ClientConnectionTest, ASlowConsumerMayStayWhenOnlyFramesAreShort) {
   send_all({poll(1, 0)});
   run_without_frames(6s);
   EXPECT_EQ(answers(1), std::vector{1});
+}
+
+// Regression: each connection got one request through, and each fetch one batch.
+TEST_F(ClientConnectionTest, AFetchWaitsWhileOthersHoldTheMemoryAndAProduceDoesNot) {
+  std::deque<AnswerBudget::Hold> others;
+  for (const std::size_t loop : {0U, 1U}) {
+    AnswerBudget& budget = node.broker->shard(loop).answer_budget();
+    others.emplace_back(budget).set(budget.bytes_max());
+  }
+  send_all({produce(1), poll(2, 0)});
+  node.world.run_for(5s);
+  EXPECT_EQ(node.partition("t", 0)->log()->end_offset(), base::Offset(1));
+  EXPECT_EQ(running(), 1U);
+  for (AnswerBudget::Hold& hold : others) hold.set(0);
+  EXPECT_EQ(answers(2), (std::vector{1, 2}));
+  node.world.run_for(1s);
+  for (const AnswerBudget::Hold& hold : others) EXPECT_EQ(hold.budget().taken(), 0U);
 }
 
 // KIP-219: the answer comes at once and says how long the pause is; what comes meanwhile waits.

@@ -94,6 +94,7 @@ class TunnelTest : public testing::Test {
   sim::Node& far_ = world_.add_node({});
   rt::ConnectionPtr near_wire_;
   rt::ConnectionPtr far_wire_;
+  std::atomic<std::size_t> unread_ = 0;
   TunnelStats near_stats_;
   TunnelStats far_stats_;
   std::unique_ptr<Tunnel> near_tunnel_;
@@ -151,6 +152,31 @@ TEST_F(TunnelTest, AStreamThatNobodyReadsHoldsOneWindowAndDelaysNoOther) {
   send(opened_[lively], noise(2 * kWindowBytesMin, 2));
   EXPECT_TRUE(arrive(read_at_far_end(lively), 1));
   EXPECT_TRUE(arrive(read_at_far_end(unread), 1));
+}
+
+TEST_F(TunnelTest, BeyondASharedLimitTheFullestStreamIsClosedAndSmallFramesGoOn) {
+  connect();
+  far_tunnel_->share_unread_limit(unread_, kWindowBytesMin / 2);
+  open();
+  open();
+  send(opened_[0], noise(kWindowBytesMin, 1));
+  ASSERT_TRUE(world_.run_until([&] { return opened_[0]->ended(); }, 10s));
+  EXPECT_TRUE(opened_[0]->failure().contains("unread"));
+  EXPECT_EQ(unread_, 0U);
+  unread_ += kWindowBytesMin;
+  send(opened_[1], "small");
+  EXPECT_TRUE(arrive(read_at_far_end(1), 1));
+}
+
+TEST_F(TunnelTest, ABrakeSlowsItAndNeverStopsIt) {
+  connect();
+  far_tunnel_->set_brake([] { return true; });
+  open();
+  const Frames& frames = read_at_far_end(0);
+  send(opened_[0], noise(12 * kBrakeStepBytes, 1));
+  world_.run_for(5 * kBrakeTimeMax);
+  EXPECT_TRUE(frames.empty());
+  EXPECT_TRUE(arrive(frames, 1));
 }
 
 TEST_F(TunnelTest, StreamsTakeTurns) {
