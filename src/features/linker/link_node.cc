@@ -81,9 +81,13 @@ void LinkNode::make_loops() {
   const std::int64_t fetch_bytes =
       config::limit_for(broker.config().layers, config::MemoryUse::kLinks, INT64_MAX) /
       static_cast<std::int64_t>(broker.shard_count());
+  const std::size_t key_bytes = kWindowKeyBytes * broker.shard_count();
+  const auto window_bytes = static_cast<std::size_t>(
+      config::limit_for(broker.config().layers, config::MemoryUse::kMergedKeys,
+                        static_cast<std::int64_t>(kWindowKeysMax * key_bytes)));
   for (std::size_t i = loops_.size(); i < broker.shard_count(); ++i) {
-    loops_.push_back(
-        std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id(), fetch_bytes));
+    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id(),
+                                                 fetch_bytes, window_bytes / key_bytes));
   }
 }
 

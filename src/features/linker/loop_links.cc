@@ -55,10 +55,11 @@ struct LoopLinks::Wanted {
 };
 
 LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id,
-                     std::int64_t fetch_bytes_max)
+                     std::int64_t fetch_bytes_max, std::size_t window_keys_max)
     : replicas_(&replicas),
       cluster_id_(std::move(cluster_id)),
       fetch_bytes_max_(fetch_bytes_max),
+      window_keys_max_(window_keys_max),
       own_(replicas),
       scope_(replicas.loop()) {}
 
@@ -74,7 +75,7 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image) {
   }
   tables_ = std::move(wanted.tables);
   for (const auto& [id, table] : tables_) {
-    table->keys_max = std::max(kWindowKeysMin, kWindowKeysMax / tables_.size());
+    table->keys_max = std::max(kWindowKeysMin, window_keys_max_ / tables_.size());
   }
   keep_pullers(wanted);
 }

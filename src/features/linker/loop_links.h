@@ -13,13 +13,15 @@
 
 namespace moldau::linker {
 
-// Versions that the windows of a loop's merged tables hold together, at about 60 bytes each.
+// Versions that the windows of a loop's merged tables hold together, unless memory is short.
 inline constexpr std::size_t kWindowKeysMax = 4'000'000;
+inline constexpr std::size_t kWindowKeyBytes = 60;
 
 class LoopLinks {
  public:
   // `fetch_bytes_max` is for one fetch of each puller together.
-  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id, std::int64_t fetch_bytes_max);
+  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id, std::int64_t fetch_bytes_max,
+            std::size_t window_keys_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
@@ -51,6 +53,7 @@ class LoopLinks {
   broker::ReplicaManager* replicas_;
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
+  std::size_t window_keys_max_;
   OwnCluster own_;
   Tables tables_;
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;

@@ -38,10 +38,11 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
 
     // Stored: a third.
     {MemoryUse::kMetadata, 32},
-    {MemoryUse::kGroups, 40},
+    {MemoryUse::kGroups, 36},
     {MemoryUse::kProducers, 8},
     {MemoryUse::kTransactions, 4},
     {MemoryUse::kKeyTables, 4},
+    {MemoryUse::kMergedKeys, 4},
 });
 
 // An edge stores nothing. Its tunnels' share counts twice: for what streams have not read, and for

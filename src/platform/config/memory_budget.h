@@ -44,6 +44,7 @@ enum class MemoryUse : std::uint8_t {
   kProducers,
   kTransactions,
   kKeyTables,
+  kMergedKeys,  // versions of the tables that links merge
 };
 
 inline constexpr std::int64_t kMemoryParts = 256;
