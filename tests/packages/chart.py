@@ -165,7 +165,8 @@ def chart_with_everything(folder):
             cluster.run("produce", "orders", "--partition", partition, text="one\n", via=front)
         read = cluster.run("consume", "orders", "--from", "beginning", "--exit", via=front).stdout
         expect(read == "one\n" * 4, f"read {read!r}")
-        refused = cluster.run("topic", "delete", "orders", flags=login("app", "second"), status=1).stderr
+        app = login("app", "second")
+        refused = cluster.run("topic", "delete", "orders", flags=app, status=1).stderr
         expect("AUTHORIZATION_FAILED" in refused, refused)
 
 

@@ -69,7 +69,7 @@ def test_static_voters_need_no_cluster_id(folder):
 
 def test_an_emptied_first_voter_does_not_count_as_the_old_one(folder):
     def directories():
-        return {node["id"]: node["directory_id"] for node in cluster.query("quorum")["nodes"]
+        return {node["node"]: node["directory_id"] for node in cluster.query("quorum")["nodes"]
                 if node["role"] != "observer"}
 
     with Containers(folder, three(KAFKA_INITIAL_CONTROLLERS=FIRST_VOTERS)) as cluster:
