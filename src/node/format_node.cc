@@ -214,6 +214,21 @@ rt::Task<std::expected<std::optional<std::string>, std::string>> used_entry(rt::
   co_return std::nullopt;
 }
 
+rt::Task<std::expected<void, std::string>> check_unused(rt::Loop& loop,
+                                                        const config::BrokerConfig& config) {
+  for (const std::string& directory : data_directories(config)) {
+    if (!co_await loop.disk().info(directory)) continue;
+    const auto used = CO_TRY(co_await used_entry(loop, directory));
+    if (!used) continue;
+    co_return std::unexpected(
+        "data directory " + directory + " has no " + std::string(storage::kMetaPropertiesName) +
+        ", but it is not empty: it holds " + *used +
+        "; restore that file from a backup, move what is there away, or name an empty directory "
+        "in log.dirs");
+  }
+  co_return {};
+}
+
 rt::Task<std::expected<void, std::string>> format_one(
     rt::Loop& loop, const config::BrokerConfig& config, const FormatRequest& request,
     std::string directory, base::SharedBytes bootstrap, raft::VoterSet voters) {
@@ -301,20 +316,14 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     if (!meta) unreadable = meta.error().message;
   }
   if (!unreadable.empty()) co_return std::unexpected(std::move(unreadable));
-  {
-    const auto locks = CO_TRY(co_await lock_directories(loop, data_directories(config)));
-    for (const std::string& directory : data_directories(config)) {
-      const auto used = CO_TRY(co_await used_entry(loop, directory));
-      if (!used) continue;
-      co_return std::unexpected(
-          "data directory " + directory + " has no " + std::string(storage::kMetaPropertiesName) +
-          ", but it is not empty: it holds " + *used +
-          "; restore that file from a backup, move what is there away, or name an empty directory "
-          "in log.dirs");
-    }
-  }
+  // Before the other voters are told that this one is empty, and again under the locks.
+  CO_TRY(co_await check_unused(loop, config));
   auto request = CO_TRY(co_await first_request(&loop, &config, std::move(first), token));
   if (!request) co_return FormatOutcome{};
+  {
+    const auto locks = CO_TRY(co_await lock_directories(loop, data_directories(config)));
+    CO_TRY(co_await check_unused(loop, config));
+  }
   co_return co_await format_node(loop, config, std::move(*request));
 }
 

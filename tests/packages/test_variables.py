@@ -59,7 +59,6 @@ def test_static_voters_need_no_cluster_id(folder):
             expect(not is_formatted(node.data), f"node {node.id} has formatted itself")
         # With one disk back, the other joins.
         cluster[2].stop()
-        shutil.rmtree(cluster[2].data)
         (folder / "disk-2").rename(cluster[2].data)
         cluster.start(cluster[2])
         cluster.wait("node 3 is ready", cluster[3].is_ready)
