@@ -1,6 +1,8 @@
 """A broker returns on a wiped disk, or on a snapshot that was taken while it ran."""
 
+import contextlib
 import shutil
+import subprocess
 
 from harness import Cluster, expect, thorough
 from test_eligibility import restore, wipe
@@ -157,6 +159,35 @@ def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
         done = cluster.query("cluster", "elect", "--execute")["partitions"]
         expect([log["end_offset"] for log in done[0]["logs"]] == [2, 1], f"the logs are {done}")
         expect_both_records(cluster)
+
+
+def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
+    with Cluster(folder, ROLES, settings={"min.insync.replicas": 2}) as cluster:
+        cluster.create_topic("a", 1)
+        for value in ("first", "second", "third", "fourth"):
+            cluster.run("produce", "a", text=value + "\n")
+        damaged = cluster.leader("a")
+        gone = cluster[2 if damaged.id == 3 else 3]
+        gone.stop()
+        damaged.stop()
+        segment = damaged.data / "a-0" / f"{0:020}.log"
+        segment.write_bytes(segment.read_bytes().replace(b"third", b"THIRD"))
+        cluster.start(damaged)
+
+        def ends():
+            # A replica finds its damage when it is read. Without a leader the reader waits.
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                subprocess.run([cluster.binary, "consume", "a", "--from", "beginning", "--exit",
+                                "-b", cluster.bootstrap],
+                               capture_output=True, timeout=2, check=False)
+            plan = cluster.query("cluster", "elect", "--without", gone.id)["partitions"]
+            return {log["broker"]: log["end_offset"] for each in plan for log in each["logs"]}
+
+        cluster.wait("the log counts up to its damage", lambda: ends() == {damaged.id: 2})
+        cluster.run("cluster", "elect", "--without", gone.id, "--execute")
+        cluster.wait("the damaged replica leads", lambda: cluster.leader("a") is damaged)
+        read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
+        expect(read == "first\nsecond\nfourth\n", f"the topic holds {read!r}")
 
 
 def test_controllers_from_a_backup_give_no_producer_id_or_epoch_again(folder):
