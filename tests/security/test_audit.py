@@ -12,7 +12,7 @@ from raw import Connection, array, blob, text
 
 sys.path.append(str(ROOT / "tests" / "links"))
 
-from regions import Region
+from regions import Region, merge_all, wait_until_merged
 
 TOPIC = "__moldau_audit"
 AUDITED = {"moldau.audit.enable": "true"}
@@ -250,6 +250,30 @@ def test_entries_name_every_resource_and_a_steady_consumer_leaves_one(folder):
         expect(user in details and client in details, "a long name is cut")
         commits = [entry["client"] for entry in entries if entry["event"] == "offsets-set"]
         expect(commits == ["moldau-cli", "raw"], commits)
+
+
+def test_a_merge_leaves_its_start_and_not_its_checkpoints(folder):
+    with (Region(folder, "east", settings=AUDITED) as east,
+          Region(folder, "west", settings=AUDITED) as west):
+        for region in (east, west):
+            region.create_topic("t", 1, "--config", "cleanup.policy=compact")
+        merge_all([east, west], "t")
+        wait_until_merged([east, west], "t")
+        wait_for_entry(east, f"began to merge topic t by link east of cluster {west.id}")
+        east.run("topic", "create", "before")
+        metadata = east[1].data / "__cluster_metadata-0"
+
+        def checkpoints():
+            west.write("t", ["key:value"], "-K", ":")
+            return sum(path.read_bytes().count(b"moldau.link.peer.")
+                       for path in metadata.glob("*.log"))
+
+        first = checkpoints()
+        east.wait("it has stored a checkpoint", lambda: checkpoints() > first)
+        east.run("topic", "create", "after")
+        wait_for_entry(east, "created topic after")
+        details = [entry["detail"] for entry in trail(east)]
+        expect("created topic before" in details[-2], details)
 
 
 def test_no_setting_stops_the_trail(folder):

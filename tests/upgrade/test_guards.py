@@ -2,12 +2,10 @@
 
 import base64
 import os
-import pathlib
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
+import re
 
 from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from polling import wait_for
 
 RELEASED = os.environ["MOLDAU_RELEASED"]
 
@@ -38,9 +36,14 @@ def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
 
         other.stop()
         other.command[0] = RELEASED
+        other.log.write_text("")
         other.launch()
-        expect(other.process.wait(WAIT_SECONDS_MAX) != 0 and "moldau.version" in other.tail(),
-               other.tail())
+        # Release 0.1.0 keeps trying; later ones end.
+        wait_for("it is kept out", lambda: re.search(
+            r"moldau\.version|refused the registration", other.tail()),
+            WAIT_SECONDS_MAX)
+        expect(not other.is_ready(), other.tail())
+        other.destroy()
         other.process, other.command[0] = None, MOLDAU
         cluster.start(other)
         cluster.run("link", "decrypt", "l", via=broker)
