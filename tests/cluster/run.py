@@ -21,8 +21,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 
 def find_tests(folder):
-    sys.path.insert(0, str(folder))
     for path in sorted(folder.glob("test_*.py")):
+        # An earlier file's imports may have put a folder with a file of this name in front.
+        sys.path.insert(0, str(folder))
         for name, test in list(vars(importlib.import_module(path.stem)).items()):
             if name.startswith("test_") and callable(test):
                 yield f"{path.stem}.{name}", test
