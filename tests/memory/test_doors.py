@@ -14,7 +14,7 @@ import loads
 import ports
 from balancers import Edge, add_listener, make_certificates, stores
 from container import LIMIT, Watch, contained
-from harness import MOLDAU, expect, thorough
+from harness import MOLDAU, Failure, expect, thorough
 from loads import PARTITIONS, TOPIC, Door
 
 KAFKA_DOORS = ("plain", "tls", "routed", "edge")
@@ -116,25 +116,29 @@ def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(fol
         cluster[2].stop()
         cluster.run("bench", "produce", "-t", TOPIC, "-n", 5000, "--keep")
         door = Door(cluster[1].bootstrap)
-        with loads.crowd(door, 2100) as clients:
-            cluster.wait("the leader takes no more clients", lambda: not door.serves())
-            cluster[2].launch()
-            sipping = clients[:400]
-            for client in sipping:
-                client.socket.sendall(loads.fetch() * 50)
-                client.socket.setblocking(False)
+        sizes = [cluster[1].digest(TOPIC, each)[0] for each in range(PARTITIONS)]
+        with contextlib.ExitStack() as held:
+            def take_all_connections():
+                with contextlib.suppress(ConnectionError):
+                    for _ in range(3000):
+                        client = held.enter_context(contextlib.closing(door.connect()))
+                        client.call(loads.API_VERSIONS, 0, b"")
+                    raise Failure("the leader refuses no client")
 
             def has_caught_up():
                 # Fast enough that the leader does not cut them off.
-                for client in sipping:
+                for consumer in consumers:
                     with contextlib.suppress(OSError):
-                        client.socket.recv(1 << 16)
-                return all(cluster[2].digest(TOPIC, each)[0] == size
-                           for each, size in enumerate(sizes))
+                        consumer.socket.recv(1 << 16)
+                take_all_connections()
+                return sizes == [cluster[2].digest(TOPIC, each)[0] for each in range(PARTITIONS)]
 
-            sizes = [cluster[1].digest(TOPIC, each)[0] for each in range(PARTITIONS)]
+            consumers = held.enter_context(loads.crowd(door, 100, loads.fetch() * 50))
+            for consumer in consumers:
+                consumer.socket.setblocking(False)
+            take_all_connections()
+            cluster[2].launch()
             cluster.wait("the follower has all records", has_caught_up)
-            expect(not door.serves(), "the clients have left before the follower caught up")
         expect("container's memory has for connections" in cluster[1].log.read_text(),
                "the log does not say why clients were refused")
         cluster.wait_for_full_isr(TOPIC)

@@ -80,7 +80,14 @@ Gateway::Gateway(ApiContext& shard, BrokerChannels& brokers)
       newest_(shard),
       local_clients_(shard, tunnels_),
       left_(shard.loop()),
-      scope_(shard.loop()) {}
+      scope_(shard.loop()) {
+  if (!shard.limits().in_container) return;
+  tunnels_.on_new_tunnel([&shard](tunnel::Tunnel& tunnel) {
+    tunnel.share_unread_limit(shard.unread_in_tunnels(), shard.limits().tunnel_bytes_max);
+    // It only lets the streams read. Two nodes that waited here could wait for each other.
+    tunnel.set_brake([] { return false; });
+  });
+}
 
 bool Gateway::refuses_all() const {
   return leaving_ || is_fenced(*shard_->image(), shard_->node_id());

@@ -38,6 +38,7 @@ Tunnel& Tunnels::tunnel_to(base::BrokerId broker) {
   Hello hello{
       .role = Role::kNode, .cluster_id = dialer().options().settings.cluster_id, .node = broker};
   peer.tunnel = std::make_shared<Tunnel>(*loop_, hello, stats_);
+  if (prepare_ != nullptr) prepare_(*peer.tunnel);
   peer.versions.reset();
   peer.target = brokers_->locate(broker);
   peer.dialling = std::make_shared<rt::StopSource>();

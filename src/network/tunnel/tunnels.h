@@ -2,10 +2,12 @@
 // stream needs it, and again when it has ended. One loop.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/ids.h"
 #include "peers/broker_channels.h"
@@ -22,6 +24,9 @@ inline constexpr base::Duration kFencedTunnelTime = std::chrono::seconds(1);
 class Tunnels {
  public:
   Tunnels(rt::Loop& loop, broker::BrokerChannels& brokers);
+
+  // It is called for each new tunnel before that runs.
+  void on_new_tunnel(std::function<void(Tunnel&)> prepare) { prepare_ = std::move(prepare); }
 
   // Never null, and at once: frames wait in the stream until the tunnel is open. The stream ends
   // when the tunnel cannot be opened.
@@ -56,6 +61,7 @@ class Tunnels {
   rt::Loop* loop_;
   broker::BrokerChannels* brokers_;
   std::unique_ptr<broker::PeerDialer> dialer_;
+  std::function<void(Tunnel&)> prepare_;
   TunnelStats stats_;
   std::map<base::BrokerId, Peer> peers_;
   rt::Scope scope_;  // last: its frames use the members above
