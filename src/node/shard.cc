@@ -21,6 +21,7 @@ rt::Task<> Shard::stop(const FeatureList* features) {
   for (const auto& feature : *features) co_await feature->stop_on_loop(this);
   co_await replica_manager_.stop();
   co_await group_host_.stop();
+  matching().request_stop();
   co_await transaction_host_.stop();
 }
 

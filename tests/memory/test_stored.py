@@ -130,6 +130,14 @@ def test_patterns_are_limited_and_matched_off_the_loop(folder):
         expect(served == 50, f"only {served} requests were served during the match")
         expect(code(member.response(), 5) == 0, "the expensive expression was refused")
 
+        # This match would take minutes. It delays neither another member nor the node's stop.
+        create_topics(member, [str(number * 7919).ljust(249, "x") for number in range(3_000)])
+        cluster.wait("the topics are known", lambda: cluster.partitions("0".ljust(249, "x")))
+        member.socket.sendall(frame(*first_heartbeat("slower", regex="(.?){1000}" * 20)))
+        expect(code(other.call(*first_heartbeat("quick", regex="none")), 5) == 0, "it was refused")
+        expect(not select.select([member.socket], [], [], 0)[0], "the long match has ended")
+        cluster[1].stop()
+
 
 def test_acls_end_at_a_limit_of_bytes_and_load_beyond_it(folder):
     with contained(folder, SETTINGS) as cluster:

@@ -60,6 +60,8 @@ class ApiContext : public Processor {
   [[nodiscard]] HeartbeatConnections& heartbeat_connections() { return heartbeat_connections_; }
   // For match_names().
   [[nodiscard]] rt::Mutex& pattern_turns() { return pattern_turns_; }
+  // Stopped once the coordinators have: nobody needs the result of a long match then.
+  [[nodiscard]] rt::StopSource& matching() { return matching_; }
   // Held by a listing that a pattern filters, which may take too long for long_answers().
   [[nodiscard]] rt::Mutex& filtered_listings() { return filtered_listings_; }
   // For what admin requests change.
@@ -80,6 +82,7 @@ class ApiContext : public Processor {
   LeaderCheck leader_check_{*this};
   NewerLeaders newer_leaders_{*this};
   HeartbeatConnections heartbeat_connections_;
+  rt::StopSource matching_;
   rt::Mutex pattern_turns_{loop()};
   rt::Mutex filtered_listings_{loop()};
   AdminLog admin_log_;

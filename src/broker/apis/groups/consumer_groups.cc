@@ -27,9 +27,11 @@ rt::Task<coord::MatchedNames> match_topics(ApiContext* shard, const RequestConte
     for (; next != all.end() && names.size() < kNamesInSliceMax; ++next) {
       names.emplace_back((*next).key);
     }
-    const auto found = co_await match_names(
-        &shard->loop(),
-        {.expression = match->regex, .names = names, .turns = &shard->pattern_turns()});
+    const auto found =
+        co_await match_names(&shard->loop(), {.expression = match->regex,
+                                              .names = names,
+                                              .turns = &shard->pattern_turns(),
+                                              .stop = rt::StopToken(shard->matching())});
     if (!found) co_return std::unexpected(found.error());
     for (const std::size_t i : *found) {
       base::TopicName topic(names[i]);
