@@ -13,10 +13,13 @@
 namespace moldau::broker {
 namespace {
 
-// After so long without a greeting, whoever accepted the connection is formatted.
+// After so long without a greeting, whoever accepted the connection is asked for a sign of life.
 constexpr base::Duration kGreetingWait = std::chrono::seconds(5);
 constexpr base::Duration kKnockPause = std::chrono::milliseconds(200);
 constexpr base::Duration kMeetingReport = std::chrono::seconds(30);
+constexpr std::string_view kGreetingStart = "moldau-empty-voter ";
+// An ApiVersions request. A formatted node sends a response, or with TLS closes the connection.
+constexpr std::string_view kSignOfLifeRequest{"\0\0\0\12\0\22\0\0\0\0\0\0\377\377", 14};
 constexpr std::size_t kGreetingBytesMax = 512;
 constexpr std::size_t kGreetingsAtOnceMax = 64;
 
@@ -26,14 +29,18 @@ rt::Task<> close_if_silent(rt::Loop* loop, rt::Connection* connection, bool* sil
   if (*silent) connection->close();
 }
 
-// What the peer has sent up to a newline; nothing when it stayed connected and silent.
+bool may_be_greeting(std::string_view text) {
+  return kGreetingStart.starts_with(text.substr(0, kGreetingStart.size()));
+}
+
+// A greeting, or the start of something else; nothing when the peer stayed connected and silent.
 rt::Task<std::optional<std::string>> read_greeting(rt::Loop* loop, rt::Connection* connection) {
   bool silent = false;
   rt::Scope timer(*loop);
   timer.spawn(close_if_silent(loop, connection, &silent, timer.token()));
   std::string text;
   std::array<std::byte, kGreetingBytesMax> piece{};
-  while (!text.ends_with('\n') && text.size() < kGreetingBytesMax) {
+  while (may_be_greeting(text) && !text.ends_with('\n') && text.size() < kGreetingBytesMax) {
     const auto count = co_await connection->receive(piece);
     if (!count) break;
     text += base::as_text(base::Bytes(piece).first(*count));
@@ -52,7 +59,7 @@ class EmptyVoter {
   rt::Task<MetVoters> meet(rt::Listener* listener, rt::StopToken token) {
     scope_.spawn(accept_all(listener));
     for (const NamedNode& other : meeting_.others) scope_.spawn(keep_knocking(other));
-    base::Instant report_at = loop_->now() + 2 * kGreetingWait;
+    base::Instant report_at = loop_->now() + 3 * kGreetingWait;
     while (!outcome() && co_await rt::sleep_for(*loop_, kKnockPause / 4, token)) {
       if (loop_->now() < report_at) continue;
       LOG_WARN(loop_->log(), "server", "{}", waiting_for());
@@ -65,7 +72,8 @@ class EmptyVoter {
 
  private:
   [[nodiscard]] std::string greeting_of(base::BrokerId id) const {
-    return "moldau-empty-voter 1 " + meeting_.cluster_id + " " + std::to_string(id.value()) + "\n";
+    return std::string(kGreetingStart) + "1 " + meeting_.cluster_id + " " +
+           std::to_string(id.value()) + "\n";
   }
 
   [[nodiscard]] std::optional<MetVoters> outcome() const {
@@ -115,6 +123,17 @@ class EmptyVoter {
     }
   }
 
+  // Whether the peer reacts to a request, and not by a greeting. For a process that is frozen or
+  // slow, the system accepts connections too.
+  rt::Task<bool> reacts_as_formatted(rt::Endpoint address) {
+    auto connection = co_await loop_->net().connect(address, kGreetingWait, scope_.token());
+    if (!connection) co_return false;
+    const rt::CloseOnStop<rt::Connection> closing(**connection, scope_.token());
+    if (!co_await (*connection)->send(base::as_bytes(kSignOfLifeRequest))) co_return false;
+    const auto heard = co_await read_greeting(loop_, connection->get());
+    co_return heard && (heard->empty() || !may_be_greeting(*heard));
+  }
+
   rt::Task<> knock(base::BrokerId id, rt::Endpoint address) {
     auto connection = co_await loop_->net().connect(address, kGreetingWait, scope_.token());
     std::optional<std::string> heard = "";
@@ -127,12 +146,17 @@ class EmptyVoter {
         co_return;
       }
     }
-    if (!heard) {
+    // Twice, because a frozen process that is killed closes its connections as well.
+    if (!heard && co_await reacts_as_formatted(address) && co_await reacts_as_formatted(address)) {
       formatted_.insert(id);
       states_[id] = "is formatted";
       co_return;
     }
     formatted_.erase(id);
+    if (!heard) {
+      states_[id] = "accepts connections, but does not answer";
+      co_return;
+    }
     states_[id] = heard->empty() ? "cannot be reached" : "has another cluster id or node id";
   }
 
