@@ -1,12 +1,14 @@
 // The request for each topic, and what the log says when it fails.
 #include "apis/coordinator_topic.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "apis/broker_services.h"
 #include "apis/forward.h"
+#include "apis/internal_replicas.h"
 #include "replication/topic_lookup.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -31,20 +33,28 @@ struct WantedTopic {
   }
 };
 
-WantedTopic wanted_for(const config::OffsetsSettings& offsets) {
+WantedTopic wanted_for(const config::OffsetsSettings& offsets, std::int16_t replicas) {
   WantedTopic wanted{.log_name = "groups",
                      .users = "consumer groups",
                      .factor_key = "offsets.topic.replication.factor"};
   wanted.topic.name = base::TopicName(std::string(kOffsetsTopic));
   wanted.topic.num_partitions = offsets.topic_partitions;
-  wanted.topic.replication_factor = static_cast<std::int16_t>(offsets.topic_replication_factor);
+  wanted.topic.replication_factor = replicas;
   wanted.set("cleanup.policy", "compact");
   wanted.set("compression.type", "producer");
   wanted.set("segment.bytes", std::to_string(offsets.topic_segment_bytes));
   return wanted;
 }
 
-WantedTopic wanted_for(const config::TransactionSettings& settings) {
+// What its own keys do not say follows the replicas of the offsets.
+WantedTopic wanted_for(const config::BrokerConfig& config, std::int16_t offsets_replicas) {
+  config::TransactionSettings settings = config.transactions;
+  if (!config.layers.is_set("transaction.state.log.replication.factor")) {
+    settings.topic_replication_factor = offsets_replicas;
+  }
+  if (!config.layers.is_set("transaction.state.log.min.isr")) {
+    settings.topic_min_isr = std::min(settings.topic_min_isr, settings.topic_replication_factor);
+  }
   WantedTopic wanted{.log_name = "transactions",
                      .users = "transactions",
                      .factor_key = "transaction.state.log.replication.factor"};
@@ -68,8 +78,12 @@ rt::Task<> CoordinatorTopic::create() {
   const auto guard = co_await creating_.lock();
   rt::Loop& loop = broker_->loop0();
   const config::BrokerConfig& config = broker_->config();
+  wanted_since_ = wanted_since_.value_or(loop.now());
+  const std::int16_t replicas =
+      internal_replicas(config.offsets.topic_replication_factor, loop.now() - *wanted_since_,
+                        config.layers, *broker_->image());
   const WantedTopic wanted =
-      of_ == Of::kGroups ? wanted_for(config.offsets) : wanted_for(config.transactions);
+      of_ == Of::kGroups ? wanted_for(config.offsets, replicas) : wanted_for(config, replicas);
   const base::TopicName& topic_name = wanted.topic.name;
   if (broker_->image()->topic(topic_name.view()) != nullptr || loop.now() < refused_until_)
     co_return;
@@ -81,6 +95,14 @@ rt::Task<> CoordinatorTopic::create() {
   const auto* topic = answer && !answer->topics.empty() ? &answer->topics.front() : nullptr;
   if (topic != nullptr && (topic->error_code == wire::ErrorCode::kNone ||
                            topic->error_code == wire::ErrorCode::kTopicAlreadyExists)) {
+    if (topic->error_code == wire::ErrorCode::kNone &&
+        wanted.topic.replication_factor == replicas &&
+        replicas < config.offsets.topic_replication_factor) {
+      LOG_WARN(loop.log(), wanted.log_name,
+               "{topic} gets only one replica on each of the {brokers} brokers; when there are "
+               "more, run moldau cluster replicate",
+               topic_name, replicas);
+    }
     co_await catch_up(broker_);
     co_return;
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/time.h"
 #include "rt/sync.h"
@@ -27,6 +28,7 @@ class CoordinatorTopic {
   BrokerServices* broker_;
   Of of_;
   rt::Mutex creating_;
+  std::optional<base::Instant> wanted_since_;
   base::Instant refused_until_;  // clients ask again at once: not each time the controller, too
 };
 

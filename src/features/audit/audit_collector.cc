@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "apis/broker_services.h"
+#include "apis/internal_replicas.h"
 #include "apis/on_partition.h"
 #include "rt/sleep.h"
 #include "wire/create_topics_request.h"
@@ -21,13 +22,13 @@ constexpr base::Duration kAuditTopicPatience = std::chrono::seconds(30);
 // Longer than a dead follower stays in sync: an append that times out is repeated.
 constexpr base::Duration kAuditAppendTimeMax = std::chrono::minutes(2);
 
-wire::CreateTopicsRequest audit_topic_request(const config::BrokerConfig& config) {
+wire::CreateTopicsRequest audit_topic_request(std::int16_t replicas) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = std::chrono::seconds(10);
   auto& topic = request.topics.emplace_back();
   topic.name = base::TopicName(std::string(kAuditTopic));
   topic.num_partitions = 1;
-  topic.replication_factor = static_cast<std::int16_t>(config.offsets.topic_replication_factor);
+  topic.replication_factor = replicas;
   for (const auto& [name, value] : config::audit_topic_settings()) {
     auto& setting = topic.configs.emplace_back();
     setting.name = name;
@@ -89,8 +90,12 @@ rt::Task<> AuditCollector::create_topic() {
   next_creation_ = loop_->now() + kCollectRetry;
   const base::Instant since = missing_since_.value_or(loop_->now());
   missing_since_ = since;
+  const config::BrokerConfig& config = broker_->config();
+  const std::int16_t replicas =
+      internal_replicas(config.offsets.topic_replication_factor, loop_->now() - since,
+                        config.layers, *broker_->image());
   const auto answer = co_await broker_->controller_channel().call<wire::CreateTopicsResponse>(
-      audit_topic_request(broker_->config()));
+      audit_topic_request(replicas));
   if (!answer || answer->topics.empty() || loop_->now() - since < kAuditTopicPatience) co_return;
   const auto& topic = answer->topics.front();
   if (topic.error_code == wire::ErrorCode::kNone) co_return;

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
+#include "base/time.h"
 #include "config/layers.h"
 
 namespace moldau::config {
@@ -15,5 +17,9 @@ inline constexpr std::int32_t kSafeReplicas = 3;
 inline constexpr std::int32_t kSafeMinIsr = 2;
 
 [[nodiscard]] std::int32_t replication_floor(const Layers& layers);
+
+inline constexpr std::string_view kInternalTopicsWaitKey = "moldau.internal.topics.wait.ms";
+// Nothing when internal topics wait for their brokers as long as it takes.
+[[nodiscard]] std::optional<base::Duration> internal_topics_wait(const Layers& layers);
 
 }  // namespace moldau::config

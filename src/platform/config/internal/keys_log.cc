@@ -24,6 +24,10 @@ constexpr Key kLogRows[] = {
      Update::kClusterWide, kHonoured,
      "Fewest replicas of a new topic that is internal, made by a link or created without a number, "
      "as far as there are brokers. moldau cluster replicate sets it."},
+    {"moldau.internal.topics.wait.ms", Type::kInt, "-1", at_least(-1), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "How long a new internal topic waits for as many brokers as offsets.topic.replication.factor "
+     "asks for. Then it gets one replica on each broker that there is. -1 waits without end."},
     {"moldau.partitions.max", Type::kInt, "2000000", at_least(1), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Most partitions of the cluster, and so most topics; the controller refuses to create more."},
