@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
 
@@ -25,6 +26,12 @@ def three(**variables):
 
 def is_formatted(directory):
     return (directory / "meta.properties").exists()
+
+
+def accepts(address):
+    host, port = address.split(":")
+    with socket.socket() as probe:
+        return probe.connect_ex((host, int(port))) == 0
 
 
 def refusal_of(node, *options):
@@ -98,7 +105,25 @@ def test_a_broker_beside_its_controller(folder):
                   "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://b:9092"}}) as cluster:
         cluster.start()
         cluster.write_one()
-        cluster.expect_one()
+        # The internal topics would get three replicas, but no further broker comes.
+        cluster.expect_one("orders", "--group", "readers")
+        cluster.wait_for_line(cluster[2], "__consumer_offsets gets only one replica")
+
+
+def test_a_frozen_empty_voter_is_not_taken_for_a_formatted_one(folder):
+    with Containers(folder, three(KAFKA_INITIAL_CONTROLLERS=FIRST_VOTERS)) as cluster:
+        first, frozen = cluster[1], cluster[2]
+        frozen.launch()
+        cluster.wait("node 2 listens", lambda: accepts(frozen.controller))
+        frozen.pause()
+        first.launch()
+        cluster.wait("node 1 has judged node 2", lambda: is_formatted(first.data)
+                     or "does not answer" in first.log.read_text())
+        expect(not is_formatted(first.data), "node 1 joins a cluster that nobody founds")
+        frozen.resume()
+        cluster.start(cluster[3])
+        for node in cluster:
+            cluster.wait(f"node {node.id} is ready", node.is_ready)
 
 
 def test_bitnamis_users_and_certificates(folder):
@@ -123,7 +148,8 @@ def test_bitnamis_users_and_certificates(folder):
     with Containers(folder, {"a": variables}, login) as cluster:
         said = refusal_of(cluster[1])
         expect("KAFKA_CONTROLLER_PASSWORD is not set" in said, said)
-        cluster[1].environment["KAFKA_CONTROLLER_PASSWORD"] = "four"
+        # A Secret that was made from a file ends with a newline.
+        cluster[1].environment["KAFKA_CONTROLLER_PASSWORD"] = "f\"o'u\\r; \u00e4=\n"
         cluster.start()
         expect(cluster.query("cluster")["cluster_id"] == "x" * 21 + "A", "another cluster id")
         cluster.write_one()

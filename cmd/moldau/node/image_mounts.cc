@@ -19,14 +19,16 @@ bool holds_a_node(const std::string& directory) {
 
 // The image has these folders too, so that a new volume gets their owner: only the device tells.
 bool is_on_a_volume(std::filesystem::path directory) {
-  struct stat root{};
+  // A read-only container has a /tmp of its own, which keeps nothing. Podman copies the image's
+  // folders into it.
+  const bool in_tmp = directory.string().starts_with("/tmp/");
+  struct stat around{};
   struct stat own{};
   while (directory.has_relative_path() && ::stat(directory.c_str(), &own) != 0) {
     directory = directory.parent_path();
   }
-  // A read-only container has a /tmp of its own, which keeps nothing.
-  return directory.has_relative_path() && directory != "/tmp" && ::stat("/", &root) == 0 &&
-         own.st_dev != root.st_dev;
+  return directory.has_relative_path() && ::stat(in_tmp ? "/tmp" : "/", &around) == 0 &&
+         own.st_dev != around.st_dev;
 }
 
 }  // namespace

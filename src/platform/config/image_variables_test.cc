@@ -124,6 +124,18 @@ TEST(ImageVariables, BitnamisStoresDemandCertificatesUnlessToldOtherwise) {
   EXPECT_EQ(pem["ssl.keystore.key"] + pem["ssl.keystore.certificate.chain"], "keychain");
 }
 
+TEST(ImageVariables, AStoreThatKafkasKeyNamesKeepsKafkasClientAuth) {
+  Values variables = secured_variables(
+      {{"KAFKA_CFG_SSL_KEYSTORE_LOCATION", "/bitnami/kafka/config/certs/kafka.keystore.jks"}});
+  const Container node(variables, kBitnamiStores);
+  EXPECT_EQ(node["ssl.client.auth"], "unset");
+  EXPECT_TRUE(std::ranges::any_of(node.applied.hints, [](const std::string& hint) {
+    return hint.starts_with("KAFKA_TLS_CLIENT_AUTH is not set");
+  }));
+  variables["KAFKA_CERTIFICATE_PASSWORD"] = "p";
+  EXPECT_EQ(Container(variables, kBitnamiStores)["ssl.client.auth"], "required");
+}
+
 TEST(ImageVariables, BitnamisUsersGetOnlyTheirListeners) {
   const Container node(
       secured_variables({{"KAFKA_CLIENT_USERS", "a,b"},
@@ -180,9 +192,15 @@ TEST(ImageVariables, InternalTopicsFollowTheSizeOfTheCluster) {
             "1");
 }
 
-TEST(ImageVariables, ANodeInANetworkDoesNotAdvertiseLocalhost) {
+TEST(ImageVariables, OnlyANodeThatMayBeTheOnlyBrokerAdvertisesLocalhost) {
   const std::string voters = "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS";
-  EXPECT_EQ(Container(Values{{voters, "1@kafka:9093"}})["advertised.listeners"], "unset");
+  EXPECT_EQ(Container(Values{{voters, "1@a:9093,2@b:9093"}})["advertised.listeners"], "unset");
+  for (const std::string roles : {"broker", "broker,controller"}) {
+    const Container node({{voters, "1@kafka:9093"}, {"KAFKA_PROCESS_ROLES", roles}});
+    EXPECT_EQ(node["advertised.listeners"], "PLAINTEXT://localhost:9092");
+    ASSERT_EQ(node.applied.hints.size(), 1U);
+    EXPECT_TRUE(node.applied.hints.front().starts_with("KAFKA_ADVERTISED_LISTENERS"));
+  }
   EXPECT_EQ(Container(Values{{voters, "1@localhost:9093"}})["advertised.listeners"],
             "PLAINTEXT://localhost:9092");
 }

@@ -98,19 +98,30 @@ void match_listeners(VariableReader& reader) {
 void leave_lone_settings(VariableReader& reader) {
   const std::vector<std::string> quorum = quorum_entries(reader);
   const auto advertised = split_list(reader.setting("advertised.listeners"));
-  if (!reader.is_from_variable("advertised.listeners") &&
+  const bool combined = reader.has_role("controller") && reader.has_role("broker");
+  if (!reader.is_from_variable("advertised.listeners") && !advertised.empty() &&
       std::ranges::all_of(advertised, is_on_loopback) &&
       !std::ranges::all_of(quorum, is_on_loopback)) {
-    reader.properties().erase("advertised.listeners");
+    // Clients reach a cluster's only broker by a published port, and not by its host name.
+    if (combined && quorum.size() > 1) {
+      reader.properties().erase("advertised.listeners");
+    } else if (reader.has_role("broker")) {
+      reader.applied().hints.push_back(
+          "KAFKA_ADVERTISED_LISTENERS is not set, so this node advertises " +
+          comma_list(advertised) +
+          ": set it if other containers, brokers too, have to reach the node");
+    }
   }
   constexpr std::string_view kFactor = "offsets.topic.replication.factor";
   if (reader.is_from_variable(kFactor) || reader.setting(kFactor) != "1") return;
-  // Only combined nodes tell by their voters how many brokers there are.
+  // Only combined nodes tell by their voters how many brokers to expect, and even those may be
+  // controllers only. So no node waits for further brokers without end.
   std::size_t replicas = kSafeReplicas;
-  if (reader.has_role("controller") && reader.has_role("broker")) {
-    replicas = std::clamp(quorum.size(), 1UZ, replicas);
-  }
+  if (combined) replicas = std::clamp(quorum.size(), 1UZ, replicas);
   reader.properties().set(kFactor, std::to_string(replicas));
+  if (!reader.properties().contains(kInternalTopicsWaitKey)) {
+    reader.properties().set(kInternalTopicsWaitKey, combined ? "30000" : "3000");
+  }
 }
 
 }  // namespace

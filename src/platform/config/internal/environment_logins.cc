@@ -86,6 +86,10 @@ std::optional<ImageLogin> node_login(const VariableReader& reader, const NodeLog
 std::string jaas_word(std::string_view text) {
   std::string word = "\"";
   for (const char c : text) {
+    if (c == '\n' || c == '\r') {
+      word += c == '\n' ? "\\n" : "\\r";
+      continue;
+    }
     if (c == '"' || c == '\\') word += '\\';
     word += c;
   }

@@ -115,6 +115,32 @@ void apply_client_auth(VariableReader& reader, const std::vector<UsedListener>& 
   }
 }
 
+bool has_key_store(const VariableReader& reader) {
+  return std::ranges::any_of(reader.properties().entries(), [](const auto& entry) {
+    return entry.first.ends_with("keystore.location") || entry.first.ends_with("keystore.key");
+  });
+}
+
+// A node that Kafka's own keys describe keeps Kafka's ssl.client.auth, wherever its stores lie.
+void apply_bitnami_defaults(VariableReader& reader) {
+  constexpr std::string_view kAuthVariable = "KAFKA_TLS_CLIENT_AUTH";
+  const bool by_keys = has_key_store(reader) &&
+                       std::ranges::none_of(image_variables(), [&](const ImageVariable& row) {
+                         return row.use == VariableUse::kTls &&
+                                row.name != "ALLOW_PLAINTEXT_LISTENER" &&
+                                !reader.value(row.name).empty();
+                       });
+  if (!apply_bitnami_stores(reader) || !reader.setting("ssl.client.auth").empty()) return;
+  if (by_keys) {
+    reader.applied().hints.push_back(
+        std::string(kAuthVariable) +
+        " is not set, and ssl.client.auth keeps Kafka's default: none. Bitnami's image would "
+        "demand client certificates; for that, set the variable to required");
+  } else {
+    reader.set("ssl.client.auth", "required", kAuthVariable);
+  }
+}
+
 void refuse_open_listeners(VariableReader& reader, const std::vector<UsedListener>& listeners) {
   constexpr std::string_view kVariable = "ALLOW_PLAINTEXT_LISTENER";
   const std::string allowed = in_lower_case(reader.value(kVariable));
@@ -140,13 +166,8 @@ void apply_tls_variables(VariableReader& reader) {
   // Nodes often share their variables, and only some of them have TLS and its files.
   if (std::ranges::none_of(listeners, &UsedListener::tls)) return;
   apply_secrets_folder(reader);
-  if (apply_bitnami_stores(reader) && reader.setting("ssl.client.auth").empty()) {
-    reader.set("ssl.client.auth", "required", "KAFKA_TLS_CLIENT_AUTH");
-  }
-  const bool has_key = std::ranges::any_of(reader.properties().entries(), [](const auto& entry) {
-    return entry.first.ends_with("keystore.location") || entry.first.ends_with("keystore.key");
-  });
-  if (has_key) return;
+  apply_bitnami_defaults(reader);
+  if (has_key_store(reader)) return;
   if (reader.is_from_variable("listeners") || reader.is_from_variable("advertised.listeners") ||
       !reader.value("KAFKA_TLS_TYPE").empty()) {
     reader.applied().hints.push_back(
