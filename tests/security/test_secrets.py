@@ -133,13 +133,18 @@ def test_no_output_shows_a_planted_secret(folder):
         run("consume", "__moldau_audit", "--from", "beginning", "--exit", status=0)
         node.stop()
         metadata = node.data / "__cluster_metadata-0"
-        shown |= {"the log": node.log.read_text(), "the dump": moldau("log", "dump", metadata),
+        copy = folder / "copy.log"
+        copy.write_bytes(min(metadata.glob("*.log")).read_bytes())
+        shown |= {"the dump of a copy": moldau("log", "dump", copy, "--records"),
+                  "that dump as JSON": moldau("log", "dump", copy, "--records", "--json"),
+                  "the log": node.log.read_text(), "the dump": moldau("log", "dump", metadata),
                   "the dump as JSON": moldau("log", "dump", metadata, "--json", "--records"),
                   "the audit file": (folder / "trail.jsonl").read_text(),
                   "the check of the file": moldau("check", node.file)}
     for message in PLANTED - {"ConfigRecord"}:
         expect(message.replace(" r", "R") + "(" in shown["the log"], f"no {message} was traced")
     expect('sasl.jaas.config", value="[hidden]"' in shown["the dump"], "the dump lacks the setting")
+    expect('value="[hidden]"' in shown["the dump of a copy"], "the copy's dump hides nothing")
     expect(set(re.findall(r'secret="(\S+)"', shown["the log"])) == {"A" * 22}, "a fork's secret")
     expect_hidden(shown, own.read_text().splitlines()[1], base64.b64encode(hmac).decode(),
                   hmac.hex(), base64.b64encode(own.read_bytes()).decode()[60:120])

@@ -89,6 +89,18 @@ std::string print_metadata(const base::SharedBytes& value) {
   return text;
 }
 
+// A segment of the metadata log that was copied out of its directory looks like a topic's.
+bool is_metadata_with_secret(const base::SharedBytes& value) {
+  const auto record = wire::decode_metadata_value(value);
+  if (!record) return false;
+  const auto* setting = std::get_if<wire::ConfigRecord>(&record->record);
+  if (setting == nullptr) {
+    return std::holds_alternative<wire::UserScramCredentialRecord>(record->record);
+  }
+  return broker::may_be_secret(static_cast<broker::ConfigType>(setting->resource_type),
+                               setting->name);
+}
+
 std::string print_coordinator(wire::MessageKind key_kind, wire::MessageKind value_kind,
                               const base::SharedBytes& key, const base::SharedBytes& value) {
   std::string text;
@@ -159,6 +171,7 @@ std::string BatchDumper::decoded(const base::SharedBytes& key, const base::Share
   if (control) return print_control(key.span(), value);
   switch (content_) {
     case LogContent::kMetadata:
+    case LogContent::kData:  // only if is_metadata_with_secret()
       return print_metadata(value);
     case LogContent::kGroups:
       return print_coordinator(wire::MessageKind::kGroupKey, wire::MessageKind::kGroupValue, key,
@@ -169,8 +182,6 @@ std::string BatchDumper::decoded(const base::SharedBytes& key, const base::Share
     case LogContent::kShareGroups:
       return print_coordinator(wire::MessageKind::kShareKey, wire::MessageKind::kShareValue, key,
                                value);
-    case LogContent::kData:
-      break;
   }
   return "";
 }
@@ -182,7 +193,6 @@ bool BatchDumper::print_records(const record::BatchView& batch) {
     return false;
   }
   const bool control = batch.header().attributes.control();
-  const bool decode = control || content_ != LogContent::kData;
   const Escape escape = is_terminal(STDOUT_FILENO) ? Escape::kTerminal : Escape::kNone;
   const auto slice = [&](const std::optional<base::Bytes>& part) {
     return part ? reader->share(*part) : base::SharedBytes();
@@ -195,6 +205,8 @@ bool BatchDumper::print_records(const record::BatchView& batch) {
       return false;
     }
     if (!*more) return true;
+    const bool decode = control || content_ != LogContent::kData ||
+                        (!record.key && is_metadata_with_secret(slice(record.value)));
     const std::string text = decode ? decoded(slice(record.key), slice(record.value), control) : "";
     if (options_.json && decode) {
       print_json(json::object{{"offset", record.offset.value()},
