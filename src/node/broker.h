@@ -250,6 +250,7 @@ class Broker final : public BrokerServices {
   std::unique_ptr<ActivityRecorder> activity_;
   Listeners listeners_;
   std::optional<config::NetworkConfig> wanted_network_;  // while its listeners are others
+  std::optional<config::NetworkConfig> stored_network_;  // the last one that could be loaded
   bool changing_listeners_ = false;
   std::atomic<bool> serving_ = false;
   std::atomic<bool> acls_loaded_ = false;

@@ -21,8 +21,10 @@ void Broker::follow_configs(const config::Layers& layers) {
   }
   if (!config_.is_broker) return logins_.follow(layers, config_.network);
   config::LoadedConfig anew = config::load_anew(layers);
+  if (anew.ok()) stored_network_ = anew.config.network;
+  // A removed user must not come back because some other setting is wrong.
+  logins_.follow(layers, stored_network_ ? *stored_network_ : config_.network);
   if (anew.ok()) {
-    logins_.follow(layers, anew.config.network);
     follow_cordons(anew.config.log.cordoned_dirs);
     wanted_network_ = std::move(anew.config.network);
     follow_listeners();

@@ -8,18 +8,20 @@ import json
 import os
 import re
 import ssl
+import struct
 import subprocess
+import threading
 import urllib.request
 
 import raw
 from node import MOLDAU, ROOT, ports
-from place import PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
+from place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
 from raw import Connection
 
 PROVIDERS = ["config.providers=env",
              "config.providers.env.class=org.apache.kafka.common.config.provider."
              "EnvVarConfigProvider"]
-DESCRIBE_QUORUM = 55
+FETCH, DESCRIBE_QUORUM = 1, 55
 
 
 @contextlib.contextmanager
@@ -188,6 +190,63 @@ def test_a_deleted_user_is_out_at_every_door(place):
         expect(is_ready(), "the edge has lost its links")
         moldau("user", "delete", "bob", "-b", node.open)
         until(lambda: not is_ready(), "the links of a deleted edge end")
+    node.stop()
+
+
+def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
+    node = node_with_all_doors(place, "under-way")
+    moldau("topic", "create", "t", "--partitions", "1", "-b", node.open)
+    fetch = (struct.pack(">iiiibi", -1, 50_000, 1, 1000, 0, 1) + raw.string("t")
+             + struct.pack(">iiqi", 1, 0, 0, 1000))
+    as_node = controller_connection(node).scram("carol", "carol-secret")
+    as_node.call(FETCH, 4, fetch)
+    polling = node.connect().scram("carol", "carol-secret")
+    polling.socket.sendall(raw.blob(struct.pack(">hhih", FETCH, 4, 7, -1) + fetch))
+    tokens = []
+
+    def create_tokens(connection):
+        with contextlib.suppress(raw.ClosedError):
+            while True:
+                tokens.append(connection.create_token())
+
+    threads = [threading.Thread(target=create_tokens, daemon=True,
+                                args=(node.connect().scram("carol", "carol-secret"),))
+               for _ in range(4)]
+    for thread in threads:
+        thread.start()
+    moldau("user", "delete", "carol", "-b", node.open)
+    for thread in threads:
+        thread.join()
+    moldau("produce", "t", "-b", node.open, given="later\n")
+    expect(tokens and not any(
+        lets_in(node.connect, token, base64.b64encode(mac).decode(), extension=",tokenauth=true")
+        for error, token, mac in tokens[-16:] if not error), "a token outlives its user")
+    expect(refusal(polling.frame) == "closed", "a fetch brings later records")
+    expect(not as_node.is_served(), "a refused request has made it a node")
+    node.stop()
+
+
+def test_a_removed_plain_user_stays_out_when_another_setting_is_wrong(place):
+    node = place.started("moved")
+    moldau("config", "set", "broker", "1", f"cordoned.log.dirs={node.data}",
+           f"listener.name.sasl.plain.sasl.jaas.config={PLAIN_USERS.replace('bob', 'carol')}",
+           "-b", node.open)
+    node.stop()
+    node.data = node.data.rename(node.data.with_name("elsewhere"))
+    node.command[-1] = str(node.data)
+    node.start()
+    refusal(node.connect().plain, "bob", "bob-secret")
+    node.connect().plain("carol", "carol-secret")
+    node.stop()
+
+
+def test_the_last_plain_user_can_be_removed(place):
+    node = place.started("last", ["inter.broker.listener.name=OPEN"])
+    bob = node.connect().plain("bob", "bob-secret")
+    moldau("config", "set", "broker", "1", f"listener.name.sasl.plain.sasl.jaas.config={PLAIN};",
+           "-b", node.open)
+    refusal(node.connect().plain, "bob", "bob-secret")
+    expect(not bob.is_served(), "the connection of a removed user")
     node.stop()
 
 

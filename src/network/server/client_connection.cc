@@ -384,11 +384,12 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     co_await login_->refuse(std::move(request.context));
     co_return false;
   }
-  if (listener_->kind == ListenerKind::kController && only_nodes_send_controllers(api->key)) {
-    of_node_ = true;
-  }
   if (!api->pipelined) {
     while (running_ > 0 && !closing_) co_await changed_.wait();
+    if (has_lost_account()) {
+      close_for_lost_account();
+      co_return false;
+    }
   }
   if (handed_back_) co_return false;
   Slot& slot = slots_.emplace_back(std::move(frame.share));
@@ -464,6 +465,13 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   } else {
     slot.answer = co_await std::move(handler);
   }
+  // The user may have been deleted meanwhile. A fetch would bring it later records, and the
+  // deletion has not revoked a token that came after it.
+  if ((api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kCreateDelegationToken) &&
+      has_lost_account()) {
+    close_for_lost_account();
+    slot.answer = {.frame = std::nullopt, .close = true};
+  }
   if (slot.answer.frame && traced) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
@@ -475,6 +483,11 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
   if (slot.answer.to_follower) {
     of_cluster_ = true;
     frames_.prefer(kFollowerFrameBytes);
+  }
+  // Anybody can send such a request; only a node is served.
+  if (listener_->kind == ListenerKind::kController && only_nodes_send_controllers(api.key) &&
+      slot.answer.frame && slot.answer.errors.empty()) {
+    of_node_ = true;
   }
   slot.ready = true;
   slot.request.ready = processor_->loop().now();

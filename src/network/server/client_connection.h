@@ -165,7 +165,7 @@ class ClientConnection {
   std::size_t running_ = 0;           // slots without their answer
   bool alone_ = false;                // a request is served that others may not overlap
   bool of_cluster_ = false;           // a controller's or a follower's: it never waits for clients
-  bool of_node_ = false;              // it has sent a controller what only nodes send
+  bool of_node_ = false;              // a controller has served it what only nodes send
   bool only_for_nodes_ = false;
   rt::StopSource closed_;
   rt::Mutex gate_;  // keeps the order of requests that wait for memory

@@ -95,6 +95,9 @@ class MechanismKeys {
     return security::JaasEntry{.module = module, .options = {}};
   }
 
+  [[nodiscard]] bool is_stored(const std::string& name) const {
+    return layers_->dynamic_broker.contains(name) || layers_->dynamic_default.contains(name);
+  }
   // Where entry() has found its options.
   [[nodiscard]] std::string source(const JaasFile& file) const {
     const bool in_jaas_file =
@@ -108,9 +111,6 @@ class MechanismKeys {
   [[nodiscard]] std::string shared_jaas_key() const {
     const std::string own = of_listener_ + std::string(kJaasConfigKey);
     return exactly(own) ? own : std::string(kJaasConfigKey);
-  }
-  [[nodiscard]] bool is_stored(const std::string& name) const {
-    return layers_->dynamic_broker.contains(name) || layers_->dynamic_default.contains(name);
   }
   // Kafka or an older release may have stored a reference. Its user gets no password, and the other
   // users of the value keep theirs.
@@ -161,7 +161,8 @@ LoginRead read_plain_users(const MechanismKeys& keys, const security::JaasEntry&
   for (const auto& [name, password] : entry.options) {
     if (name.starts_with(kUser)) settings.plain_users[name.substr(kUser.size())] = password;
   }
-  if (!settings.plain_users.empty()) return {};
+  // An error would keep the users that a stored value without any is meant to remove.
+  if (!settings.plain_users.empty() || keys.is_stored(keys.jaas_key())) return {};
   return std::unexpected("PLAIN has no users: give " + keys.jaas_key() +
                          ", or section KafkaServer of the JAAS file, the login module " +
                          entry.module + " with options user_NAME=\"PASSWORD\"");
