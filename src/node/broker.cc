@@ -154,7 +154,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   co_await listeners_.serve(ListenerKind::kController);
   stage_ = "waiting for the metadata quorum";
   if (config_.is_controller) CO_TRY(co_await register_controller());
-  if (config_.is_broker) CO_TRY(co_await start_broker());
+  CO_TRY(co_await (config_.is_broker ? start_broker() : security_.settle()));
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());
   LOG_INFO(loop0().log(), "server", "[KafkaRaftServer nodeId={node_id}] Kafka Server started",
@@ -399,6 +399,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();
   CO_TRY(co_await lifecycle_->reach(LifecycleState::kRecovery, scope_.token()));
+  CO_TRY(co_await security_.settle());
   CO_TRY(co_await directory_loss_->settle());
   stage_ = "opening its partitions, and waiting for the controller to let clients in";
   if (auto error = metadata::tiered_replica_error(*image(), config_.node_id)) {

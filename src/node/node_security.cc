@@ -112,6 +112,7 @@ rt::Task<NodeSecurity::Result<std::shared_ptr<ListenerTls>>> NodeSecurity::use(
   auto settings = co_await read_listener_tls(loop_, &layers(), listener, role);
   if (!settings) co_return refuse(settings.error());
   auto tls = std::make_shared<ListenerTls>();
+  if (!settled_) tls->start = ListenerTls::Start::kProvisional;
   const auto rules = config::listener_value(layers(), listener, "ssl.principal.mapping.rules");
   if (rules && role == rt::TlsRole::kServer) {
     auto parsed = security::PrincipalRules::parse(rules->value);
@@ -150,6 +151,30 @@ void NodeSecurity::follow(const config::Layers& layers) {
   if (!layers.dynamic_broker.empty()) stored_ = layers;
   changed_ = true;
   waiting_.notify_all();
+}
+
+rt::Task<NodeSecurity::Result<void>> NodeSecurity::settle() {
+  const auto turn = co_await loading_.lock();
+  for (Use& each : uses_) {
+    if (stored_) co_await reload(&each);
+    const auto trust = config::listener_value(layers(), each.listener, "ssl.truststore.location");
+    if (!each.trouble.empty() && each.taken.client_auth != rt::TlsClientAuth::kNone && trust &&
+        layers().dynamic_broker.contains(trust->name) && each.taken.trust &&
+        each.taken.trust->path != config::trim(trust->value)) {
+      const auto read =
+          co_await read_listener_tls(loop_, &layers(), each.listener, each.role, &each.taken);
+      if (!read) {
+        co_return std::unexpected(
+            "listener " + each.listener.name + ": " + read.error() +
+            ". The cluster stores that setting for this node, so the trust store of the node's "
+            "file does not count. Put the store there, or run: moldau config unset broker " +
+            std::to_string(config_->node_id.value()) + " " + trust->name);
+      }
+    }
+    each.tls->start = each.replaced ? ListenerTls::Start::kReplaced : ListenerTls::Start::kKept;
+  }
+  settled_ = true;
+  co_return {};
 }
 
 rt::Task<> NodeSecurity::watch(rt::StopToken token) {
@@ -205,6 +230,7 @@ rt::Task<NodeSecurity::Result<bool>> NodeSecurity::take_new(Use* of, bool keeps_
   const rt::TlsContextRef context = CO_TRY(co_await successor(of, settings));
   of->tls->context->adopt(*context);
   of->taken = std::move(settings);
+  of->replaced = true;
   tell_warnings(*of);
   co_return true;
 }

@@ -48,6 +48,9 @@ class NodeSecurity final : public ListenerSecurity {
 
   // What the cluster stores for this node has changed.
   void follow(const config::Layers& layers);
+  // Once, when the metadata has caught up and before clients are served: puts what follow() has
+  // told in force. An error when a listener would trust the store that a stored one has replaced.
+  [[nodiscard]] rt::Task<Result<void>> settle();
   // Why the listeners could not take the stores that these layers name.
   [[nodiscard]] rt::Task<Result<void>> try_out(config::Layers layers);
   // Looks for new certificates until the token stops.
@@ -63,6 +66,7 @@ class NodeSecurity final : public ListenerSecurity {
     rt::TlsSettings taken;  // with the content of its stores
     std::string trouble;    // why newer ones are not in use
     base::Instant warned = base::kNever;
+    bool replaced = false;  // `taken` is not what it began with
   };
 
   [[nodiscard]] const config::Layers& layers() const {
@@ -87,6 +91,7 @@ class NodeSecurity final : public ListenerSecurity {
   rt::Mutex loading_;  // held while uses_ is walked across a wait, or changed
   rt::Signal waiting_{*loop_};
   bool changed_ = false;
+  bool settled_ = false;
 };
 
 }  // namespace moldau::broker

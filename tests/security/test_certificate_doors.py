@@ -41,12 +41,24 @@ def send_line(connection):
     connection.unwrap()
 
 
+def is_open(address):
+    with contextlib.suppress(OSError), socket.create_connection(endpoint(address)):
+        return True
+    return False
+
+
+def go_on_with_handshakes(connections):
+    for connection in connections:
+        with contextlib.suppress(OSError):
+            connection.do_handshake()
+
+
 class Doors(contextlib.ExitStack):
     """A node and an edge whose listeners all want a certificate of `trust`."""
 
-    def __init__(self, folder, trust):
+    def __init__(self, folder, trust, roles=1):
         super().__init__()
-        self.cluster = cluster = TlsCluster(folder, start=False)
+        self.cluster = cluster = TlsCluster(folder, roles, start=False)
         self.node = node = cluster[1]
         self.trust = joined(folder, "trust.pem", *trust)
         self.audit = folder / "audit"
@@ -72,7 +84,8 @@ class Doors(contextlib.ExitStack):
     def __enter__(self):
         with contextlib.ExitStack() as starting:
             starting.enter_context(self.cluster).format()
-            self.node.launch()
+            for node in self.cluster:
+                node.launch()
             own = client_context(self.cluster.authority, self.cluster.own)
             self.cluster.wait("the node serves", lambda: self.visit("HTTP", own))
             starting.enter_context(self.edge).start()
@@ -156,3 +169,49 @@ def test_a_removed_authority_loses_every_door_also_while_the_key_is_unfit(folder
             expect(not served or door == "SYSLOG", f"{door} resumes the guest's session")
         for door in doors.all:
             doors.wait_for_entry(door, "failed-login", "CN=guests is not trusted", len(contexts))
+
+
+def test_a_stored_trust_store_counts_from_the_start(folder):
+    guests = Authority(folder, "guests")
+    with Doors(folder, ["ca.pem", "guests.pem"], roles=2) as doors:
+        cluster, node, narrow = doors.cluster, doors.node, joined(folder, "narrow.pem", "ca.pem")
+        guest = client_context(cluster.authority, guests.issue("guest", "/CN=guest"))
+        own = client_context(cluster.authority, cluster.own)
+        names = ("HTTP", "SYSLOG", "PLAINTEXT")
+        cluster.run("config", "set", "broker", 1, *(
+            f"listener.name.{door.lower()}.ssl.truststore.location={narrow}" for door in names))
+        node.stop()
+        doors.audit.unlink()
+        cluster[2].pause()  # Without a quorum the node cannot learn what the cluster stores.
+        node.launch()
+        cluster.wait("the ports are open", lambda: is_open(node.bootstrap))
+        early = {door: guest.wrap_socket(socket.create_connection(endpoint(doors.all[door][0])),
+                                         server_hostname="127.0.0.1", do_handshake_on_connect=False)
+                 for door in names}
+        early["HTTP"].do_handshake()
+        for door in "SYSLOG", "PLAINTEXT":
+            early[door].settimeout(0)
+        go_on_with_handshakes(early.values())
+        cluster[2].resume()
+
+        def serves():
+            go_on_with_handshakes(early.values())
+            with contextlib.suppress(OSError):  # This keeps the connection in use.
+                ask_who(early["HTTP"])
+            return doors.visit("HTTP", own)
+
+        cluster.wait("the node serves", serves)
+        for door, connection in early.items():
+            connection.settimeout(WAIT_SECONDS_MAX)
+            with connection, contextlib.suppress(OSError):
+                doors.all[door][1](connection)
+                expect(door == "SYSLOG", f"{door} serves the guest")
+        for door in "SYSLOG", "PLAINTEXT":
+            doors.wait_for_entry(door, "failed-login", "CN=guests is not trusted")
+
+        node.stop()
+        narrow.unlink()
+        node.launch()
+        expect(node.process.wait(WAIT_SECONDS_MAX) != 0, "it starts without its trust store")
+        node.process = None
+        expect("moldau config unset broker 1 listener.name" in node.log.read_text(), node.tail())

@@ -157,9 +157,11 @@ rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection
 }
 
 rt::Task<> HttpServer::serve(rt::ConnectionPtr connection) {
+  const bool early =
+      options_.tls != nullptr && options_.tls->start == broker::ListenerTls::Start::kProvisional;
   if (options_.tls != nullptr) connection = co_await secure(std::move(connection));
   if (connection == nullptr || scope_.stop_requested()) co_return;
-  HttpConnection served(*this, std::move(connection));
+  HttpConnection served(*this, std::move(connection), early);
   const auto place = connections_.insert(connections_.end(), &served);
   co_await served.run();
   connections_.erase(place);

@@ -16,6 +16,13 @@ struct ListenerTls {
 
   rt::TlsContextRef context;  // new certificates are put into it
   security::PrincipalRules principal_rules;
+  // A node opens some listeners before it has read what the cluster stores for them.
+  enum class Start : std::uint8_t {
+    kProvisional,  // `context` may still have the settings of the node's file
+    kKept,
+    kReplaced,  // the handshakes of that time were checked against other settings
+  };
+  std::atomic<Start> start = Start::kKept;
   std::atomic<std::uint64_t> handshakes{0};
   std::atomic<std::uint64_t> failed_handshakes{0};
 };

@@ -69,9 +69,10 @@ HttpConnection::Deadline::Deadline(HttpConnection& owner)
     : rt::Timer([](rt::Job& job) { static_cast<Deadline&>(job).connection->close(); }),
       connection(&owner) {}
 
-HttpConnection::HttpConnection(HttpServer& server, rt::ConnectionPtr connection)
+HttpConnection::HttpConnection(HttpServer& server, rt::ConnectionPtr connection, bool early)
     : server_(&server),
       connection_(std::move(connection)),
+      early_(early),
       changed_(*server.loop_),
       deadline_(*this),
       scope_(*server.loop_) {}
@@ -177,6 +178,10 @@ rt::Task<bool> HttpConnection::serve_request() {
   if (server_->options_.tls != nullptr && connection_->tls() == nullptr) {
     co_return co_await respond(
         pointer_to_tls(head, connection_->local(), match && match->entry->vital));
+  }
+  if (early_ && server_->options_.tls->start == broker::ListenerTls::Start::kReplaced) {
+    co_return co_await respond(
+        last_words(503, "The node has taken the TLS settings of the cluster. Connect again."));
   }
   if (!match) co_return co_await respond(std::move(match).error());
   const HttpServer::Entry* entry = match->entry;

@@ -15,7 +15,8 @@ namespace moldau::console {
 
 class HttpConnection final : public Exchange {
  public:
-  HttpConnection(HttpServer& server, rt::ConnectionPtr connection);
+  // `early`: its handshake began while the listener's TLS settings were provisional.
+  HttpConnection(HttpServer& server, rt::ConnectionPtr connection, bool early);
   HttpConnection(const HttpConnection&) = delete;
   HttpConnection& operator=(const HttpConnection&) = delete;
   ~HttpConnection();
@@ -81,6 +82,7 @@ class HttpConnection final : public Exchange {
 
   HttpServer* server_;
   rt::ConnectionPtr connection_;
+  bool early_;
   std::string input_;
   bool input_ended_ = false;
   bool closed_ = false;

@@ -62,6 +62,10 @@ rt::Task<rt::ConnectionPtr> SyslogLoop::shake_hands(rt::ConnectionPtr connection
                                                     broker::LocalClient* who) {
   using Kind = rt::TlsError::Kind;
   broker::ListenerTls* tls = options_->tls.get();
+  // A sender stays for days, and nothing of it could be written yet.
+  while (tls->start == broker::ListenerTls::Start::kProvisional) {
+    if (!co_await rt::sleep_for(*loop_, kSyslogRetry, scope_.token())) co_return nullptr;
+  }
   auto secured =
       co_await loop_->net().start_tls(std::move(connection), tls->context,
                                       {.host = {}, .timeout = kSyslogHandshakeMax}, scope_.token());
