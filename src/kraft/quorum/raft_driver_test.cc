@@ -533,25 +533,6 @@ TEST(RaftDriverQuorum, ThreeReplicasAgreeAndOutliveTheirLeader) {
   }));
 }
 
-// The others commit what the leader's failed log has dropped. The leader asked its log for these
-// records in a loop that never suspended.
-TEST(RaftDriverQuorum, ALeaderWhoseSyncFailsStopsWhileTheOthersCommit) {
-  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
-    TestQuorum quorum({.seed = seed, .voters = 3});
-    quorum.start_all();
-    ASSERT_TRUE(quorum.await([&] { return quorum.leader().has_value(); }));
-    const std::int32_t first = *quorum.leader();
-    ASSERT_TRUE(quorum.commit(first, {"a"}));
-    sim::DiskFaults& faults = quorum.node->disk_faults();
-    faults.odd_path = TestQuorum::path(first);
-    faults.odd_sync_lag = std::chrono::microseconds(250 * seed);
-    faults.odd_sync_fails = true;
-    ASSERT_TRUE(quorum.append(first, {"b"}).has_value());
-    ASSERT_TRUE(quorum.await([&] { return quorum.driver(first).failed().has_value(); }));
-    EXPECT_NE(quorum.driver(first).failed()->find("sync"), std::string::npos) << seed;
-  }
-}
-
 TEST(RaftDriverQuorum, AReplicaFarBehindFetchesASnapshot) {
   auto spec = with_small_snapshots(21);
   spec.voters = 3;

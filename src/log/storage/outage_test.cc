@@ -72,6 +72,24 @@ TEST_P(FailedDirectory, IsOfflineAsAWholeAndAlone) {
   }
 }
 
+// Other voters can commit such records. With an empty result the commit feed of the metadata log
+// asked again and again, in a loop that never suspended.
+TEST(OfflineDirectory, GivesAnErrorForRecordsThatItHasDropped) {
+  World world(22);
+  world.start();
+  Log& log = *world.open("a");
+  fill(world, log, 5);
+  const Offset durable = log.end_offset();
+  ASSERT_TRUE(log.read_cached({.from = durable - 1, .upto = durable}).has_value());
+  world.node->disk_faults().sync_errors = 1'000'000;
+  ASSERT_TRUE(world.append(log, {}).has_value());
+  ASSERT_FALSE(world.durable(log).has_value());
+  ASSERT_GT(log.end_offset(), durable);
+  const auto read = world.run(0, log.read({.from = durable, .upto = log.end_offset()}));
+  ASSERT_FALSE(read.has_value());
+  EXPECT_TRUE(read.error().offline);
+}
+
 TEST(OfflineDirectory, LeavesTheOthersClean) {
   TwoDirectories two(20);
   two.world.node->disk_faults().error_path = kSecondPath;
