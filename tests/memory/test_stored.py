@@ -133,7 +133,7 @@ def test_patterns_are_limited_and_matched_off_the_loop(folder):
         # This match would take minutes. It delays neither another member nor the node's stop.
         create_topics(member, [str(number * 7919).ljust(249, "x") for number in range(3_000)])
         cluster.wait("the topics are known", lambda: cluster.partitions("0".ljust(249, "x")))
-        member.socket.sendall(frame(*first_heartbeat("slower", regex="(.?){1000}" * 20)))
+        member.socket.sendall(frame(*first_heartbeat("slower", regex="(.?){1000}" * 5)))
         expect(code(other.call(*first_heartbeat("quick", regex="none")), 5) == 0, "it was refused")
         expect(not select.select([member.socket], [], [], 0)[0], "the long match has ended")
         cluster[1].stop()
