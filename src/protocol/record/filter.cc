@@ -115,17 +115,15 @@ void append_record_head(std::int64_t timestamp_delta, std::int32_t offset_delta,
   out.append(base::Bytes(head.data(), at));
 }
 
-Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& chosen,
-                                   std::optional<base::Timestamp> horizon,
-                                   CodecContexts& contexts) {
+// Gives the records of the batch with `header` to take(), piece by piece.
+template <class Take>
+Result<void> rewrite_large(const BatchView& batch, const LargeChoice& chosen,
+                           const BatchHeader& header, CodecContexts& contexts, const Take& take) {
   const BatchHeader& old = batch.header();
-  BatchHeader header = header_for(old, chosen.ends, horizon);
-  header.record_count = chosen.count;
   const bool own_time = old.attributes.timestamp_type() == TimestampType::kCreateTime;
   const base::SharedBytes body = batch.body();
   Decompressor source(old.attributes.codec(), body.span(), contexts);
   internal::StreamCursor in(source, contexts);
-  auto packer = TRY(internal::Packer::open(old.attributes.codec(), contexts));
   base::ByteBuffer records;
   for (const bool keeps : chosen.keeps) {
     internal::RecordFields fields;
@@ -142,12 +140,29 @@ Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& ch
     while (whole && in.remaining() > 0) {
       whole = in.take(std::min(in.remaining(), internal::kWindowBytes), records);
       if (records.size() < internal::kWindowBytes) continue;
-      TRY(packer.add(records.span()));
+      TRY(take(records.span()));
       records.shrink(0);
     }
     if (!whole) return fault(Error::kInvalidRecord, "a record is cut off");
   }
-  TRY(packer.add(records.span()));
+  return take(records.span());
+}
+
+Result<StoredBatch> build_of_large(const BatchView& batch, const LargeChoice& chosen,
+                                   std::optional<base::Timestamp> horizon,
+                                   CodecContexts& contexts) {
+  BatchHeader header = header_for(batch.header(), chosen.ends, horizon);
+  header.record_count = chosen.count;
+  const Codec codec = header.attributes.codec();
+  std::size_t total = 0;
+  const auto measure = [&total](base::Bytes piece) {
+    total += piece.size();
+    return Result<void>();
+  };
+  if (codec == Codec::kZstd) TRY(rewrite_large(batch, chosen, header, contexts, measure));
+  auto packer = TRY(internal::Packer::open(codec, total, contexts));
+  const auto add = [&packer](base::Bytes piece) { return packer.add(piece); };
+  TRY(rewrite_large(batch, chosen, header, contexts, add));
   return sealed(header, TRY(packer.finish()));
 }
 

@@ -85,7 +85,7 @@ LZ4F_preferences_t lz4_preferences(int level) {
   return preferences;
 }
 
-Result<Packer> Packer::open(Codec codec, CodecContexts& contexts) {
+Result<Packer> Packer::open(Codec codec, std::size_t total_bytes, CodecContexts& contexts) {
   CodecState& state = contexts.state();
   Packer packer(codec, state);
   if (codec == Codec::kGzip) {
@@ -103,6 +103,7 @@ Result<Packer> Packer::open(Codec codec, CodecContexts& contexts) {
   } else if (codec == Codec::kZstd) {
     if (state.zstd_compressor() == nullptr) return cannot_pack(codec);
     ZSTD_CCtx_setParameter(state.zstd_compress.get(), ZSTD_c_compressionLevel, kZstdLevelDefault);
+    ZSTD_CCtx_setPledgedSrcSize(state.zstd_compress.get(), total_bytes);
   }
   return packer;
 }

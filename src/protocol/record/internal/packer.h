@@ -2,6 +2,8 @@
 // level. Memory follows the output, not the input.
 #pragma once
 
+#include <cstddef>
+
 #include "base/bytes.h"
 #include "record/batch.h"
 #include "record/compression.h"
@@ -12,8 +14,10 @@ namespace moldau::record::internal {
 
 class Packer {
  public:
-  // Nobody else compresses with these contexts meanwhile.
-  [[nodiscard]] static Result<Packer> open(Codec codec, CodecContexts& contexts);
+  // Nobody else compresses with these contexts meanwhile. A zstd frame names `total_bytes`, the
+  // size of all pieces: without that, librdkafka gives up on a large one.
+  [[nodiscard]] static Result<Packer> open(Codec codec, std::size_t total_bytes,
+                                           CodecContexts& contexts);
 
   [[nodiscard]] Result<void> add(base::Bytes piece) { return feed(piece, false); }
   [[nodiscard]] Result<base::SharedBytes> finish();
