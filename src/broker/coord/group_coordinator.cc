@@ -264,6 +264,10 @@ std::size_t GroupCoordinator::memory_bytes() const {
   return shard_->durable.bytes() + *shard_->member_bytes;
 }
 
+std::size_t GroupCoordinator::member_bytes() const {
+  return memory_bytes() - shard_->durable.resting_bytes();
+}
+
 std::size_t GroupCoordinator::group_count() const { return shard_->durable.groups().size(); }
 
 std::uint64_t GroupCoordinator::digest() const { return shard_->durable.digest(); }

@@ -31,6 +31,7 @@
 // 848, 1251.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <limits>
@@ -152,8 +153,15 @@ struct Caller {
   std::size_t bytes_left = std::numeric_limits<std::size_t>::max() / 2;
   // Beyond that, for what members that are in already need to go on.
   std::size_t reserve_bytes = 0;
+  // What members of groups that exist may take, however much offsets have.
+  std::size_t assured_bytes = 0;
 
-  [[nodiscard]] std::size_t bytes_left_for_members() const { return bytes_left + reserve_bytes; }
+  [[nodiscard]] std::size_t bytes_left_to_join(bool group_exists) const {
+    return group_exists ? std::max(bytes_left, assured_bytes) : bytes_left;
+  }
+  [[nodiscard]] std::size_t bytes_left_for_members() const {
+    return std::max(bytes_left + reserve_bytes, assured_bytes);
+  }
 };
 
 // Ascending, and only those that the member may describe; or what is wrong with the expression.
@@ -327,6 +335,8 @@ class GroupCoordinator {
   [[nodiscard]] std::size_t group_count() const;
   // Of its groups, members and offsets, estimated. Costs nothing.
   [[nodiscard]] std::size_t memory_bytes() const;
+  // The part of that which members and their assignments take. Costs nothing.
+  [[nodiscard]] std::size_t member_bytes() const;
   // How many list_offsets() would give without a limit. Costs nothing.
   [[nodiscard]] std::uint64_t offset_count() const;
   // Of all that records have said, uncommitted ones too: equal for coordinators that have replayed

@@ -24,6 +24,15 @@ class GroupCount {
   [[nodiscard]] std::size_t reserve_bytes() const {
     return std::min(left_of(bytes_max_), bytes_max_ / 8);
   }
+  // Members have a quarter in any case: offsets, which may have been stored under a larger limit,
+  // must not keep a consumer that restarts from its group.
+  [[nodiscard]] std::size_t assured_bytes() const {
+    const std::size_t quarter = bytes_max_ / 4;
+    return quarter - std::min(member_bytes_.load(std::memory_order_relaxed), quarter);
+  }
+  void change_member_bytes(std::size_t before, std::size_t now) {
+    member_bytes_.fetch_add(now - before, std::memory_order_relaxed);
+  }
   void change_bytes(std::size_t before, std::size_t now) {
     bytes_.fetch_add(now - before, std::memory_order_relaxed);
   }
@@ -41,6 +50,7 @@ class GroupCount {
   const std::size_t bytes_max_;
   std::atomic<std::size_t> count_ = 0;
   std::atomic<std::size_t> bytes_ = 0;
+  std::atomic<std::size_t> member_bytes_ = 0;  // of bytes_
 };
 
 }  // namespace moldau::broker

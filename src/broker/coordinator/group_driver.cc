@@ -90,10 +90,17 @@ std::size_t GroupDriver::bytes_left() const { return host_->count().bytes_left()
 
 std::size_t GroupDriver::reserve_bytes() const { return host_->count().reserve_bytes(); }
 
+std::size_t GroupDriver::assured_bytes() const { return host_->count().assured_bytes(); }
+
 void GroupDriver::count_groups() {
   const std::size_t bytes = core_ == nullptr ? 0 : core_->memory_bytes();
   if (bytes != counted_bytes_)
     host_->count().change_bytes(std::exchange(counted_bytes_, bytes), bytes);
+  const std::size_t of_members = core_ == nullptr ? 0 : core_->member_bytes();
+  if (of_members != counted_member_bytes_) {
+    host_->count().change_member_bytes(std::exchange(counted_member_bytes_, of_members),
+                                       of_members);
+  }
   const std::size_t now = core_ == nullptr ? 0 : core_->group_count();
   if (now != counted_) host_->count().change(std::exchange(counted_, now), now);
 }

@@ -87,6 +87,7 @@ class GroupDriver final : public CoordinatorRuntime {
   [[nodiscard]] bool groups_full() const;
   [[nodiscard]] std::size_t bytes_left() const;
   [[nodiscard]] std::size_t reserve_bytes() const;
+  [[nodiscard]] std::size_t assured_bytes() const;
   void take(coord::Output output);
   void count_groups();
 
@@ -95,6 +96,7 @@ class GroupDriver final : public CoordinatorRuntime {
   std::unique_ptr<coord::GroupCoordinator> core_;  // while it leads, once it is loaded
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()
   std::size_t counted_bytes_ = 0;
+  std::size_t counted_member_bytes_ = 0;
   std::vector<coord::DeletedTopic> deleted_while_loading_;
 };
 
@@ -111,7 +113,8 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
                                  .client_host = caller.client_host,
                                  .groups_full = groups_full(),
                                  .bytes_left = bytes_left(),
-                                 .reserve_bytes = reserve_bytes()},
+                                 .reserve_bytes = reserve_bytes(),
+                                 .assured_bytes = assured_bytes()},
                    request, terms..., moment()));
   co_await waiting.done.wait();
   co_return std::get<GroupResponse<Request>>(std::move(*waiting.response));

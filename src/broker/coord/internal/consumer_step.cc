@@ -133,7 +133,8 @@ std::optional<GroupError> ConsumerStep::check_room(const Caller& caller,
     return group_is_full(size_max);
   }
   if (before == nullptr) {
-    if (bytes + kMemberOverheadBytes <= caller.bytes_left) return std::nullopt;
+    const bool exists = shard_->durable.entry(*id_) != nullptr;
+    if (bytes + kMemberOverheadBytes <= caller.bytes_left_to_join(exists)) return std::nullopt;
   } else {
     const std::size_t had = std::max(kMemberBytesAlways, charged_bytes(before->subscription()));
     if (bytes <= had + caller.bytes_left_for_members()) return std::nullopt;
@@ -237,7 +238,8 @@ bool ConsumerStep::has_room_for_target(const Caller& caller) const {
   // Partitions outside the target that a member does not give up leave no room for others.
   const std::size_t stray = std::max(now.held_places() * kPlaceBytes, had) - had;
   // A group without partitions is a newcomer.
-  const std::size_t room = had == 0 ? caller.bytes_left : caller.bytes_left_for_members();
+  const std::size_t room =
+      had == 0 ? caller.bytes_left_to_join(true) : caller.bytes_left_for_members();
   return wanted == 0 || wanted + stray <= had + room;
 }
 

@@ -293,10 +293,17 @@ void DurableState::count(Groups::iterator group, const OffsetPlace& place,
     for (const auto& open : after->transactional)
       open_transactions_[open.producer_id].insert(key());
   }
-  bytes_ =
-      bytes_ - stored_bytes(place.topic->first, before) + stored_bytes(place.topic->first, after);
+  // Unsigned numbers wrap round, so this subtracts too.
+  const std::size_t growth =
+      stored_bytes(place.topic->first, after) - stored_bytes(place.topic->first, before);
+  bytes_ += growth;
+  offset_bytes_ += growth;
   if (is_committed(before)) --offset_count_;
   if (is_committed(after)) ++offset_count_;
+}
+
+std::size_t DurableState::resting_bytes() const {
+  return std::min(bytes_, offset_bytes_ + groups_.size() * kGroupOverheadBytes);
 }
 
 void DurableState::settle(std::uint64_t end) {

@@ -96,6 +96,8 @@ class DurableState {
   [[nodiscard]] std::uint64_t offset_count() const { return offset_count_; }
   // Of the latest state, estimated.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  // The part of bytes() that is there without any member.
+  [[nodiscard]] std::size_t resting_bytes() const;
 
   // Of the latest state; the same for the same records on each build.
   [[nodiscard]] std::uint64_t digest() const;
@@ -142,7 +144,8 @@ class DurableState {
   Groups groups_;
   std::uint64_t offset_count_ = 0;
   std::size_t bytes_ = 0;
-  std::uint64_t order_ = 0;  // of the next record
+  std::size_t offset_bytes_ = 0;  // of bytes_
+  std::uint64_t order_ = 0;       // of the next record
   std::deque<Change> changes_;
   std::uint64_t first_change_ = 0;
   // Where each open transaction has offsets.

@@ -263,7 +263,10 @@ ClassicGroup& open_group(Shard& shard, const Step& step, const base::GroupId& id
 
 bool has_room(Shard& shard, const Join& join) {
   const wire::JoinGroupRequest& request = join.request;
-  if (join.bytes() + request.group_id.view().size() <= join.caller.bytes_left) return true;
+  const bool exists = shard.durable.entry(request.group_id) != nullptr;
+  if (join.bytes() + request.group_id.view().size() <= join.caller.bytes_left_to_join(exists)) {
+    return true;
+  }
   ClassicGroup* group = shard.live.find(request.group_id);
   if (group == nullptr) return false;
   const auto& instance = request.group_instance_id;

@@ -147,8 +147,8 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller, const Requ
       }
     }
   }
-  const bool fits =
-      growth <= caller.bytes_left && growth + members_growth <= caller.bytes_left_for_members();
+  const bool fits = growth <= caller.bytes_left &&
+                    growth + members_growth <= caller.bytes_left + caller.reserve_bytes;
   return fits ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
