@@ -1,5 +1,6 @@
 #include "server/frame_budget.h"
 
+#include <algorithm>
 #include <chrono>
 
 namespace moldau::broker {
@@ -18,7 +19,9 @@ rt::Task<bool> FrameBudget::Share::wait_for(std::size_t bytes, rt::StopToken tok
       continue;
     }
     if (!budget->is_tight()) break;
-    overdrawn_ = budget->overdraft_->bytes.try_take(frame_bytes_, budget->overdraft_bytes_);
+    // A frame that is larger than the overdraft has all of it.
+    const std::size_t most = budget->overdraft_bytes_;
+    overdrawn_ = budget->overdraft_->bytes.try_take(std::min(frame_bytes_, most), most);
     if (overdrawn_) break;
     ++budget->overdraft_->waiting;
     co_await budget->returned_.wait(budget->loop_->now() + kLookAgain, token);

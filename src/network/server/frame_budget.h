@@ -40,7 +40,7 @@ struct Overdraft {
 
 class FrameBudget {
  public:
-  // `overdraft_bytes` is at least the size of the largest frame.
+  // A frame that is larger than `overdraft_bytes` goes over the budget alone.
   FrameBudget(rt::Loop& loop, std::size_t bytes_max, Overdraft* overdraft = nullptr,
               std::size_t overdraft_bytes = 0)
       : loop_(&loop),
@@ -85,8 +85,8 @@ class FrameBudget {
     // What a complete frame takes beside its bytes. Never waits, so the budget may be overdrawn:
     // new frames wait then.
     void add(std::size_t bytes);
-    // What a request may decode to. In a container, serving it takes no more than the largest
-    // frame.
+    // What a request may decode to. In a container, serving it takes no more than the
+    // overdraft.
     [[nodiscard]] std::size_t added_bytes_max(std::size_t most) const {
       if (!budget_->is_tight()) return most;
       const std::size_t largest = std::max(budget_->overdraft_bytes_, budget_->bytes_max_);

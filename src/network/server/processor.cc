@@ -19,6 +19,13 @@ constexpr std::size_t kTlsConnectionBytes = std::size_t{32} << 10;
 // A relayed response up to this size is never refused.
 constexpr std::size_t kRelayedBytesMin = std::size_t{16} << 10;
 
+std::size_t overdraft_bytes_of(const config::BrokerConfig& config) {
+  const std::int64_t largest = config.network.request_bytes_max;
+  if (config.layers.is_set("socket.request.max.bytes")) return static_cast<std::size_t>(largest);
+  return static_cast<std::size_t>(
+      config::limit_for(config.layers, config::MemoryUse::kLargeRequest, largest));
+}
+
 NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   NetworkLimits limits;
   limits.request_bytes_max = static_cast<std::size_t>(config.network.request_bytes_max);
@@ -62,10 +69,10 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       limits_(limits_of(*shared.config, shared.loops.size())),
       frame_budget_(loop, limits_.frame_bytes_max,
                     limits_.in_container ? &shared_.memory->large_frames : nullptr,
-                    limits_.request_bytes_max),
+                    overdraft_bytes_of(*shared.config)),
       frame_budget_of_nodes_(loop, std::max(limits_.frame_bytes_max / 4, 2 * kFrameFirstBytes),
                              limits_.in_container ? &shared_.memory->large_frames : nullptr,
-                             limits_.request_bytes_max),
+                             overdraft_bytes_of(*shared.config)),
       answer_budget_(loop, limits_.answer_bytes_max),
       long_answers_(loop),
       gatherings_(loop, kGatheringsMax),

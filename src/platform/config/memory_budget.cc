@@ -14,6 +14,7 @@ constexpr std::int64_t kMebibyte = 1 << 20;
 constexpr std::int64_t kBudgetPerCore = 80 * kMebibyte;
 constexpr std::int64_t kBudgetMin = 32 * kMebibyte;
 constexpr std::int64_t kMetadataSharesOfController = 3;
+constexpr std::int64_t kSharesOfLargestRequest = 3;
 constexpr const char* kMemoryLimitKey = "moldau.memory.limit.bytes";
 
 // What they leave is for the program itself, for what the allocator keeps, and for the page cache,
@@ -105,13 +106,14 @@ void note_limit(Layers& layers, std::optional<std::int64_t> cgroup_limit) {
   layers.derived[kMemoryLimitKey] = std::to_string(std::max(*cgroup_limit, kBudgetMin));
 }
 
-// A batch of message.max.bytes always fits.
+// A producer cannot split a batch, and some send all that they have for a broker in one request. So
+// one request at a time may go beyond its share. A batch of message.max.bytes always fits.
 void fit_largest_request(BrokerConfig& config) {
   std::int32_t& most = config.network.request_bytes_max;
   const std::int64_t batch =
       internal::broker_number(config.layers, "message.max.bytes").value_or(0);
-  const std::int64_t fitting =
-      std::max(limit_for(config.layers, MemoryUse::kLargeRequest, most), batch + kMebibyte);
+  const std::int64_t share = limit_for(config.layers, MemoryUse::kLargeRequest, most);
+  const std::int64_t fitting = std::max(kSharesOfLargestRequest * share, batch + kMebibyte);
   if (fitting < most) derive_limit(config.layers, "socket.request.max.bytes", most, fitting);
 }
 

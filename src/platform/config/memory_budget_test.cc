@@ -55,7 +55,7 @@ TEST(MemoryBudget, TheSharesOfAnEdgeLeaveAQuarterOfAContainer) {
   }
   EXPECT_LE(sum, mebibytes(256) / 4 * 3);
   EXPECT_EQ(config.network.answer_bytes_max, mebibytes(32));
-  EXPECT_EQ(config.network.request_bytes_max, mebibytes(16));
+  EXPECT_EQ(config.network.request_bytes_max, mebibytes(48));
 }
 
 TEST(MemoryBudget, TheDoorsFollowAContainerAndNothingElse) {
@@ -78,8 +78,8 @@ TEST(MemoryBudget, TheDoorsFollowAContainerAndNothingElse) {
             fitted);
   EXPECT_EQ(budgeted({{"socket.request.max.bytes", "50000000"}}, small).network.request_bytes_max,
             50'000'000);
-  EXPECT_GT(budgeted({{"message.max.bytes", "30000000"}}, small).network.request_bytes_max,
-            30'000'000);
+  EXPECT_GT(budgeted({{"message.max.bytes", "60000000"}}, small).network.request_bytes_max,
+            60'000'000);
 }
 
 TEST(MemoryBudget, AKeyThatIsSetWins) {
