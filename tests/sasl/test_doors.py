@@ -200,6 +200,8 @@ def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
              + struct.pack(">iiqi", 1, 0, 0, 1000))
     as_node = controller_connection(node).scram("carol", "carol-secret")
     as_node.call(FETCH, 4, fetch)
+    as_node.call(FETCH, 12, struct.pack(">iiiibii", -1, 0, 0, 100, 0, 0, -1) + b"\1\1\1\0",
+                 flexible=True)
     polling = node.connect().scram("carol", "carol-secret")
     polling.socket.sendall(raw.blob(struct.pack(">hhih", FETCH, 4, 7, -1) + fetch))
     tokens = []

@@ -37,21 +37,17 @@ std::size_t piece_bytes(const AnswerBudget& budget) {
   return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
 }
 
-bool only_nodes_send_controllers(wire::ApiKey key) {
+bool only_nodes_send_controllers(wire::ApiKey key, std::int16_t version) {
   using enum wire::ApiKey;
-  constexpr std::array kKeys{kFetch,
-                             kFetchSnapshot,
-                             kVote,
-                             kBeginQuorumEpoch,
-                             kEndQuorumEpoch,
-                             kUpdateRaftVoter,
-                             kBrokerRegistration,
-                             kBrokerHeartbeat,
-                             kControllerRegistration,
-                             kAlterPartition,
-                             kAllocateProducerIds,
-                             kAssignReplicasToDirs,
-                             kEnvelope};
+  // The responses to the oldest fetches cannot even tell of a refusal.
+  constexpr std::int16_t kQuorumFetchSince = 12;
+  if (key == kFetch) return version >= kQuorumFetchSince;
+  constexpr std::array kKeys{kFetchSnapshot,        kVote,
+                             kBeginQuorumEpoch,     kEndQuorumEpoch,
+                             kUpdateRaftVoter,      kBrokerRegistration,
+                             kBrokerHeartbeat,      kControllerRegistration,
+                             kAlterPartition,       kAllocateProducerIds,
+                             kAssignReplicasToDirs, kEnvelope};
   return std::ranges::count(kKeys, key) > 0;
 }
 
@@ -485,8 +481,9 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
     frames_.prefer(kFollowerFrameBytes);
   }
   // Anybody can send such a request; only a node is served.
-  if (listener_->kind == ListenerKind::kController && only_nodes_send_controllers(api.key) &&
-      slot.answer.frame && slot.answer.errors.empty()) {
+  if (listener_->kind == ListenerKind::kController &&
+      only_nodes_send_controllers(api.key, slot.request.api_version) && slot.answer.frame &&
+      slot.answer.errors.empty()) {
     of_node_ = true;
   }
   slot.ready = true;
