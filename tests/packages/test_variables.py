@@ -9,7 +9,7 @@ import tempfile
 
 from containers import ROOT, Containers
 from authority import Authority, is_served
-from harness import expect
+from harness import MOLDAU, expect
 
 HOSTS = ["a", "b", "c"]
 VOTERS = "1@a:9093,2@b:9093,3@c:9093"
@@ -108,6 +108,7 @@ def test_a_broker_beside_its_controller(folder):
         # The internal topics would get three replicas, but no further broker comes.
         cluster.expect_one("orders", "--group", "readers")
         cluster.wait_for_line(cluster[2], "__consumer_offsets gets only one replica")
+        cluster.run("produce", "orders", "--transactional-id", "writer", text="two\n")
 
 
 def test_a_frozen_empty_voter_is_not_taken_for_a_formatted_one(folder):
@@ -207,3 +208,19 @@ def test_a_mounted_volume_and_file_are_found(folder):
         expect(is_formatted(pathlib.Path(volume, "data")), "the volume is empty")
         cluster.run("topic", "create", "orders")
         expect(len(cluster.partitions("orders")) == 5, "the mounted file is not read")
+
+
+def test_a_copy_of_the_images_tmp_is_no_volume(_):
+    # In a mount namespace of its own, /tmp is as Podman gives it to a read-only container.
+    script = """mount -t tmpfs none /tmp && mkdir /tmp/kafka-logs && cat >/tmp/file && eval "$1" &&
+        /proc/self/fd/$2 storage format -c /tmp/file -t MkU3OEVBNTcwNTJENDM2Qg"""
+    settings = (ROOT / "packaging/image.properties").read_text() + (
+        "log.dirs=/tmp/own\nmoldau.image.files=\nmoldau.image.volumes=/tmp/kafka-logs\n")
+    volume = "/tmp/kafka-logs"
+    for mount, wanted in ("", "/tmp/own"), (f"mount -t tmpfs none {volume}", volume):
+        with open(MOLDAU, "rb") as binary:
+            done = subprocess.run(
+                ["unshare", "-rm", "sh", "-c", script, "sh", mount, str(binary.fileno())],
+                input=settings, pass_fds=[binary.fileno()], capture_output=True, text=True,
+                timeout=120, check=False)
+        expect(f"Formatted {wanted} " in done.stdout, done.stdout + done.stderr)
