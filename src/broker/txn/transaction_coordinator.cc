@@ -29,6 +29,10 @@ constexpr base::Milliseconds32 kNoTimeout{std::numeric_limits<std::int32_t>::max
 constexpr std::size_t kEntryBytes = 360;
 constexpr std::size_t kPartitionBytes = 80;
 
+// Of the node's limit: what the open transactions of one coordinator may take in any case. A node
+// has up to 50 coordinators by default.
+constexpr std::size_t kAssuredPart = 128;
+
 std::size_t memory_of(const base::TransactionalId& id, const Transaction* transaction) {
   if (transaction == nullptr) return 0;
   std::size_t bytes = kEntryBytes + id.view().size();
@@ -114,6 +118,15 @@ ErrorCode TransactionCoordinator::check_room(Step& step, const Caller& caller,
   const std::size_t limit = known == nullptr ? settings_.bytes_max / 4 * 3 : settings_.bytes_max;
   if (caller.node_bytes + memory_of(id, &next) <= limit + memory_of(id, known)) {
     return ErrorCode::kNone;
+  }
+  if (known != nullptr) {
+    // Ids that were stored under a larger limit must not stop all transactions until they expire.
+    const std::size_t assured = settings_.bytes_max / kAssuredPart;
+    std::size_t open = memory_of(id, &next);
+    for (auto each = open_.begin(); each != open_.end() && open <= assured; ++each) {
+      if ((*each)->first != id) open += (*each)->second.bytes;
+    }
+    if (open <= assured) return ErrorCode::kNone;
   }
   step.output.notes.push_back(
       transaction_text(id) + " is refused: the transactional ids of this node take " +
