@@ -197,8 +197,11 @@ bool ClientConnection::is_full() const {
 
 // Only the handler of a fetch can tell a follower from a consumer, and lets the consumer wait.
 bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot) const {
-  return processor_->answer_budget().full() && !of_cluster_ && !slot.brief &&
-         (api.key != wire::ApiKey::kFetch || session_ != nullptr);
+  const AnswerBudget& budget = processor_->answer_budget();
+  if (!budget.full() || of_cluster_ || slot.brief) return false;
+  if (api.key == wire::ApiKey::kFetch) return session_ != nullptr;
+  // Consumers on slow links keep the budget full. Others still have to find leaders and groups.
+  return budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
 }
 
 // The requests that hold the memory may be routed ones, which wait for relayed ones.
