@@ -21,7 +21,7 @@ from harness import Failure, expect
 PRODUCE, FETCH, API_VERSIONS, DESCRIBE_CONFIGS = 0, 1, 18, 32
 TOPIC, PARTITIONS = "t", 8
 MIB = 1 << 20
-LARGEST_REQUEST = 16 * MIB
+LARGEST_REQUEST = 48 * MIB
 CROWD = min(1500, DESCRIPTORS // 4)
 
 
@@ -96,6 +96,13 @@ def call_at_once(door, count, request):
             return len(connection.response())
 
     return at_once(count, call)
+
+
+def fill(cluster, records=40_000):
+    """Batches of nearly 1 MB: the least that a fetch brings is one."""
+    cluster.create_topic(TOPIC, PARTITIONS)
+    cluster.run("bench", "produce", "-t", TOPIC, "-n", records, "--batch-bytes", 900_000,
+                "--linger", 200, "--keep")
 
 
 def fetch(offset=0, wait_ms=0, bytes_min=1, padding=0):

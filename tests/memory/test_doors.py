@@ -15,20 +15,13 @@ import ports
 from balancers import Edge, add_listener, make_certificates, stores
 from container import LIMIT, Watch, contained
 from harness import MOLDAU, Failure, expect, thorough
-from loads import PARTITIONS, TOPIC, Door
+from loads import PARTITIONS, TOPIC, Door, fill
 
 KAFKA_DOORS = ("plain", "tls", "routed", "edge")
 LOADS = {**dict.fromkeys(KAFKA_DOORS, loads.KAFKA_LOADS),
          "controller": (loads.largest_requests, loads.begun_requests),
          "http": (loads.growing_bodies, loads.begun_bodies),
          "syslog": (loads.syslog_senders, loads.syslog_flood)}
-
-
-def fill(cluster, records=40_000):
-    """Batches of nearly 1 MB: the least that a fetch brings is one."""
-    cluster.create_topic(TOPIC, PARTITIONS)
-    cluster.run("bench", "produce", "-t", TOPIC, "-n", records, "--batch-bytes", 900_000,
-                "--linger", 200, "--keep")
 
 
 @contextlib.contextmanager

@@ -5,6 +5,7 @@
 #include <string>
 
 #include <gtest/gtest.h>
+#include <zstd.h>
 
 #include "record/builder.h"
 #include "record/filter.h"
@@ -88,6 +89,10 @@ TEST(OutlineReader, ALargeBatchIsFilteredToTheSameRecords) {
       EXPECT_EQ(found.records_kept, expected.records_kept);
       EXPECT_TRUE(found.batch.transform(content_of) == expected.batch.transform(content_of))
           << to_string(codec) << " " << bits;
+      if (codec != Codec::kZstd || found.records_kept == 0) continue;
+      const base::Bytes frame = found.batch->body.span();
+      EXPECT_EQ(ZSTD_getFrameContentSize(frame.data(), frame.size()),
+                decompress(codec, frame, contexts).value().size());
     }
   }
 }

@@ -1,0 +1,89 @@
+"""Well-behaved clients go on when other clients, or what was stored earlier, fill a limit."""
+
+import contextlib
+import select
+import struct
+
+import loads
+from container import Connection, array, contained, frame, string
+from harness import expect
+from test_stored import (
+    NOT_AVAILABLE,
+    SETTINGS,
+    code,
+    connect,
+    fill_offsets,
+    fill_transactions,
+    first_heartbeat,
+    sized,
+    used,
+)
+
+
+def restart_with(cluster, key, value):
+    """As after an upgrade from a release whose limit was larger."""
+    cluster[1].stop()
+    cluster[1].settings[key] = value
+    cluster.start()
+    connection = connect(cluster)
+    expect(used(cluster, key) > 1, f"what is stored fits {key}")
+    return connection
+
+
+def test_consumers_return_to_groups_whose_offsets_are_beyond_the_limit(folder):
+    def join(group):
+        body = (string(group) + struct.pack(">ii", 60_000, 60_000) + string("")
+                + string("consumer") + array([string("range") + sized(b"")]))
+        return code(connection.call(11, 2, body), 4)
+
+    with contained(folder, {**SETTINGS, "moldau.groups.bytes": 4 << 20}) as cluster:
+        fill_offsets(cluster, connect(cluster))
+        connection = restart_with(cluster, "moldau.groups.bytes", 2 << 20)
+        expect(join("reader-0") == 0, "a member of the classic protocol was refused")
+        error = code(connection.call(*first_heartbeat("reader-1", ["read"])), 5)
+        expect(error == 0, f"a member of the consumer protocol got the error {error}")
+        described = cluster.run("group", "describe", "reader-1").stdout
+        expect("Assigning" not in described, f"it got no partitions: {described[:300]}")
+        expect(join("new") == NOT_AVAILABLE, "a new group was taken")
+
+
+def test_transactions_go_on_while_their_ids_are_beyond_the_limit(folder):
+    with contained(folder, {**SETTINGS, "moldau.transactions.bytes": 2 << 20}) as cluster:
+        cluster.create_topic("t", 1)
+        fill_transactions(connect(cluster))
+        connection = restart_with(cluster, "moldau.transactions.bytes", 1 << 20)
+        name = string("writer-0".ljust(500, "x"))
+        producer = connection.call(22, 1, name + struct.pack(">i", 60_000))[6:16]
+        added = connection.call(24, 1, name + producer + array([string("t") + array([bytes(4)])]))
+        expect(code(added, -2) == 0, f"adding a partition got the error {code(added, -2)}")
+
+
+def test_requests_beyond_the_share_of_large_ones_are_served(folder):
+    with contained(folder) as cluster:
+        cluster.create_topic("large", 1, "--config", "max.message.bytes=30000000")
+        records = array([string("large") + array([bytes(4) + sized(bytes(25_000_000))])])
+        request = frame(loads.PRODUCE, 3, struct.pack(">hhi", -1, 1, 60_000) + records)
+        served = loads.call_at_once(loads.Door(cluster[1].bootstrap), 4, request)
+        expect(len(served) == 4, f"only {len(served)} of 4 requests got a response")
+
+
+def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(folder):
+    with contained(folder, {"moldau.cores": 1}) as cluster:
+        loads.fill(cluster, 20_000)
+        with loads.crowd(loads.Door(cluster[1].bootstrap), 60, loads.fetch() * 20) as consumers:
+            def trickle():
+                """Enough that the node does not cut them off."""
+                for consumer in consumers:
+                    consumer.socket.setblocking(False)
+                    with contextlib.suppress(OSError):
+                        consumer.socket.recv(16 << 10)
+
+            cluster.wait("responses fill their memory",
+                         lambda: trickle() or used(cluster, "moldau.answer.bytes") > 1)
+            client = Connection(cluster[1].bootstrap)
+            for _ in range(20):
+                client.socket.sendall(frame(3, 1, struct.pack(">i", -1)))
+                # In these rounds no consumer takes as much as one batch.
+                expect(any(trickle() or select.select([client.socket], [], [], 0.25)[0]
+                           for _ in range(16)), "Metadata waits for the consumers")
+                client.response()
