@@ -37,6 +37,7 @@ READ_OTHERWISE = {
     "max.connections.per.ip.overrides": r"per_address_overrides",
     "moldau.audit.enable": r"access\.audit",
     "moldau.http.listener": r"network\.http",
+    "moldau.internal.topics.wait.ms": r"internal_topics_wait",
     "moldau.link.name": r"kLinkNameKey",
     "moldau.link.state": r"kLinkStateKey",
     "moldau.memory.bytes": r"apply_memory_budget",
