@@ -78,8 +78,9 @@ def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(f
                     with contextlib.suppress(OSError):
                         consumer.socket.recv(16 << 10)
 
+            taken = 'moldau_limit_used{limit="moldau.answer.bytes",loop="0"}'
             cluster.wait("responses fill their memory",
-                         lambda: trickle() or used(cluster, "moldau.answer.bytes") > 1)
+                         lambda: trickle() or cluster[1].metric(taken) > 16 * loads.MIB)
             client = Connection(cluster[1].bootstrap)
             for _ in range(20):
                 client.socket.sendall(frame(3, 1, struct.pack(">i", -1)))
