@@ -118,6 +118,12 @@ std::expected<void, std::string> LinkSpec::check() const {
   if (!merges() && get(setting::kMode) != "mirror") {
     return std::unexpected("A link's mode is mirror or merge.");
   }
+  // The source is shown to all who may list links, so the error does not repeat it.
+  if (get(setting::kSource).contains('@')) {
+    return std::unexpected(
+        "A source is HOST:PORT, without a user or a password. Give those with "
+        "--source-sasl-user and --source-sasl-password-file.");
+  }
   TRY(source());
   if (get(setting::kTopics).empty()) return std::unexpected("A link needs a pattern of topics.");
   TRY(check_pattern(get(setting::kTopics)));

@@ -206,6 +206,7 @@ TEST(LinkSettings, AreRefusedWithTheirReason) {
   };
   EXPECT_EQ(refusal("region", "eu"), "");
   EXPECT_TRUE(refusal("region", "e u").contains("A region has"));
+  EXPECT_TRUE(refusal("source", "alice:secret@a:1").contains("without a user or a password"));
   EXPECT_TRUE(refusal("source", "a:65536").contains("HOST:PORT"));
   EXPECT_TRUE(refusal("groups", "(").contains("not a regular expression"));
   EXPECT_TRUE(refusal("id", "x").contains("not a setting"));
