@@ -155,6 +155,6 @@ def test_a_cgroups_limit_has_the_effect_of_the_key(folder):
     with contained(folder, prepare=prepare) as cluster:
         shown = cluster.run("config", "describe", "broker", 1, "--all").stdout.splitlines()
         for key, value in (("moldau.memory.limit.bytes", 128 << 20),
-                           ("socket.request.max.bytes", 24 << 20)):
+                           ("socket.request.max.bytes", 16 << 20)):
             expect(any(line.split()[:2] == [key, str(value)] for line in shown),
                    f"{key} is not {value}: {[line for line in shown if key in line]}")

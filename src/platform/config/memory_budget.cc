@@ -14,7 +14,7 @@ constexpr std::int64_t kMebibyte = 1 << 20;
 constexpr std::int64_t kBudgetPerCore = 80 * kMebibyte;
 constexpr std::int64_t kBudgetMin = 32 * kMebibyte;
 constexpr std::int64_t kMetadataSharesOfController = 3;
-constexpr std::int64_t kSharesOfLargestRequest = 3;
+constexpr std::int64_t kSharesOfLargestRequest = 2;
 constexpr const char* kMemoryLimitKey = "moldau.memory.limit.bytes";
 
 // What they leave is for the program itself, for what the allocator keeps, and for the page cache,

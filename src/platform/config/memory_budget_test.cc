@@ -55,7 +55,7 @@ TEST(MemoryBudget, TheSharesOfAnEdgeLeaveAQuarterOfAContainer) {
   }
   EXPECT_LE(sum, mebibytes(256) / 4 * 3);
   EXPECT_EQ(config.network.answer_bytes_max, mebibytes(32));
-  EXPECT_EQ(config.network.request_bytes_max, mebibytes(48));
+  EXPECT_EQ(config.network.request_bytes_max, mebibytes(32));
 }
 
 TEST(MemoryBudget, TheDoorsFollowAContainerAndNothingElse) {
