@@ -138,6 +138,9 @@ CASES = {
         "std::unordered_map<int, int> seen;\nvoid f() {\n  for (auto& a : seen) g(a);\n}\n"),
     "promise": ("ban", "src/shell/a.cc", "#include <future>\n"),
     "flush at each line": ("ban", "src/core/a.cc", "void f(S& s) { s << std::endl; }\n"),
+    "a batch unpacked whole": (
+        "ban", "src/core/a.cc", "void f() { RecordReader::open(batch, contexts); }\n"),
+    "a pattern without limits": ("ban", "src/core/a.cc", "#include <re2/re2.h>\n"),
     "text without a bound": ("ban", "src/core/a.cc", 'void f(char* a) { strcpy(a, "b"); }\n'),
     "foreign logger": ("ban", "src/core/a.cc", "void f() { spdlog::info(1); }\n"),
     "header of streams": ("ban", "src/shell/a.cc", "#include <iostream>\n"),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
 
 #include "base/assert.h"
 #include "config/internal/known_values.h"
@@ -140,6 +141,19 @@ void fit_in_flight(BrokerConfig& config, std::int64_t cores) {
                kSyslogConnectionBytes + (intake.syslog_tls() ? kTlsBytes : 0));
 }
 
+// The state of producers lasts a day, no operator can delete it, and at its limit writes fail. The
+// program does not grow with its container, so producers get half of what is left for it there.
+void fit_producers(BrokerConfig& config) {
+  const auto limit = memory_limit(config.layers);
+  if (!limit) return;
+  const std::int64_t beyond = std::max<std::int64_t>(*limit - (kMemoryParts * kMebibyte), 0);
+  const std::int64_t bytes =
+      limit_for(config.layers, MemoryUse::kProducers, *limit) + (beyond / 16);
+  if (std::cmp_less(bytes, config.log.producer_bytes)) {
+    derive_limit(config.layers, "moldau.producer.state.bytes", config.log.producer_bytes, bytes);
+  }
+}
+
 void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
   Layers& layers = config.layers;
   std::int64_t groups = kGroupBytesDefault;
@@ -147,8 +161,7 @@ void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
     groups = limit_for(layers, MemoryUse::kGroups, *limit);
   if (chosen) groups = *chosen / 2;
   derive_limit(layers, "moldau.groups.bytes", config.groups.bytes_max, std::max(groups, kMebibyte));
-  fit_to_share(layers, "moldau.producer.state.bytes", config.log.producer_bytes,
-               MemoryUse::kProducers);
+  fit_producers(config);
   fit_to_share(layers, "moldau.transactions.bytes", config.transactions.bytes_max,
                MemoryUse::kTransactions);
   // A node that is no broker stores nothing else, and often has less memory than the brokers.

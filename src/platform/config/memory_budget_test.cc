@@ -46,6 +46,15 @@ TEST(MemoryBudget, TheSharesLeaveAnEighthOfAContainer) {
   EXPECT_LE(sum, mebibytes(256) / 8 * 7);
 }
 
+TEST(MemoryBudget, ProducersGrowFasterThanTheirContainer) {
+  const auto producers = [](int limit) {
+    return budgeted({}, {.cores = 2, .memory_limit = mebibytes(limit)}).log.producer_bytes;
+  };
+  EXPECT_EQ(producers(256), mebibytes(8));
+  EXPECT_EQ(producers(2048), mebibytes(176));
+  EXPECT_EQ(producers(65536), mebibytes(1024));
+}
+
 TEST(MemoryBudget, TheSharesOfAnEdgeLeaveAQuarterOfAContainer) {
   BrokerConfig config = load(default_properties("data")).config;
   apply_edge_memory_budget(config, mebibytes(256));
