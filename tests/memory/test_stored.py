@@ -142,6 +142,7 @@ def test_patterns_are_limited_and_matched_off_the_loop(folder):
 def test_acls_end_at_a_limit_of_bytes_and_load_beyond_it(folder):
     with contained(folder, SETTINGS) as cluster:
         admin = Connection(cluster[1].bootstrap)
+        cluster.run("user", "set", "alice", "--scram", 512, text="old\n")
         count = fill(lambda number: create_acls(admin, [str(number).ljust(30_000, "x")]),
                      POLICY_VIOLATION)
         expect(used(cluster, "moldau.metadata.bytes") > 0.99, "the metric shows room")
@@ -155,6 +156,8 @@ def test_acls_end_at_a_limit_of_bytes_and_load_beyond_it(folder):
         expect(len(admin.call(29, 1, ALL_ACLS)) // 30_000 == count, "ACLs were lost")
         refused = cluster.run("topic", "create", "t", status=None)
         expect("moldau.metadata.bytes" in refused.stderr, f"no remedy in: {refused.stderr}")
+        changed = cluster.run("user", "set", "alice", text="new\n", status=1).stdout
+        expect("SCRAM-SHA-512" in changed, f"the old password stays: {changed}")
         expect(code(admin.call(31, 1, array([ALL_ACLS])), 8) == 0, "deleting was refused")
         cluster.create_topic("t")
 

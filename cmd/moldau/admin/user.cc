@@ -206,7 +206,7 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
   std::vector<ScramMechanism> done;
   int status = kExitDone;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
-    if (!options->concerns(mechanism) || status != kExitDone) continue;
+    if (!options->concerns(mechanism)) continue;
     const std::string salt = random_scram_bytes(cluster->loop());
     ScramChange change;
     change.upsertions.push_back(
@@ -221,6 +221,8 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
       done.push_back(mechanism);
     } else {
       status = failed(changed.error());
+      // A full cluster refuses a further mechanism, but replaces the password of the other.
+      if (changed.error().code != wire::ErrorCode::kPolicyViolation) break;
     }
   }
   if (!done.empty()) report_user(*options, "set", done, options->generate ? *password : "", plain);
