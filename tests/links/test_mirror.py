@@ -110,6 +110,22 @@ def link_metric(region, name, more_labels=""):
     return region[1].metric(f'moldau_link_{name}{{link="eu"{more_labels}}}')
 
 
+def test_a_promotion_names_what_a_full_cluster_has_refused(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, {"moldau.partitions.max": 2}) as us:
+        for command in ("switchover", "failover"):
+            eu.create_topic(command, 1)
+            us.run("link", "create", command, "--source", eu.bootstrap, "--topics", command + ".*")
+            us.wait_for_no_lag(command, command)
+        eu.create_topic("switchover-more", 1)
+        eu.run("topic", "alter", "failover", "--partitions", 2)
+        for command, topic in (("switchover", "switchover-more"), ("failover", "failover")):
+            us.wait("the link tells of the refusal",
+                    lambda link=command: "refuses it" in us.run("link", "describe", link,
+                                                                status=None).stdout)
+            said = us.run("link", command, command).stderr
+            expect(f"records of topic {topic} that are neither here nor counted" in said, said)
+
+
 def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("trimmed", "recreated"):

@@ -71,6 +71,15 @@ int promotion_goes_on(const LinkOptions& options, const std::string& trouble) {
   return kExitFailed;
 }
 
+// Topics and partitions that this cluster has not created are in no count.
+void warn_of_refused(const DescribedLink& before) {
+  for (const LinkTopic& topic : before.topics) {
+    if (!topic.problem.starts_with("This cluster refuses it:")) continue;
+    print_error("the source may have records of topic " + topic.name.value() +
+                " that are neither here nor counted. " + topic.problem);
+  }
+}
+
 void print_switched(const LinkOptions& options, const DescribedLink& link) {
   boost::json::array topics;
   Table table({"TOPIC", ">PARTITIONS", ">RECORDS"});
@@ -163,6 +172,8 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
     if (!options->client.json) std::cout << cancelled->size() << " topic(s) are mirrors again.\n";
     co_return kExitDone;
   }
+  const auto before = co_await describe_one_link(cluster, options->name, false);
+  if (!before) co_return failed(before.error());
   const auto topics =
       co_await client::manage_link(cluster, options->request(wire::LinkCommand::kSwitchover));
   if (!topics) co_return failed(topics.error());
@@ -170,6 +181,7 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
   if (!awaited) co_return failed(awaited.error());
   if (awaited->trouble.empty()) {
     print_switched(*options, awaited->link);
+    warn_of_refused(*before);
     co_return kExitDone;
   }
   const auto cancelled = co_await client::manage_link(cluster, cancel);
@@ -193,6 +205,7 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
   if (!awaited) co_return failed(awaited.error());
   if (!awaited->trouble.empty()) co_return promotion_goes_on(*options, awaited->trouble);
   print_failed_over(*options, awaited->link, *before);
+  warn_of_refused(*before);
   co_return kExitDone;
 }
 
