@@ -29,7 +29,7 @@ MEMORY_MB_MAX = 450
 CORES = 2
 # Beside these budgets, while connections only wait; a third have begun a request: 8 KiB each.
 # Answers that nobody reads take more than their budget counts.
-CONNECTION_KB_MAX = 7
+CONNECTION_KB_MAX = 8  # what a connection is charged in a container
 WAITING = ("silent ones", "half frames")
 # When the node is quiet the allocator keeps up to 16 MB of free pages, and its caches.
 MEMORY_MB_KEPT = 40
