@@ -137,7 +137,8 @@ std::optional<Opening> opening_of(base::SharedBytes bytes) {
                   .account_name = {}};
   if (in.remaining() > 0) {
     opening.account_kind = take_byte(in);
-    opening.account_name = take_text(in);
+    std::string name = take_text(in);
+    if (opening.account_kind != 0) opening.account_name = std::move(name);
   }
   if (!in.ok() || opening.protocol >= kSecurityProtocols || opening.purpose > Purpose::kLoginNews) {
     return std::nullopt;
