@@ -31,7 +31,7 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
   EXPECT_EQ(resolve_cleaner(small.layers).dedupe_bytes, mebibytes(5));
   EXPECT_EQ(small.groups.bytes_max, mebibytes(45));
   EXPECT_EQ(small.controller.metadata_bytes_max, mebibytes(40));
-  EXPECT_EQ(small.log.producer_bytes, mebibytes(10));
+  EXPECT_EQ(small.log.producer_bytes, mebibytes(14));
   EXPECT_EQ(small.transactions.bytes_max, mebibytes(5));
   EXPECT_EQ(free.controller.metadata_bytes_max, mebibytes(8192));
 }
