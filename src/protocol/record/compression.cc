@@ -15,6 +15,7 @@
 namespace moldau::record {
 
 using internal::CodecState;
+using internal::no_memory;
 
 CodecContexts::CodecContexts() = default;
 CodecContexts::~CodecContexts() = default;
@@ -32,11 +33,6 @@ namespace {
 constexpr int kLz4FastLevel = 0;
 constexpr int kLz4HighLevelMin = 3;
 constexpr int kLz4HighLevelMax = 12;
-
-std::unexpected<Fault> no_memory(Codec codec) {
-  return fault(Error::kMessageTooLarge,
-               std::string(to_string(codec)) + " has no memory to work with");
-}
 
 Result<void> compress_gzip(int level, base::Bytes input, CodecState& state, base::ByteBuffer& out) {
   z_stream* stream = state.deflater(level);

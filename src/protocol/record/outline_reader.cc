@@ -57,10 +57,8 @@ OutlineReader::~OutlineReader() = default;
 
 Result<OutlineReader> OutlineReader::open(const BatchView& batch, CodecContexts& contexts,
                                           Keys keys) {
-  const BatchHeader& header = batch.header();
   OutlineReader reader;
-  if (header.magic == kMagic2 && header.attributes.known_codec() &&
-      header.attributes.compressed() && header.record_count > 0) {
+  if (internal::is_stream(batch.header())) {
     reader.stream_ = std::make_unique<Stream>(batch, contexts, keys);
   } else {
     reader.whole_ = TRY(RecordReader::open(batch, contexts));

@@ -55,10 +55,8 @@ PiecewiseReader::~PiecewiseReader() = default;
 
 Result<PiecewiseReader> PiecewiseReader::open(const BatchView& batch, CodecContexts& contexts,
                                               std::size_t decompressed_bytes_max) {
-  const BatchHeader& header = batch.header();
   PiecewiseReader reader;
-  if (header.magic == kMagic2 && header.attributes.known_codec() &&
-      header.attributes.compressed() && header.record_count > 0) {
+  if (internal::is_stream(batch.header())) {
     reader.pieces_ = std::make_unique<Pieces>(batch, contexts, decompressed_bytes_max);
   } else {
     reader.piece_ = TRY(RecordReader::open(batch, contexts, decompressed_bytes_max));

@@ -15,11 +15,6 @@ namespace {
 
 constexpr std::size_t kPackedStepBytes = std::size_t{64} << 10;
 
-std::unexpected<Fault> cannot_pack(Codec codec) {
-  return fault(Error::kMessageTooLarge,
-               std::string(to_string(codec)) + " has no memory to work with");
-}
-
 void feed_gzip(z_stream& stream, base::Bytes piece, bool last, base::ByteBuffer& out) {
   // zlib does not write to its input.
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
@@ -52,7 +47,7 @@ Result<void> feed_zstd(ZSTD_CCtx* context, base::Bytes piece, bool last, base::B
         .dst = out.extend(kPackedStepBytes).data(), .size = kPackedStepBytes, .pos = 0};
     const std::size_t held =
         ZSTD_compressStream2(context, &to, &from, last ? ZSTD_e_end : ZSTD_e_continue);
-    if (ZSTD_isError(held) != 0) return cannot_pack(Codec::kZstd);
+    if (ZSTD_isError(held) != 0) return no_memory(Codec::kZstd);
     out.shrink(out.size() - to.size + to.pos);
     more = last ? held > 0 : from.pos < from.size;
   }
@@ -60,6 +55,11 @@ Result<void> feed_zstd(ZSTD_CCtx* context, base::Bytes piece, bool last, base::B
 }
 
 }  // namespace
+
+std::unexpected<Fault> no_memory(Codec codec) {
+  return fault(Error::kMessageTooLarge,
+               std::string(to_string(codec)) + " has no memory to work with");
+}
 
 void append_snappy_blocks(base::Bytes input, base::ByteBuffer& out) {
   for (std::size_t from = 0; from < input.size(); from += kXerialBlockBytes) {
@@ -89,19 +89,19 @@ Result<Packer> Packer::open(Codec codec, std::size_t total_bytes, CodecContexts&
   CodecState& state = contexts.state();
   Packer packer(codec, state);
   if (codec == Codec::kGzip) {
-    if (state.deflater(kGzipLevelDefault) == nullptr) return cannot_pack(codec);
+    if (state.deflater(kGzipLevelDefault) == nullptr) return no_memory(codec);
   } else if (codec == Codec::kSnappy) {
     packer.out_.append(std::as_bytes(std::span(kXerialHeader)));
   } else if (codec == Codec::kLz4) {
-    if (state.lz4_compressor() == nullptr) return cannot_pack(codec);
+    if (state.lz4_compressor() == nullptr) return no_memory(codec);
     const LZ4F_preferences_t preferences = lz4_preferences(0);
     const base::MutableBytes room = packer.out_.extend(LZ4F_HEADER_SIZE_MAX);
     const std::size_t used =
         LZ4F_compressBegin(state.lz4_compress.get(), room.data(), room.size(), &preferences);
-    if (LZ4F_isError(used) != 0) return cannot_pack(codec);
+    if (LZ4F_isError(used) != 0) return no_memory(codec);
     packer.out_.shrink(used);
   } else if (codec == Codec::kZstd) {
-    if (state.zstd_compressor() == nullptr) return cannot_pack(codec);
+    if (state.zstd_compressor() == nullptr) return no_memory(codec);
     ZSTD_CCtx_setParameter(state.zstd_compress.get(), ZSTD_c_compressionLevel, kZstdLevelDefault);
     ZSTD_CCtx_setPledgedSrcSize(state.zstd_compress.get(), total_bytes);
   }

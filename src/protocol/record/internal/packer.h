@@ -31,6 +31,8 @@ class Packer {
   base::ByteBuffer out_;
 };
 
+[[nodiscard]] std::unexpected<Fault> no_memory(Codec codec);
+
 // Appends the input as blocks of Java's framing, without its header.
 void append_snappy_blocks(base::Bytes input, base::ByteBuffer& out);
 

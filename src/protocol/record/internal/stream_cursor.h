@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "record/batch.h"
 #include "record/compression.h"
 #include "record/internal/codec_state.h"
 #include "record/internal/record_codec.h"
@@ -16,6 +17,12 @@
 namespace moldau::record::internal {
 
 inline constexpr std::size_t kWindowBytes = 64 * 1024;
+
+// Whether a StreamCursor can read the batch. Any other one is for RecordReader.
+[[nodiscard]] inline bool is_stream(const BatchHeader& header) {
+  return header.magic == kMagic2 && header.attributes.known_codec() &&
+         header.attributes.compressed() && header.record_count > 0;
+}
 
 class StreamCursor {
  public:
