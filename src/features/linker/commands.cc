@@ -308,6 +308,13 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
       return plan_promotion(image, request, quiet);
     case LinkCommand::kForget:
       return plan_forgetting_all(image, request);
+    case LinkCommand::kAlter:
+      break;
+    case LinkCommand::kCheckSwitchover:
+      break;
+    case LinkCommand::kSkipGap:
+    case LinkCommand::kRejoin:
+      break;
   }
   return refuse_command("This version does not know that command.");
 }

@@ -11,5 +11,7 @@ namespace moldau::metadata {
 inline constexpr std::string_view kMoldauVersionFeature = "moldau.version";
 // From this level on, links may have encrypted credentials. Release 0.2.1 serves up to 1.
 inline constexpr std::int16_t kEncryptedLinksLevel = 2;
+// From this level on, linked topics keep their whole lineage. Release 0.3.0 serves up to 2.
+inline constexpr std::int16_t kLineageLevel = 3;
 
 }  // namespace moldau::metadata

@@ -19,6 +19,10 @@ enum class LinkCommand : std::int8_t {
   kForget = 7,  // its name is the id of a cluster
   kEncrypt = 8,
   kDecrypt = 9,
+  kAlter = 10,
+  kCheckSwitchover = 11,  // changes nothing
+  kSkipGap = 12,
+  kRejoin = 13,  // ends a stop at which the source has lost records
 };
 
 // A link's settings. Those of its login begin with "sasl." and are those of a Kafka client.
