@@ -116,10 +116,6 @@ class Puller {
   rt::Task<> connect();
   rt::Task<> prepare(PullRef pull);
   rt::Task<> find_leaders();
-  rt::Task<> run_lane(base::BrokerId leader);
-  [[nodiscard]] wire::FetchRequest request_for(const std::vector<PullRef>& pulls,
-                                               std::int16_t version) const;
-  rt::Task<> fetch(base::BrokerId leader, std::vector<PullRef> pulls);
   rt::Task<> take(PullRef pull, FetchedData data);
   void take_error(Pull& pull, wire::ErrorCode error);
   rt::Task<> return_into_range(PullRef pull);
@@ -133,6 +129,12 @@ class Puller {
   void retry(Pull& pull, std::string problem = {});
   void halt(Pull& pull, std::string problem);
   [[nodiscard]] bool skips_lost() const;
+
+  // puller_fetch.cc
+  rt::Task<> run_lane(base::BrokerId leader);
+  [[nodiscard]] wire::FetchRequest request_for(const std::vector<PullRef>& pulls,
+                                               std::int16_t version) const;
+  rt::Task<> fetch(base::BrokerId leader, std::vector<PullRef> pulls);
 
   // puller_mirror.cc
   rt::Task<bool> prepare_mirror(PullRef pull, broker::Partition* partition);
