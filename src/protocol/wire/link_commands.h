@@ -35,6 +35,10 @@ inline constexpr std::string_view kRegion = "region";
 inline constexpr std::string_view kOwnSettings = "own.settings";
 inline constexpr std::string_view kConflicts = "conflicts";
 inline constexpr std::string_view kSkipLost = "skip.lost";
+// A whole number. What is none, as after release 0.3.0 has encrypted the link, sets no limit.
+inline constexpr std::string_view kBytesPerSecond = "bytes.per.second";
+// What a mirror copies beside topics: a list of "acls", "quotas" and "users".
+inline constexpr std::string_view kCopy = "copy";
 inline constexpr std::string_view kTls = "tls";
 inline constexpr std::string_view kTlsAnyHost = "tls.any.host";
 // The content of a store in base64; with kPassword behind the name, its password.
@@ -52,9 +56,10 @@ inline constexpr std::string_view kEncrypted = "encrypted";
 
 // Every setting that is not known to be harmless is hidden, and encrypted.
 [[nodiscard]] constexpr bool is_credential(std::string_view name) {
-  constexpr std::array kOpen = {kMode,      kSource,     kTopics, kGroups,     kRegion,
-                                kConflicts, kSkipLost,   kTls,    kTlsAnyHost, kOwnSettings,
-                                kMechanism, kMechanisms, kId,     kPaused,     kEncrypted};
+  constexpr std::array kOpen = {kMode,           kSource,     kTopics, kGroups,     kRegion,
+                                kConflicts,      kSkipLost,   kTls,    kTlsAnyHost, kOwnSettings,
+                                kMechanism,      kMechanisms, kId,     kPaused,     kEncrypted,
+                                kBytesPerSecond, kCopy};
   return std::ranges::find(kOpen, name) == kOpen.end();
 }
 }  // namespace link_setting
