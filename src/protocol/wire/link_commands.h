@@ -49,10 +49,14 @@ inline constexpr std::string_view kPassword = ".password";
 inline constexpr std::string_view kTlsKeySecret = "tls.key.secret";
 inline constexpr std::string_view kMechanism = "sasl.mechanism";
 inline constexpr std::string_view kMechanisms = "sasl.mechanisms";  // as librdkafka calls it
-// Brokers set these. The last one says how the credentials are encrypted, and with which key.
+// Brokers set these. The third one says how the credentials are encrypted, and with which key.
 inline constexpr std::string_view kId = "id";
 inline constexpr std::string_view kPaused = "paused";
 inline constexpr std::string_view kEncrypted = "encrypted";
+// Begins the names under which a link notes the ACLs, quotas and users of its source.
+inline constexpr std::string_view kLedgerPrefix = "ledger.";
+// No link stores it. A change expects it, so that a controller that cannot copy those refuses.
+inline constexpr std::string_view kCopiesAccess = "copies.access";
 
 // Every setting that is not known to be harmless is hidden, and encrypted.
 [[nodiscard]] constexpr bool is_credential(std::string_view name) {
