@@ -11,6 +11,7 @@
 
 namespace moldau::cmd {
 
+using client::describe_one_link;
 using DescribedLink = wire::DescribeLinksResponse::Link;
 
 struct LinkOptions {
@@ -34,8 +35,6 @@ struct LinkOptions {
 };
 
 // link_show.cc
-rt::Task<client::ClientResult<DescribedLink>> describe_one_link(client::Cluster* cluster,
-                                                                std::string name, bool ask_source);
 [[nodiscard]] boost::json::object link_document(const DescribedLink& link);
 // With what is wrong with each below the table.
 void print_link_topics(const DescribedLink& link);

@@ -50,14 +50,6 @@ void print_link_partitions(const DescribedLink& link) {
 
 }  // namespace
 
-rt::Task<client::ClientResult<DescribedLink>> describe_one_link(client::Cluster* cluster,
-                                                                std::string name, bool ask_source) {
-  auto told = CO_TRY(co_await client::describe_links(cluster, std::move(name), ask_source));
-  if (told.links.size() != 1)
-    co_return client::fail(client::ClientErrorKind::kUsage, "name a link");
-  co_return std::move(told.links.front());
-}
-
 boost::json::object link_document(const DescribedLink& link) {
   boost::json::array topics;
   for (const auto& topic : link.topics) {

@@ -5,7 +5,6 @@
 
 #include "wire/describe_links_request.h"
 #include "wire/describe_residency_request.h"
-#include "wire/manage_link_response.h"
 
 namespace moldau::client {
 namespace {
@@ -35,9 +34,14 @@ rt::Task<ClientResult<Response>> ask_about_links(Cluster* cluster, Request reque
 
 rt::Task<ClientResult<std::vector<base::TopicName>>> manage_link(Cluster* cluster,
                                                                  wire::ManageLinkRequest request) {
-  auto response = CO_TRY(
-      co_await ask_about_links<wire::ManageLinkResponse>(cluster, std::move(request), "Alter"));
+  auto response = CO_TRY(co_await command_link(cluster, std::move(request)));
   co_return std::move(response.topics);
+}
+
+rt::Task<ClientResult<wire::ManageLinkResponse>> command_link(Cluster* cluster,
+                                                              wire::ManageLinkRequest request) {
+  co_return co_await ask_about_links<wire::ManageLinkResponse>(cluster, std::move(request),
+                                                               "Alter");
 }
 
 wire::ManageLinkRequest link_request(wire::LinkCommand command, std::string name,
@@ -57,6 +61,14 @@ rt::Task<ClientResult<wire::DescribeLinksResponse>> describe_links(Cluster* clus
   request.ask_source = ask_source;
   co_return co_await ask_about_links<wire::DescribeLinksResponse>(cluster, std::move(request),
                                                                   "Describe");
+}
+
+rt::Task<ClientResult<wire::DescribeLinksResponse::Link>> describe_one_link(Cluster* cluster,
+                                                                            std::string name,
+                                                                            bool ask_source) {
+  auto told = CO_TRY(co_await describe_links(cluster, std::move(name), ask_source));
+  if (told.links.size() != 1) co_return fail(ClientErrorKind::kUsage, "name a link");
+  co_return std::move(told.links.front());
 }
 
 rt::Task<ClientResult<wire::DescribeResidencyResponse>> describe_residency(Cluster* cluster,

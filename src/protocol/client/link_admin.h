@@ -10,12 +10,16 @@
 #include "wire/describe_residency_response.h"
 #include "wire/link_commands.h"
 #include "wire/manage_link_request.h"
+#include "wire/manage_link_response.h"
 
 namespace moldau::client {
 
 // Yields the topics that the command concerns. A switchover and a failover have only begun then.
 rt::Task<ClientResult<std::vector<base::TopicName>>> manage_link(Cluster* cluster,
                                                                  wire::ManageLinkRequest request);
+// The same with the whole response.
+rt::Task<ClientResult<wire::ManageLinkResponse>> command_link(Cluster* cluster,
+                                                              wire::ManageLinkRequest request);
 [[nodiscard]] wire::ManageLinkRequest link_request(wire::LinkCommand command, std::string name,
                                                    std::vector<base::TopicName> topics = {});
 
@@ -24,6 +28,9 @@ rt::Task<ClientResult<std::vector<base::TopicName>>> manage_link(Cluster* cluste
 rt::Task<ClientResult<wire::DescribeLinksResponse>> describe_links(Cluster* cluster,
                                                                    std::string name = {},
                                                                    bool ask_source = true);
+rt::Task<ClientResult<wire::DescribeLinksResponse::Link>> describe_one_link(Cluster* cluster,
+                                                                            std::string name,
+                                                                            bool ask_source);
 
 // The topics with a residency rule, or all.
 rt::Task<ClientResult<wire::DescribeResidencyResponse>> describe_residency(Cluster* cluster,

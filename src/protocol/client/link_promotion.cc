@@ -1,0 +1,377 @@
+// Begins a promotion, waits for its topics, and makes claims of what the brokers then tell.
+#include "client/link_promotion.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "client/link_admin.h"
+#include "rt/sleep.h"
+
+namespace moldau::client {
+namespace {
+
+namespace link_word = wire::link_word;
+using wire::LinkCommand;
+using ToldLink = wire::DescribeLinksResponse::Link;
+using ToldTopic = wire::DescribeLinksResponse::Topic;
+using ToldTopics = std::map<base::TopicName, const ToldTopic*>;
+// The topics of a command, each with its step after it; -1 from a broker of 0.3.0.
+using Steps = std::map<base::TopicName, std::int64_t>;
+
+constexpr base::Duration kPromotionLook = std::chrono::milliseconds(100);
+constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
+// Looks for which a halt has to last: the manager's notes are a round old, and a broker of 0.3.0
+// does not tell whether it has heard of the command.
+constexpr int kLooksUntilBelieved = 15;
+
+Steps steps_of(const wire::ManageLinkResponse& response) {
+  Steps steps;
+  for (std::size_t i = 0; i < response.topics.size(); ++i) {
+    steps[response.topics[i]] = i < response.steps.size() ? response.steps[i] : -1;
+  }
+  return steps;
+}
+
+ToldTopics topics_by_name(const ToldLink& link) {
+  ToldTopics topics;
+  for (const ToldTopic& topic : link.topics) topics[topic.name] = &topic;
+  return topics;
+}
+
+// Null when the broker does not know the topic, or has not heard of the command yet.
+const ToldTopic* told_since(const ToldTopics& topics, const base::TopicName& name,
+                            std::int64_t step) {
+  const auto found = topics.find(name);
+  if (found == topics.end() || found->second->partitions.empty()) return nullptr;
+  return found->second->step < 0 || found->second->step >= step ? found->second : nullptr;
+}
+
+bool was_promoted_by(const ToldTopic& topic, LinkCommand command) {
+  return topic.promoted_by == std::to_underlying(command);
+}
+
+// A broker of 0.3.0 tells neither the groups nor a step, and a deleted link has no settings.
+bool copies_no_groups(const ToldLink& link) {
+  return link.groups.empty() && link.state != link_word::kDeleted &&
+         std::ranges::any_of(link.topics, [](const ToldTopic& topic) { return topic.step >= 0; });
+}
+
+std::string trouble_with(const ToldLink& link, const ToldTopic& topic) {
+  std::string text = "topic " + topic.name.value() + " is " + topic.state;
+  if (topic.lag_records > 0) text += ", " + std::to_string(topic.lag_records) + " records behind";
+  const std::string& problem = topic.problem.empty() ? link.problem : topic.problem;
+  if (problem.empty() && topic.state == link_word::kMirroring) {
+    return text + " again: a topic has grown at the source, or somebody has cancelled.";
+  }
+  return text + (problem.empty() ? "." : ". " + problem);
+}
+
+struct Standing {
+  std::string trouble;  // empty: all are promoted
+  bool halted = false;  // waiting will not help
+};
+
+Standing standing_of(const ToldLink& link, const Steps& steps) {
+  const ToldTopics topics = topics_by_name(link);
+  Standing standing;
+  bool explained = false;
+  for (const auto& [name, step] : steps) {
+    const ToldTopic* topic = told_since(topics, name, step);
+    if (topic == nullptr) {
+      const auto other = topics.find(name);
+      if (other != topics.end() && !other->second->partitions.empty()) {
+        if (standing.trouble.empty()) standing.trouble = "a broker has not heard of the command.";
+        continue;
+      }
+      return {.trouble = "topic " + name.value() + " is no mirror of the link any more.",
+              .halted = true};
+    }
+    if (topic->state == link_word::kPromoted) continue;
+    if (topic->state != link_word::kDraining && topic->state != link_word::kPromoting) {
+      return {.trouble = trouble_with(link, *topic), .halted = true};
+    }
+    // The others only wait for the one that has a reason.
+    const bool has_reason = !topic->problem.empty() || topic->lag_records > 0;
+    if (standing.trouble.empty() || (has_reason && !explained)) {
+      standing.trouble = trouble_with(link, *topic);
+      explained = has_reason;
+    }
+  }
+  return standing;
+}
+
+struct AwaitedLink {
+  ToldLink link;
+  std::string trouble;
+};
+
+rt::Task<ClientResult<AwaitedLink>> await_promotion(Cluster* cluster, const PromotionOrder* order,
+                                                    const Steps* steps, rt::StopToken token) {
+  const base::Instant deadline = cluster->loop().now() + order->wait;
+  for (int halted = 0;;) {
+    ToldLink link = CO_TRY(co_await describe_one_link(cluster, order->link, false));
+    Standing standing = standing_of(link, *steps);
+    halted = standing.halted ? halted + 1 : 0;
+    if (standing.trouble.empty() || halted == kLooksUntilBelieved ||
+        cluster->loop().now() >= deadline ||
+        !co_await rt::sleep_for(cluster->loop(), kPromotionLook, token)) {
+      co_return AwaitedLink{.link = std::move(link), .trouble = std::move(standing.trouble)};
+    }
+  }
+}
+
+rt::Task<CancelClaims> await_confirmation(Cluster* cluster, std::string name, Steps steps) {
+  CancelClaims claims;
+  for (const auto& [topic, step] : steps) claims.topics.push_back(topic);
+  const base::Instant deadline = cluster->loop().now() + kConfirmationTimeMax;
+  while (!steps.empty()) {
+    const ClientResult<ToldLink> link = co_await describe_one_link(cluster, name, false);
+    if (!link) break;
+    const ToldTopics topics = topics_by_name(*link);
+    std::erase_if(steps, [&](const auto& one) {
+      const ToldTopic* topic = told_since(topics, one.first, one.second);
+      return one.second >= 0 && topic != nullptr && topic->source_takes_writes;
+    });
+    const bool can_tell =
+        std::ranges::any_of(steps, [](const auto& one) { return one.second >= 0; });
+    if (!can_tell || cluster->loop().now() >= deadline ||
+        !co_await rt::sleep_for(cluster->loop(), kPromotionLook, cluster->token())) {
+      break;
+    }
+  }
+  for (const auto& [topic, step] : steps) claims.unconfirmed.push_back(topic);
+  co_return claims;
+}
+
+// Cancels those of the command's topics that are not promoted, and finds out what came of it.
+rt::Task<ClientResult<CancelClaims>> give_up_switchover(Cluster* cluster, std::string name,
+                                                        Steps begun) {
+  const ToldLink link = CO_TRY(co_await describe_one_link(cluster, name, false));
+  const ToldTopics topics = topics_by_name(link);
+  std::vector<base::TopicName> own;
+  Steps mirrors;
+  for (const auto& [topic, step] : begun) {
+    const ToldTopic* told = told_since(topics, topic, -1);
+    if (told == nullptr || told->state == link_word::kPromoted ||
+        told->state == link_word::kStandby || told->state == link_word::kFailingBack) {
+      continue;
+    }
+    own.push_back(topic);
+    // The manager, or another operator, has cancelled it already.
+    if (told->state == link_word::kMirroring && (told->step < 0 || told->step > step)) {
+      mirrors[topic] = told->step;
+    }
+  }
+  if (!own.empty()) {
+    const auto cancelled = CO_TRY(co_await command_link(
+        cluster, link_request(LinkCommand::kCancelSwitchover, name, std::move(own))));
+    for (const auto& [topic, step] : steps_of(cancelled)) mirrors[topic] = step;
+  }
+  co_return co_await await_confirmation(cluster, std::move(name), std::move(mirrors));
+}
+
+PromotedTopic promoted_topic(const ToldTopic& topic, const ToldTopic* before) {
+  PromotedTopic promoted{.name = topic.name};
+  for (const auto& partition : topic.partitions) promoted.ends.push_back(partition.position);
+  promoted.earlier = before != nullptr && before->state == link_word::kPromoted;
+  return promoted;
+}
+
+void add_groups_left(const ToldTopic& topic, std::vector<GroupRemark>& remarks) {
+  for (const auto& left : topic.groups_left) {
+    remarks.push_back({.group = left.group, .topic = topic.name, .reason = left.reason});
+  }
+  const std::int64_t unnamed = topic.groups_left_count - std::ssize(topic.groups_left);
+  if (unnamed <= 0) return;
+  remarks.push_back({.topic = topic.name,
+                     .reason = std::to_string(unnamed) +
+                               " group(s) have members here or have read further here, and have "
+                               "kept their own offsets."});
+}
+
+std::vector<TopicRemark> remarks_of(const std::vector<wire::ManageLinkResponse::Remark>& told) {
+  std::vector<TopicRemark> remarks;
+  remarks.reserve(told.size());
+  for (const auto& one : told) remarks.push_back({.topic = one.topic, .reason = one.reason});
+  return remarks;
+}
+
+// By the link's own notes, for a command that has not looked at the source.
+std::vector<TopicRemark> noted_as_left_out(const ToldLink& link, const Steps& steps) {
+  std::vector<TopicRemark> remarks;
+  for (const ToldTopic& topic : link.topics) {
+    const bool written_here = topic.state == link_word::kStandby && topic.problem.empty();
+    if (steps.contains(topic.name) || written_here) continue;
+    remarks.push_back({.topic = topic.name,
+                       .reason = "It is " + topic.state + "." +
+                                 (topic.problem.empty() ? "" : " " + topic.problem)});
+  }
+  return remarks;
+}
+
+void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverClaims& claims) {
+  claims.promoted.push_back(promoted_topic(topic, before));
+  add_groups_left(topic, claims.groups_left_out);
+  const auto doubt = [&](std::string reason) {
+    claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
+  };
+  if (topic.late_records > 0) doubt(topic.problem);
+  if (was_promoted_by(topic, LinkCommand::kSwitchover)) return;
+  claims.offsets_carried = false;
+  if (!was_promoted_by(topic, LinkCommand::kFailover)) {
+    doubt("A broker of release 0.3.0 took part, which does not tell what it has checked.");
+    return;
+  }
+  doubt("A failover has promoted it, without the records that were not copied yet.");
+  if (claims.promoted.back().earlier) return;
+  claims.outcome = PromotionOutcome::kOvertaken;
+  claims.trouble = "a failover has promoted topic " + topic.name.value() + " meanwhile.";
+}
+
+// The leaders forget what they have heard of the source when they stop fetching, so `before`
+// counts.
+FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* before) {
+  FailedOverTopic failed{.topic = promoted_topic(topic, before),
+                         .aborted_transactions = topic.aborted_transactions};
+  // The source of such a topic may mirror it by now, and that of a stopped one have other records.
+  const bool comparable =
+      before != nullptr && !failed.topic.earlier && before->state != link_word::kStopped;
+  std::int64_t heard_ms_ago = 0;
+  for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+    auto heard = topic.partitions[i];
+    if (comparable && i < before->partitions.size() &&
+        before->partitions[i].source_end >= heard.source_end) {
+      heard = before->partitions[i];
+    }
+    const base::Offset end = topic.partitions[i].position;
+    std::optional<std::int64_t>& lost = failed.lost.emplace_back();
+    if (!comparable || heard.source_end < base::Offset(0) || end < base::Offset(0)) continue;
+    lost = std::max<std::int64_t>(heard.source_end - end, 0);
+    heard_ms_ago = std::max(heard_ms_ago, heard.source_end_age_ms);
+  }
+  if (comparable) {
+    for (const base::Offset end : before->missing_ends) {
+      failed.lost.push_back(end < base::Offset(0) ? std::nullopt : std::optional(end.value()));
+    }
+  }
+  if (std::ranges::all_of(failed.lost, [](const auto& lost) { return lost.has_value(); })) {
+    failed.source_heard_ago = base::Milliseconds64(heard_ms_ago);
+  }
+  if (topic.offsets_age_ms >= 0) failed.offsets_age = base::Milliseconds64(topic.offsets_age_ms);
+  return failed;
+}
+
+void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, FailoverClaims& claims) {
+  claims.promoted.push_back(failed_over_topic(topic, before));
+  add_groups_left(topic, claims.groups_left_out);
+  if (before == nullptr) return;
+  const auto doubt = [&](std::string reason) {
+    claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
+  };
+  if (!before->missing_ends.empty()) {
+    doubt("The source has " + std::to_string(before->missing_ends.size()) +
+          " partition(s) that this cluster lacks." +
+          (before->problem.empty() ? "" : " " + before->problem));
+  } else if (before->state == link_word::kStopped || before->state == link_word::kRefused) {
+    doubt("It was " + before->state + ". " + before->problem);
+  } else if (before->step < 0 && !before->problem.empty()) {
+    doubt(before->problem);
+  }
+}
+
+}  // namespace
+
+std::int64_t FailedOverTopic::lost_records() const {
+  std::int64_t sum = 0;
+  for (const std::optional<std::int64_t>& records : lost) sum += records.value_or(0);
+  return sum;
+}
+
+rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order) {
+  const auto checked = co_await command_link(
+      cluster, link_request(LinkCommand::kCheckSwitchover, order.link, order.topics));
+  // Release 0.3.0 has no code of its own for this refusal, and its text will never change.
+  if (!checked && checked.error().message == "This version does not know that command.") {
+    co_return fail(ClientErrorKind::kUnsupported,
+                   "the broker runs release 0.3.0, which cannot look at a switchover without "
+                   "beginning it. Nothing has changed. Upgrade the brokers, or see: moldau link "
+                   "describe " +
+                       order.link);
+  }
+  if (!checked) co_return std::unexpected(checked.error());
+  SwitchoverLook look{.topics = checked->topics,
+                      .obstacles = remarks_of(checked->obstacles),
+                      .topics_left_out = remarks_of(checked->topics_left_out),
+                      .lag_records = 0};
+  const Steps steps = steps_of(*checked);
+  const ToldLink link = CO_TRY(co_await describe_one_link(cluster, order.link, true));
+  for (const ToldTopic& topic : link.topics) {
+    if (!steps.contains(topic.name) || topic.state == link_word::kPromoted) continue;
+    add_groups_left(topic, look.groups_left_out);
+    if (topic.lag_records < 0) look.lag_records.reset();
+    if (look.lag_records) *look.lag_records += topic.lag_records;
+  }
+  co_return look;
+}
+
+rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, PromotionOrder order,
+                                                     rt::StopToken interrupted) {
+  const ToldLink before = CO_TRY(co_await describe_one_link(cluster, order.link, false));
+  const auto begun = CO_TRY(co_await command_link(
+      cluster, link_request(LinkCommand::kSwitchover, order.link, order.topics)));
+  const Steps steps = steps_of(begun);
+  auto awaited = co_await await_promotion(cluster, &order, &steps, interrupted);
+  SwitchoverClaims claims;
+  if (!awaited || !awaited->trouble.empty()) {
+    claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
+    auto cancelled = co_await give_up_switchover(cluster, order.link, steps);
+    if (!cancelled) claims.trouble += " It could not be cancelled: " + cancelled.error().message;
+    claims.cancelled = std::move(cancelled).value_or(CancelClaims());
+    if (!claims.cancelled.topics.empty()) claims.outcome = PromotionOutcome::kCancelled;
+    co_return claims;
+  }
+  claims.outcome = PromotionOutcome::kDone;
+  claims.looked = begun.looked;
+  claims.copies_no_groups = copies_no_groups(before);
+  claims.offsets_carried = !claims.copies_no_groups;
+  claims.topics_left_out = remarks_of(begun.topics_left_out);
+  if (!begun.looked && order.topics.empty()) {
+    claims.topics_left_out = noted_as_left_out(awaited->link, steps);
+  }
+  const ToldTopics earlier = topics_by_name(before);
+  for (const ToldTopic& topic : awaited->link.topics) {
+    if (!steps.contains(topic.name)) continue;
+    claim_switched(topic, told_since(earlier, topic.name, -1), claims);
+  }
+  claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
+  co_return claims;
+}
+
+rt::Task<ClientResult<CancelClaims>> cancel_switchover(Cluster* cluster, PromotionOrder order) {
+  const auto cancelled = CO_TRY(co_await command_link(
+      cluster, link_request(LinkCommand::kCancelSwitchover, order.link, order.topics)));
+  co_return co_await await_confirmation(cluster, order.link, steps_of(cancelled));
+}
+
+rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrder order) {
+  const ToldLink before = CO_TRY(co_await describe_one_link(cluster, order.link, true));
+  const Steps steps = steps_of(CO_TRY(co_await command_link(
+      cluster, link_request(LinkCommand::kFailover, order.link, order.topics))));
+  auto awaited = co_await await_promotion(cluster, &order, &steps, {});
+  FailoverClaims claims;
+  claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
+  if (!awaited || !claims.trouble.empty()) co_return claims;
+  claims.outcome = PromotionOutcome::kDone;
+  claims.knows_source_topics = !before.source_cluster_id.empty();
+  claims.copies_no_groups = copies_no_groups(before);
+  if (order.topics.empty()) claims.topics_left_out = noted_as_left_out(before, steps);
+  const ToldTopics earlier = topics_by_name(before);
+  for (const ToldTopic& topic : awaited->link.topics) {
+    if (!steps.contains(topic.name)) continue;
+    claim_failed_over(topic, told_since(earlier, topic.name, -1), claims);
+  }
+  co_return claims;
+}
+
+}  // namespace moldau::client
