@@ -2,7 +2,8 @@
 // keeps one Fetch per leader under way, ahead of what its user has taken, up to `buffer_bytes_max`
 // (plus one answer). Batches come in offset order per partition; checksums are verified and batches
 // unpacked when they are taken. Control batches are passed over. A partition whose leader moves is
-// looked up anew; an offset that is gone is an error or a jump, as `out_of_range` says.
+// looked up anew; an offset that is gone is an error or a jump, as `out_of_range` says. So is a
+// truncation of records that were fetched, and the jump then goes to where the log was cut.
 // With `read_committed` so are the batches of aborted transactions, and a partition ends at its
 // last stable offset. Groups: group_member.h. One loop. close() is awaited before
 // destruction; the Cluster outlives it. Give it a Cluster of its own when a Producer works beside
@@ -130,6 +131,7 @@ class Consumer {
     base::Offset end;             // when assigned, or by read_until()
     bool ends_there = false;      // by read_until()
     base::Offset high_watermark;  // as last told; with read_committed the last stable offset
+    base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // of the batch before `fetch_from`
     std::optional<Backoff> backoff;
     base::Instant not_before{};
     bool fetching = false;
@@ -167,6 +169,7 @@ class Consumer {
   void take(const wire::FetchResponse& answer, const Wanted& wanted);
   void take_partition(const base::TopicPartition& id, Partition& partition,
                       const wire::FetchResponse::PartitionData& said);
+  void take_truncation(const base::TopicPartition& id, Partition& partition, base::Offset end);
   void take_error(const base::TopicPartition& id, Partition& partition, wire::ErrorCode code);
   void fail_partition(const base::TopicPartition& id, ClientError error);
   void postpone(const base::TopicPartition& id, Partition& partition);

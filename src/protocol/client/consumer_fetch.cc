@@ -1,7 +1,9 @@
 // The fetching side of Consumer: one request per leader, and what its answer means.
 #include <algorithm>
 #include <functional>
+#include <utility>
 
+#include "base/result.h"
 #include "client/consumer.h"
 #include "client/internal/offset_lookup.h"
 #include "wire/fetch_request.h"
@@ -10,6 +12,7 @@ namespace moldau::client {
 namespace {
 
 constexpr std::int16_t kFetchVersionWithNames = 12;
+constexpr std::int16_t kFetchVersionWithEpochs = 12;
 
 // A deposed leader with a shorter log would call the offset out of range, and the consumer would
 // reset itself. With the epoch in the request it gives an error that is retried (KIP-320).
@@ -36,7 +39,9 @@ void Consumer::start_fetches() {
       postpone(id, partition);
       continue;
     }
-    partition.topic_id = info->id;
+    if (std::exchange(partition.topic_id, info->id) != info->id) {
+      partition.fetched_epoch = base::kNoLeaderEpoch;
+    }
     wanted[info->partitions[index].leader].push_back(id);
   }
   for (auto& [leader, list] : wanted) {
@@ -50,6 +55,11 @@ void Consumer::start_fetches() {
 
 rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
                                                           const Wanted& wanted) {
+  const auto channel = CO_TRY(co_await cluster_->channel(leader));
+  const bool with_epochs = channel
+                               ->common_version(wire::ApiKey::kFetch, kFetchVersionWithEpochs,
+                                                wire::FetchRequest::kStableVersion)
+                               .has_value();
   wire::FetchRequest request;
   request.max_wait_ms = std::chrono::duration_cast<base::Milliseconds32>(options_.wait_max);
   request.min_bytes = options_.bytes_min;
@@ -66,6 +76,7 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
         {.partition = id.partition,
          .current_leader_epoch = known_leader_epoch(*cluster_, id),
          .fetch_offset = partition.fetch_from,
+         .last_fetched_epoch = with_epochs ? partition.fetched_epoch : base::kNoLeaderEpoch,
          .partition_max_bytes = options_.partition_bytes_max});
   }
   co_return co_await cluster_->call_broker<wire::FetchResponse>(
@@ -114,10 +125,12 @@ void Consumer::take(const wire::FetchResponse& answer, const Wanted& wanted) {
     for (const auto& said : topic.partitions) {
       const auto found = partitions_.find({.topic = name, .partition = said.partition_index});
       if (found == partitions_.end()) continue;
-      if (said.error_code == wire::ErrorCode::kNone) {
-        take_partition(found->first, found->second, said);
-      } else {
+      if (said.error_code != wire::ErrorCode::kNone) {
         take_error(found->first, found->second, said.error_code);
+      } else if (said.diverging_epoch.end_offset != base::kNoOffset) {
+        take_truncation(found->first, found->second, said.diverging_epoch.end_offset);
+      } else {
+        take_partition(found->first, found->second, said);
       }
     }
   }
@@ -138,6 +151,7 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
     if (!batch) break;  // Reported when it is taken.
     if (!*batch) break;
     partition.fetch_from = std::max(partition.fetch_from, (*batch)->header().next_offset());
+    partition.fetched_epoch = (*batch)->header().partition_leader_epoch;
   }
   if (partition.fetch_from == from && batches.position() == 0 && batches.remaining() > 0) {
     fail_partition(
@@ -154,8 +168,36 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
                     &wire::FetchResponseAbortedTransaction::first_offset);
 }
 
+// The log may have grown again since, and then has other records at those offsets (KIP-320).
+void Consumer::take_truncation(const base::TopicPartition& id, Partition& partition,
+                               base::Offset end) {
+  partition.fetched_epoch = base::kNoLeaderEpoch;
+  if (end >= partition.fetch_from) return;
+  std::erase_if(buffered_, [&](const Buffered& one) {
+    if (one.partition != id || one.error) return false;
+    buffered_bytes_ -= one.records.size();
+    return true;
+  });
+  partition.fetch_from = partition.position;
+  if (end >= partition.position) return;
+  if (options_.out_of_range != OutOfRange::kFail) {
+    partition.fetch_from = partition.position = end;
+    return;
+  }
+  fail_partition(
+      id, {.kind = ClientErrorKind::kBroker,
+           .code = wire::ErrorCode::kOffsetOutOfRange,
+           .message = id.to_string() + " was truncated to offset " + std::to_string(end.value()) +
+                      " after it was read up to " + std::to_string(partition.position.value())});
+}
+
 void Consumer::take_error(const base::TopicPartition& id, Partition& partition,
                           wire::ErrorCode code) {
+  // A leader also says so of an epoch that it does not know. The next fetch goes without one.
+  if (code == wire::ErrorCode::kOffsetOutOfRange &&
+      std::exchange(partition.fetched_epoch, base::kNoLeaderEpoch) != base::kNoLeaderEpoch) {
+    return;
+  }
   ClientError error{.kind = ClientErrorKind::kBroker,
                     .code = code,
                     .message = id.to_string() + " at offset " +
