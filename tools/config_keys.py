@@ -46,6 +46,7 @@ READ_OTHERWISE = {
     "moldau.proxy.trusted": r"\.proxy_trusted",
     "moldau.replication.floor": r"replication_floor",
     "moldau.residency": r"Residency::of_topic",
+    "moldau.residency.default": r"kDefaultResidencyKey",
     "moldau.residency.principals": r"kRegionBindingsKey",
     "moldau.routing": r"routing\.routed",
     "moldau.routing.view": r"routing\.view",

@@ -36,6 +36,12 @@ bool Residency::allows(std::string_view region) const {
   return !restricts() || (!region.empty() && std::ranges::count(regions_, region) > 0);
 }
 
+bool Residency::covers(const Residency& other) const {
+  if (!restricts()) return true;
+  return other.restricts() &&
+         std::ranges::all_of(other.regions_, [&](const auto& region) { return allows(region); });
+}
+
 std::optional<Residency> Residency::within(const Residency& other) const {
   if (!restricts()) return other;
   Residency both = *this;
@@ -54,10 +60,9 @@ std::string Residency::rule_of(std::string_view topic) const {
   return std::string(kResidencyKey) + "=" + list() + " of topic " + std::string(topic);
 }
 
-std::expected<void, std::string> Residency::check() const {
+std::expected<void, std::string> Residency::check(std::string_view key) const {
   if (std::ranges::all_of(regions_, is_plain_name)) return {};
-  return std::unexpected("Invalid value " + list() + " for configuration " +
-                         std::string(kResidencyKey) +
+  return std::unexpected("Invalid value " + list() + " for configuration " + std::string(key) +
                          ": each region is what stands before the slash in broker.rack, and has "
                          "letters, digits, '.', '_' and '-'");
 }

@@ -15,6 +15,10 @@ namespace moldau::config {
 
 inline constexpr std::string_view kResidencyKey = "moldau.residency";
 inline constexpr std::string_view kRegionBindingsKey = "moldau.residency.principals";
+// A broker setting: the rule that a topic gets when it is created without one.
+inline constexpr std::string_view kDefaultResidencyKey = "moldau.residency.default";
+// Followed by a link's name: the rule that the topic has at that link's source (frozen).
+inline constexpr std::string_view kSourceRulePrefix = "moldau.link.rule.";
 inline constexpr std::size_t kPlainNameBytesMax = 64;
 
 // Of regions, links and cluster ids: letters, digits, '.', '_' and '-'.
@@ -34,13 +38,15 @@ class Residency {
 
   [[nodiscard]] bool restricts() const { return !regions_.empty(); }
   [[nodiscard]] bool allows(std::string_view region) const;
+  // Whether it allows every region that the other allows.
+  [[nodiscard]] bool covers(const Residency& other) const;
   // What both allow; nothing when that is no region.
   [[nodiscard]] std::optional<Residency> within(const Residency& other) const;
   // "eu,uk"
   [[nodiscard]] std::string list() const;
   // "moldau.residency=eu,uk of topic orders"
   [[nodiscard]] std::string rule_of(std::string_view topic) const;
-  [[nodiscard]] std::expected<void, std::string> check() const;
+  [[nodiscard]] std::expected<void, std::string> check(std::string_view key = kResidencyKey) const;
 
   friend bool operator==(const Residency&, const Residency&) = default;
 

@@ -193,6 +193,10 @@ std::expected<void, std::string> check_dynamic_broker(const Values& values, bool
     if (name == kRegionBindingsKey) {
       if (auto valid = check_region_bindings(text); !valid) return valid;
     }
+    if (name == kDefaultResidencyKey) {
+      if (!for_all_brokers) return refuse_names("Set these configs for all brokers", {name});
+      if (auto valid = Residency(text).check(name); !valid) return valid;
+    }
     if (name != kConnectionOverrides) continue;
     if (auto parsed = parse_connection_overrides(text); !parsed) {
       return std::unexpected(parsed.error());

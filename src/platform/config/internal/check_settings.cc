@@ -199,6 +199,9 @@ void check_settings(ValuesReader& values, const BrokerConfig& config) {
   check_groups(values, config);
   const auto bindings = check_region_bindings(config.layers.get(kRegionBindingsKey).value_or(""));
   values.require(bindings.has_value(), kRegionBindingsKey, bindings ? "" : bindings.error());
+  const Residency rule(config.layers.get(kDefaultResidencyKey).value_or(""));
+  const auto regions = rule.check(kDefaultResidencyKey);
+  values.require(regions.has_value(), kDefaultResidencyKey, regions ? "" : regions.error());
 }
 
 }  // namespace moldau::config::internal

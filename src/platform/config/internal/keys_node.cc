@@ -179,6 +179,10 @@ constexpr Key kNodeRows[] = {
      Update::kClusterWide, kHonoured,
      "The regions of the principals of links and edges, such as User:london=uk; semicolons "
      "separate them. Such a principal reads only topics whose moldau.residency allows its region."},
+    {"moldau.residency.default", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
+     kHonoured,
+     "The moldau.residency that the controller gives a topic which is created without one. It "
+     "changes no topic that exists."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "
