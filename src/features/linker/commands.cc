@@ -8,6 +8,7 @@
 #include "apis/forward.h"
 #include "base/result.h"
 #include "linker/key_file.h"
+#include "links/deletions.h"
 #include "metadata/moldau_version.h"
 #include "rt/sleep.h"
 #include "wire/link_commands.h"
@@ -208,6 +209,14 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
   return intent;
 }
 
+Planned<Intent> plan_undeletion(const metadata::Image& image,
+                                const wire::ManageLinkRequest& request) {
+  const links::LinkSpec link = TRY(existing_link(image, request.name));
+  auto changes = links::plan_undeletion(image, link, request.topics);
+  if (!changes) return refuse_command(std::move(changes.error()));
+  return Intent{.changes = std::move(*changes), .topics = request.topics};
+}
+
 rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
                                                 const wire::ManageLinkRequest* request) {
   links::LinkSpec link{.name = request->name};
@@ -306,6 +315,8 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
     case LinkCommand::kCancelSwitchover:
     case LinkCommand::kFailover:
       return plan_promotion(image, request, quiet);
+    case LinkCommand::kUndelete:
+      return plan_undeletion(image, request);
     case LinkCommand::kForget:
       return plan_forgetting_all(image, request);
     case LinkCommand::kAlter:

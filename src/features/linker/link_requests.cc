@@ -42,7 +42,7 @@ rt::Task<wire::ChangeLinksResponse> decide_link_changes(BrokerServices* broker,
 
 std::string link_change_text(const wire::ManageLinkRequest& request) {
   // By the number of the command.
-  constexpr std::array<std::string_view, 14> kDone = {"created link ",
+  constexpr std::array<std::string_view, 15> kDone = {"created link ",
                                                       "deleted link ",
                                                       "paused link ",
                                                       "resumed link ",
@@ -55,7 +55,8 @@ std::string link_change_text(const wire::ManageLinkRequest& request) {
                                                       "altered link ",
                                                       "checked a switchover of link ",
                                                       "skipped a gap of link ",
-                                                      "ended a stop of link "};
+                                                      "ended a stop of link ",
+                                                      "undid a deletion by link "};
   const auto command = static_cast<std::size_t>(request.command);
   std::string text = std::string(command < kDone.size() ? kDone.at(command) : "") + request.name;
   for (const auto& setting : request.settings) {

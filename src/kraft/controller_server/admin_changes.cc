@@ -5,7 +5,7 @@
 
 #include "base/secret.h"
 #include "base/trace.h"
-#include "config/link_settings.h"
+#include "config/lineage_settings.h"
 #include "server/config_keys.h"
 
 namespace moldau::broker {
@@ -92,6 +92,7 @@ class ChangeReader {
   void read(const wire::ConfigRecord& record) {
     static const std::string kHidden(base::kHidden);
     const auto type = static_cast<ConfigType>(record.resource_type);
+    if (record.resource_type == config::kDeletionResourceType) return;  // told with the topic
     if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
     const config::Key* key = find_config_key(type, record.name);
     const bool hidden = may_be_secret(type, record.name);

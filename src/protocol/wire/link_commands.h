@@ -23,6 +23,7 @@ enum class LinkCommand : std::int8_t {
   kCheckSwitchover = 11,  // changes nothing
   kSkipGap = 12,
   kRejoin = 13,  // ends a stop at which the source has lost records
+  kUndelete = 14,
 };
 
 // A link's settings. Those of its login begin with "sasl." and are those of a Kafka client.

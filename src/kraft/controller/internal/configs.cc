@@ -11,6 +11,7 @@
 #include "config/table.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "controller/topic_name.h"
 
@@ -192,6 +193,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (resource.type != ResourceType::kTopic) return {};
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;
   if (auto error = check_own_keys(view, next); error.failed()) return error;
+  if (auto error = check_merge_kind(view, resource.name, next, before); error.failed()) {
+    return error;
+  }
   if (resource.name == config::kAuditTopic) {
     if (auto valid = config::check_audit_topic(next, before); !valid) return invalid(valid.error());
   }

@@ -4,6 +4,7 @@
 
 #include "config/audit_topic.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/lineage_state.h"
 
 namespace moldau::controller {
 namespace {
@@ -149,6 +150,7 @@ Decision<wire::DeleteTopicsResponse> delete_topics(const View& view, const Conte
     decision.response = refuse_all(request, ErrorCode::kPolicyViolation,
                                    "Unable to perform excessively large batch operation.");
   }
+  note_deletions(view, decision.records);
   return decision;
 }
 

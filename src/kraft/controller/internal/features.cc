@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
+#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "metadata/moldau_version.h"
 
@@ -147,6 +148,7 @@ ApiError update_one(const View& view, const Update& update,
     }
     if (level > 0) {
       clear_upgrade_marks(view, records);
+      if (level < metadata::kLineageLevel) drop_lineage_state(view, records);
     } else if (*type != UpgradeType::kUpgrade) {
       ApiError error = drop_own_state(view, *type == UpgradeType::kUnsafeDowngrade, records);
       if (error.failed()) return error;

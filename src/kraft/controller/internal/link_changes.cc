@@ -7,6 +7,7 @@
 
 #include "config/link_settings.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
@@ -122,6 +123,11 @@ LinkRecords alter_linked_topic(const View& view, const Context& context, const L
 
 LinkRecords change_linked_topic(const View& view, const Context& context,
                                 const LinkChange& change) {
+  if (change.drops_deletion_notes) {
+    std::vector<metadata::Record> records;
+    drop_deletion_notes(view, change.name, records);
+    return records;
+  }
   if (change.topic_id.is_zero()) return create_linked_topic(view, context, change);
   const metadata::Topic* topic = view.image().topic(change.topic_id);
   if (topic == nullptr || topic->name.view() != change.name ||

@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "config/link_settings.h"
+#include "config/lineage_settings.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
@@ -24,9 +24,24 @@ constexpr std::int16_t kFirstReleaseMetadataVersion = 30;
 // Links and topics that an error names; it counts the others.
 constexpr std::size_t kLossesNamedMax = 50;
 
-bool is_own_key(metadata::ResourceType type, std::string_view key) {
+bool is_link_state_key(metadata::ResourceType type, std::string_view key) {
   return std::to_underlying(type) == config::kLinkResourceType ||
+         std::to_underlying(type) == config::kDeletionResourceType ||
+         (type == metadata::ResourceType::kTopic && config::is_link_key(key));
+}
+
+bool is_own_key(metadata::ResourceType type, std::string_view key) {
+  return is_link_state_key(type, key) ||
          (type == metadata::ResourceType::kTopic && key.starts_with("moldau."));
+}
+
+bool has_link_state(const metadata::Image& image) {
+  for (const auto& [resource, values] : image.configs()) {
+    for (const auto& [key, value] : *values) {
+      if (is_link_state_key(resource.type, key)) return true;
+    }
+  }
+  return false;
 }
 
 bool has_own_key(metadata::ResourceType type, const config::Values& values) {
@@ -108,12 +123,25 @@ std::string encrypted_links(const metadata::Image& image) {
   return names;
 }
 
+// A cluster that has link state already may have it from a release that it must be able to go back
+// to, so only a command raises it.
+bool begins_lineage(const View& view, const metadata::Image& after) {
+  return !has_link_state(view.image()) && has_link_state(after) &&
+         view.version().controller_registration() &&
+         !census_of(view.settings, after).may_roll_back &&
+         !reason_not_supported(view, kMoldauVersionFeature, metadata::kLineageLevel);
+}
+
 // `decrypts`: the decision that leads to `after` takes away the encrypted credentials of a link.
 std::int16_t level_for(const View& view, const metadata::Image& after, bool decrypts) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
   if (!has_own_state(after)) return 0;
+  const bool had_lineage = now >= metadata::kLineageLevel;
+  const bool ends_lineage = had_lineage && has_link_state(view.image()) && !has_link_state(after);
+  if (had_lineage && !ends_lineage) return now;
+  if (begins_lineage(view, after)) return metadata::kLineageLevel;
   if (!encrypted_links(after).empty()) return metadata::kEncryptedLinksLevel;
-  if (now > 0 && !decrypts) return now;
+  if (now > 0 && !decrypts && !ends_lineage) return now;
   // The directory of a node that is alone still opens in Kafka.
   const NodeCensus census = census_of(view.settings, after);
   const bool stays_open =
@@ -128,6 +156,12 @@ bool may_raise_level(const metadata::Record& record) {
   }
   return std::holds_alternative<wire::RegisterBrokerRecord>(record.record) ||
          std::holds_alternative<wire::RegisterControllerRecord>(record.record);
+}
+
+bool sets_link_state(const metadata::Record& record) {
+  const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
+  return set != nullptr && set->value &&
+         is_link_state_key(static_cast<metadata::ResourceType>(set->resource_type), set->name);
 }
 
 bool removes_own_state(const metadata::Image& image, const metadata::Record& record) {
@@ -195,6 +229,7 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
   const auto matters = [&](const metadata::Record& record) {
     return is_encryption_mark(record, true) ||
+           (now < metadata::kLineageLevel && sets_link_state(record)) ||
            (now > 0 ? removes_own_state(view.image(), record) : may_raise_level(record));
   };
   if (std::ranges::none_of(records, matters)) return;
@@ -258,7 +293,9 @@ ApiError drop_own_state(const View& view, bool unsafe, std::vector<metadata::Rec
                                          .name = key,
                                          .value = std::nullopt}));
     }
-    if (keys.empty()) continue;
+    if (keys.empty() || std::to_underlying(resource.type) == config::kDeletionResourceType) {
+      continue;
+    }
     ++losses;
     if (losses > kLossesNamedMax) continue;
     named += named.empty() ? "" : "; ";

@@ -1,4 +1,6 @@
+#include "config/lineage_settings.h"
 #include "controller/internal/controller_fixture.h"
+#include "controller/internal/lineage_state.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::controller {
@@ -7,11 +9,15 @@ namespace {
 // The controller is node 100.
 class OwnState : public ControllerTest {
  protected:
-  enum class Runs : std::uint8_t { kThis, kFirstRelease, kKafka };
+  enum class Runs : std::uint8_t { kThis, kThirdRelease, kFirstRelease, kKafka };
 
   wire::BrokerRegistrationRequest node(int id, Runs runs) {
     auto request = registration(id);
-    if (runs != Runs::kThis) {
+    if (runs == Runs::kThirdRelease) {
+      for (auto& feature : request.features) {
+        if (feature.name == metadata::kMoldauVersionFeature) feature.max_supported_version = 2;
+      }
+    } else if (runs != Runs::kThis) {
       std::erase_if(request.features, [](const auto& feature) {
         return feature.name == metadata::kMoldauVersionFeature;
       });
@@ -46,6 +52,27 @@ class OwnState : public ControllerTest {
     change.settings.push_back({.name = "source", .value = std::move(source)});
     return serve(request).results.at(0).error_code == ErrorCode::kNone;
   }
+  void store_of(const std::string& topic, std::string_view key, const std::string& value) {
+    wire::ChangeLinksRequest request;
+    auto& change = request.changes.emplace_back();
+    change.name = topic;
+    change.topic_id = controller_.image().topic(topic)->id;
+    change.settings.push_back({.name = std::string(key), .value = value});
+    ASSERT_EQ(serve(request).results.at(0).error_code, ErrorCode::kNone);
+  }
+  void delete_mirrored(const std::vector<std::string>& topics) {
+    wire::DeleteTopicsRequest request;
+    for (const std::string& topic : topics) {
+      create(topic, 1);
+      store_of(topic, "moldau.link.reader.us", "mirror;eu;");
+      request.topic_names.emplace_back(topic);
+    }
+    serve(request);
+  }
+  [[nodiscard]] std::vector<config::DeletionNote> notes_of(std::string_view topic) const {
+    return config::deletion_notes_of(controller_.image().configs(
+        static_cast<metadata::ResourceType>(config::kDeletionResourceType), topic));
+  }
   // The types are 1 upgrade, 2 safe downgrade and 3 unsafe downgrade.
   std::string update(std::int16_t to, std::int8_t type) {
     wire::UpdateFeaturesRequest request;
@@ -64,7 +91,7 @@ TEST_F(OwnState, RaisesTheLevelAndKeepsOtherNodesOutUntilItIsRemoved) {
   start_broker(2);
   EXPECT_EQ(own_level(), 0);
   ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_EQ(own_level(), 1);
+  EXPECT_EQ(own_level(), 3);
   for (const Runs runs : {Runs::kKafka, Runs::kFirstRelease}) {
     EXPECT_FALSE(broker_joins(3, runs));
     EXPECT_FALSE(controller_joins(3, runs));
@@ -116,11 +143,70 @@ TEST_F(OwnState, IsListedByASafeDowngradeAndDeletedByAnUnsafeOne) {
   ASSERT_EQ(create_table("t"), "");
   ASSERT_TRUE(set_link("a:9092"));
   EXPECT_TRUE(update(0, 2).ends_with("deletes: moldau.lookup of topic t; the link west."));
-  EXPECT_EQ(own_level(), 1);
+  EXPECT_EQ(own_level(), 3);
   EXPECT_EQ(update(0, 3), "");
   EXPECT_EQ(own_level(), 0);
   EXPECT_EQ(controller_.image().configs(metadata::ResourceType::kTopic, "t").size(), 1U);
   EXPECT_TRUE(broker_joins(3, Runs::kKafka));
+}
+
+TEST_F(OwnState, OfLinksRaisesALoneNodeAndFallsBackToWhatIsLeft) {
+  ASSERT_TRUE(controller_joins(100, Runs::kThis));
+  start_broker(100);
+  ASSERT_EQ(create_table("t"), "");
+  ASSERT_TRUE(set_link("a:9092"));
+  EXPECT_EQ(own_level(), 3);
+  EXPECT_FALSE(broker_joins(2, Runs::kThirdRelease));
+  ASSERT_TRUE(set_link(std::nullopt));
+  EXPECT_EQ(own_level(), 0);
+}
+
+TEST_F(OwnState, OfLinksFromAnEarlierReleaseWaitsForTheCommand) {
+  start_broker(1);
+  ASSERT_TRUE(broker_joins(2, Runs::kThirdRelease));
+  ASSERT_TRUE(set_link("a:9092"));
+  EXPECT_NE(update(3, 1), "");
+  ASSERT_TRUE(broker_joins(2, Runs::kThis));
+  delete_mirrored({"t"});
+  EXPECT_EQ(own_level(), 1);
+  EXPECT_TRUE(notes_of("t").empty());
+  EXPECT_EQ(update(3, 1), "");
+  EXPECT_EQ(own_level(), 3);
+}
+
+TEST_F(OwnState, OfLineagesGoesWithItsLevel) {
+  start_broker(1);
+  delete_mirrored({"gone"});
+  ASSERT_EQ(notes_of("gone").size(), 1U);
+  EXPECT_EQ(notes_of("gone")[0].term, notes_of("gone")[0].topic_id);
+  create("t", 1);
+  store_of("t", config::kLineageTermsKey, "text");
+  store_of("t", config::kLinkTermKey, "term");
+  EXPECT_EQ(update(2, 2), "");
+  EXPECT_TRUE(notes_of("gone").empty());
+  EXPECT_EQ(controller_.image().configs(metadata::ResourceType::kTopic, "t").size(), 1U);
+  ASSERT_TRUE(set_link("a:9092"));
+  EXPECT_EQ(own_level(), 2);
+}
+
+TEST_F(OwnState, KeepsTheNewestNotesOfDeletions) {
+  start_broker(1);
+  for (std::size_t i = 0; i <= kDeletionNotesOfNameMax; ++i) delete_mirrored({"t"});
+  EXPECT_EQ(notes_of("t").size(), kDeletionNotesOfNameMax);
+  EXPECT_EQ(std::ranges::count(notes_of("t"), 1, &config::DeletionNote::number), 0);
+  std::vector<Record> others;
+  for (std::size_t i = kDeletionNotesOfNameMax; i < kDeletionNotesMax; ++i) {
+    others.push_back({.record = wire::ConfigRecord{.resource_type = config::kDeletionResourceType,
+                                                   .resource_name = std::to_string(i),
+                                                   .name = "id",
+                                                   .value = "100;"}});
+  }
+  append(others);
+  delete_mirrored({"a", "b"});
+  EXPECT_EQ(notes_of("t").size(), kDeletionNotesOfNameMax - 2);
+  EXPECT_EQ(notes_of("b").size(), 1U);
+  EXPECT_EQ(update(0, 2), "") << "notes alone do not stand in the way";
+  EXPECT_TRUE(notes_of("b").empty());
 }
 
 TEST_F(OwnState, OfAMirrorIsNotDeletedByAnyDowngrade) {

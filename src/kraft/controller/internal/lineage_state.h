@@ -1,0 +1,28 @@
+// The controller's part in the lineage of linked topics: it notes their deletion, so that no link
+// brings them back, and keeps a merged topic of one kind. Pure; any loop.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "controller/internal/decisions.h"
+
+namespace moldau::controller {
+
+// Beyond either, the oldest notes go.
+inline constexpr std::size_t kDeletionNotesMax = 10'000;
+inline constexpr std::size_t kDeletionNotesOfNameMax = 8;
+
+// Adds a note for each topic that the records remove and that another cluster may have a copy of.
+void note_deletions(const View& view, std::vector<metadata::Record>& records);
+void drop_deletion_notes(const View& view, std::string_view topic,
+                         std::vector<metadata::Record>& records);
+// Adds the records that remove all that needs moldau.version 3.
+void drop_lineage_state(const View& view, std::vector<metadata::Record>& records);
+
+// An error when the settings `next` switch compaction on or off while regions merge the topic.
+[[nodiscard]] ApiError check_merge_kind(const View& view, std::string_view topic,
+                                        const config::Values& next, const config::Values& before);
+
+}  // namespace moldau::controller
