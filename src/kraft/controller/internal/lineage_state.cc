@@ -40,7 +40,7 @@ std::vector<NamedNote> stored_notes(const metadata::Image& image) {
       notes.push_back({.topic = (*at).key.name, .note = std::move(note)});
     }
   }
-  std::ranges::stable_sort(notes, {}, [](const NamedNote& one) { return one.note.number; });
+  std::ranges::sort(notes, {}, [](const NamedNote& one) { return one.note.number; });
   return notes;
 }
 
