@@ -133,7 +133,7 @@ rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId
   };
   PeerDialer dialer(broker->loop0(),
                     {PeerPurpose::kMetrics, broker->shard(0).replicas().brokers().settings()});
-  const base::Instant deadline = broker->loop0().now() + dialer.timeouts().whole;
+  const base::Instant deadline = broker->loop0().now() + dialer.timeouts().silence.max;
   const auto connected = co_await dialer.connect(*peer);
   if (!connected) co_return standings;
   client::Channel* channel = connected->get();

@@ -146,7 +146,6 @@ config::Properties as_node_file(config::Properties file) {
     append("advertised.listeners", "", ",NO_BROKERS://localhost:1");
   }
   append("moldau.http.listener", "", "");
-  append("socket.send.buffer.bytes", "-1", "");
   file.set("process.roles", "broker");
   file.set("node.id", "0");
   file.set("inter.broker.listener.name", "NO_BROKERS");

@@ -194,7 +194,10 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     asked.last_fetched_epoch = last_record_epoch(log);
     // A start that is not durable yet must not complete a DeleteRecords.
     asked.log_start_offset = followed.moving_start ? base::Offset(0) : log.log_start_offset();
-    asked.partition_max_bytes = settings.fetch_bytes_max;
+    // A throttle is the more even, the less one fetch brings.
+    const bool fixed = settings.fetch_bytes_chosen || followed.partition->throttled_as_follower();
+    asked.partition_max_bytes =
+        fixed ? settings.fetch_bytes_max : channel_->fetch_bytes(settings.fetch_bytes_max);
   }
   changed_.clear();
   for (const base::TopicIdPartition& id : forgotten_) {

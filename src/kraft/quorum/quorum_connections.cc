@@ -40,6 +40,18 @@ rt::Task<std::expected<raft::Response, raft::RpcFailure>> call_for_change(client
   co_return raft::Response(std::move(taken));
 }
 
+// True when it is a fetch that asked for more.
+bool limit_fetch(raft::Request& request, std::uint32_t bytes) {
+  return std::visit(
+      [bytes](auto& asked) {
+        if constexpr (requires { asked.bytes_max; }) {
+          return std::exchange(asked.bytes_max, std::min(asked.bytes_max, bytes)) > bytes;
+        }
+        return false;
+      },
+      request);
+}
+
 bool denies_quorum_role(const std::expected<raft::Response, raft::RpcFailure>& result) {
   if (!result) return true;
   return std::visit([](const auto& response) { return denies_role(response.error); }, *result);
@@ -125,7 +137,8 @@ rt::Task<QuorumConnections::Result> QuorumConnections::exchange_any(client::Chan
 
 rt::Task<QuorumConnections::Result> QuorumConnections::send(raft::Send request,
                                                             rt::StopToken token) {
-  const base::Instant deadline = loop_->now() + dialer_.timeouts().whole;
+  const base::Duration timeout = dialer_.timeouts().silence.max;
+  const base::Instant deadline = loop_->now() + timeout;
   const Peer peer{.id = request.to,
                   .endpoint = {.host = request.address.host, .port = request.address.port}};
   auto taken = co_await take(peer, token);
@@ -134,8 +147,11 @@ rt::Task<QuorumConnections::Result> QuorumConnections::send(raft::Send request,
     co_await rt::sleep_for(*loop_, kUnreachablePause, token);
     co_return std::unexpected(raft::RpcFailure::kUnreachable);
   }
+  const bool limited = limit_fetch(request.request, taken->fetch_bytes_max);
+  const base::Instant began = loop_->now();
   const Result result =
       co_await exchange_any(taken->channel.get(), std::move(request.request), deadline, token);
+  if (limited && result && loop_->now() - began < timeout / 2) taken->fetch_bytes_max *= 2;
   if (taken->channel->closed()) {
     // What ended this connection has likely ended the idle ones too, perhaps without a word.
     for (const Connection& idle : idle_) {

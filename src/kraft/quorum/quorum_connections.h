@@ -38,11 +38,16 @@ class QuorumConnections final : public QuorumChannel {
 
  private:
   using Result = std::expected<raft::Response, raft::RpcFailure>;
+  // The core gives a request up at its timeout, however steadily the response arrives. So a
+  // connection fetches little at first, and twice as much after each quick response.
+  static constexpr std::uint32_t kFirstFetchBytes = 64 << 10;
+
   struct Connection {
     Peer peer;
     std::unique_ptr<client::Channel> channel;
     RoleDenials denials = {};
     base::Instant last_used = {};
+    std::uint32_t fetch_bytes_max = kFirstFetchBytes;
   };
 
   rt::Task<client::ClientResult<Connection>> take(Peer peer, rt::StopToken token);

@@ -54,9 +54,12 @@ rt::Task<client::Channel::Connected> PeerDialer::connect(Peer peer, rt::StopToke
   client::ChannelOptions options{
       .client_id = client_id(),
       .connect_timeout = timeout,
-      .request_timeout = table.whole,
+      .request_timeout = connect_timeout_.at(began, {table.connect.first, table.silence.max}),
       .security = options_.settings.security,
-      .silence_timeout = connect_timeout_.at(began, {table.connect.first, table.silence.max})};
+      .strict_deadlines = true};
+  if (options_.purpose == PeerPurpose::kFetch) {
+    options.receive_buffer_bytes = options_.settings.limits.replica_receive_buffer_bytes;
+  }
   if (peer.id.value() >= 0) {
     options.target = {.cluster_id = options_.settings.cluster_id, .node = peer.id};
   }

@@ -13,7 +13,8 @@ using namespace std::chrono_literals;
 
 // Linux repeats a lost SYN after one second.
 constexpr base::Duration kConnectFirst = 2s;
-constexpr base::Duration kTransferTimeMax = 10min;
+// In place of a timeout that is set to zero.
+constexpr base::Duration kSilenceWithoutLimit = 10min;
 constexpr int kDoublingsMax = 16;
 
 }  // namespace
@@ -24,17 +25,17 @@ PeerLimits peer_limits(const config::BrokerConfig& config) {
           .replica_socket = config.replication.socket_timeout,
           .fetch_wait = config.replication.fetch_wait_max,
           .quorum_request = config.quorum.request_timeout,
-          .session = config.controller.broker_session_timeout};
+          .session = config.controller.broker_session_timeout,
+          .replica_receive_buffer_bytes = config.replication.receive_buffer_bytes};
 }
 
 PeerTimeouts peer_timeouts(PeerPurpose purpose, const PeerLimits& limits) {
   const auto growing = [&limits](base::Duration first, base::Duration max) {
     return PeerTimeouts{.connect = {std::min(first, kConnectFirst), limits.connection_setup},
-                        .silence = {first, max},
-                        .whole = std::max(max, kTransferTimeMax)};
+                        .silence = {first, max > 0s ? max : kSilenceWithoutLimit}};
   };
   const auto fixed = [](base::Duration time) {
-    return PeerTimeouts{.connect = {time, time}, .silence = {time, time}, .whole = time};
+    return PeerTimeouts{.connect = {time, time}, .silence = {time, time}};
   };
   switch (purpose) {
     case PeerPurpose::kHeartbeat:

@@ -26,7 +26,7 @@ enum class PeerPurpose : std::uint8_t {
   kMetrics,
 };
 
-// The settings that timeouts derive from. An edge has none, and takes these defaults.
+// The settings that connections derive from. An edge has none, and takes these defaults.
 struct PeerLimits {
   base::Duration connection_setup = std::chrono::seconds(10);
   base::Duration request = std::chrono::seconds(30);
@@ -34,6 +34,7 @@ struct PeerLimits {
   base::Duration fetch_wait = std::chrono::milliseconds(500);
   base::Duration quorum_request = std::chrono::milliseconds(1500);
   base::Duration session = std::chrono::seconds(3);
+  std::int32_t replica_receive_buffer_bytes = -1;
 };
 [[nodiscard]] PeerLimits peer_limits(const config::BrokerConfig& config);
 
@@ -43,9 +44,8 @@ struct TimeoutRange {
 };
 
 struct PeerTimeouts {
-  TimeoutRange connect;    // for each of: lookup and TCP, TLS
-  TimeoutRange silence;    // without a byte from the peer, while a response is due
-  base::Duration whole{};  // for one request, however steadily its response arrives
+  TimeoutRange connect;  // for each of: lookup and TCP, TLS
+  TimeoutRange silence;  // without a byte from the peer, while a response is due
 };
 [[nodiscard]] PeerTimeouts peer_timeouts(PeerPurpose purpose, const PeerLimits& limits);
 

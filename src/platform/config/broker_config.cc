@@ -237,7 +237,9 @@ void read_replication(ValuesReader& values, ReplicationSettings& replication,
   replication.fetch_wait_max = values.milliseconds("replica.fetch.wait.max.ms");
   replication.fetch_backoff = values.milliseconds("replica.fetch.backoff.ms");
   replication.socket_timeout = values.milliseconds("replica.socket.timeout.ms");
+  replication.receive_buffer_bytes = values.int32("replica.socket.receive.buffer.bytes");
   replication.fetch_bytes_max = values.int32("replica.fetch.max.bytes");
+  replication.fetch_bytes_chosen = values.is_set("replica.fetch.max.bytes");
   replication.fetch_response_bytes_max = values.int32("replica.fetch.response.max.bytes");
   replication.rack_aware_reads = values.maybe_text("replica.selector.class") ==
                                  "org.apache.kafka.common.replica.RackAwareReplicaSelector";

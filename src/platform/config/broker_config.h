@@ -202,7 +202,9 @@ struct ReplicationSettings {
   Milliseconds64 fetch_wait_max{0};
   Milliseconds64 fetch_backoff{0};
   Milliseconds64 socket_timeout{0};
+  std::int32_t receive_buffer_bytes = -1;
   std::int32_t fetch_bytes_max = 0;
+  bool fetch_bytes_chosen = false;  // by the user; else a follower asks a far leader for more
   std::int32_t fetch_response_bytes_max = 0;
   bool rack_aware_reads = false;  // replica.selector.class
   bool controlled_shutdown = true;

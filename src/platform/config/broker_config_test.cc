@@ -316,11 +316,13 @@ TEST(BrokerConfig, KafkasOwnSampleFileIsAccepted) {
   EXPECT_EQ(loaded.config.network.receive_buffer_bytes, 102400);
 }
 
-// The one default that is not Kafka's.
-TEST(BrokerConfig, TheSystemSizesReceiveBuffersUnlessToldOtherwise) {
+TEST(BrokerConfig, TheSystemSizesSocketBuffersUnlessToldOtherwise) {
   const auto loaded = load_with("");
   EXPECT_EQ(loaded.config.network.receive_buffer_bytes, -1);
-  EXPECT_EQ(loaded.config.network.send_buffer_bytes, 102400);
+  EXPECT_EQ(loaded.config.network.send_buffer_bytes, -1);
+  EXPECT_EQ(loaded.config.replication.receive_buffer_bytes, -1);
+  EXPECT_FALSE(loaded.config.replication.fetch_bytes_chosen);
+  EXPECT_TRUE(load_with("replica.fetch.max.bytes=1048576\n").config.replication.fetch_bytes_chosen);
 }
 
 std::vector<std::string> errors_with(std::string_view key, std::string_view value) {

@@ -78,10 +78,6 @@ void read_relays(ValuesReader& values, BrokerConfig& config) {
   for (Listener& listener : config.network.broker_listeners) {
     read_proxy(values, config, listener);
     read_edges(values, config, listener);
-    // Kafka's default would hold a link with a round trip of 150 ms to about 1 MB a second.
-    if (!listener.relay.edges.empty() && !values.is_set("socket.send.buffer.bytes")) {
-      config.network.send_buffer_bytes = -1;
-    }
   }
 }
 

@@ -130,6 +130,8 @@ class Connection {
   virtual void close() = 0;
   [[nodiscard]] virtual const Endpoint& peer() const = 0;
   [[nodiscard]] virtual const Endpoint& local() const = 0;
+  // Takes the sizing of the socket's receive buffer from the system. Before start_tls().
+  virtual void set_receive_buffer(std::int32_t /*bytes*/) {}
   // Null without TLS.
   [[nodiscard]] virtual TlsPeer* tls() { return nullptr; }
 

@@ -17,11 +17,30 @@ constexpr std::int16_t kApiVersionsNewest = 4;
 constexpr std::int16_t kApiVersionsWithTarget = 5;
 // Silence is counted in steps, not by the clock: a loop that was held up does not blame the peer.
 constexpr int kSilenceSteps = 4;
+constexpr base::Duration kSilenceStepMin = std::chrono::microseconds(100);
 constexpr int kSessionUsedPercent = 85;
 constexpr std::chrono::days kSessionMax(365);
 constexpr std::size_t kSizeBytes = sizeof(std::int32_t);
 // A claimed size is believed in steps: memory follows the bytes that really come.
 constexpr std::size_t kReadStepBytes = std::size_t{1} << 20;
+// A large request leaves in pieces, since each one that the system takes shows progress.
+constexpr std::size_t kRequestPieceBytes = std::size_t{256} << 10;
+// A fetch asks for what a gigabit network carries in one round trip.
+constexpr std::int64_t kFetchBytesPerMillisecond = 100 << 10;
+constexpr std::int64_t kFarFetchBytesMax = 16 << 20;
+
+// Moves up to one piece from the front of `rest`.
+std::vector<base::Bytes> next_piece(std::span<base::Bytes>& rest) {
+  std::vector<base::Bytes> piece;
+  for (std::size_t room = kRequestPieceBytes; room > 0 && !rest.empty();) {
+    const std::size_t taken = std::min(room, rest.front().size());
+    piece.push_back(rest.front().first(taken));
+    room -= taken;
+    rest.front() = rest.front().subspan(taken);
+    if (rest.front().empty()) rest = rest.subspan(1);
+  }
+  return piece;
+}
 
 rt::Task<rt::IoResult<void>> receive_all(rt::Connection& connection, base::MutableBytes into,
                                          std::uint64_t* total) {
@@ -61,19 +80,32 @@ struct Channel::Watchdog : rt::Timer {
     if (armed()) channel->loop_->disarm(*this);
     if (queue != nullptr) channel->loop_->withdraw(*this);
   }
+  // What is sent after this call's request says nothing about it.
+  [[nodiscard]] std::uint64_t progress() const {
+    return channel->received_bytes_ + pieces_when_sent.value_or(channel->sent_pieces_);
+  }
   void arm_next() {
-    received = channel->received_bytes_;
-    const base::Duration step = channel->options_.silence_timeout / kSilenceSteps;
+    seen = progress();
     rt::Loop& loop = *channel->loop_;
-    loop.arm(*this, step.count() > 0 ? std::min(deadline, loop.now() + step) : deadline);
+    step_ends =
+        loop.now() + std::max<base::Duration>(channel->options_.request_timeout / kSilenceSteps,
+                                              kSilenceStepMin);
+    loop.arm(*this, past_deadline ? step_ends : std::min(deadline, step_ends));
   }
   static void fire(Job& job) {
     auto& self = static_cast<Watchdog&>(job);
     Channel& owner = *self.channel;
-    self.silent_steps = owner.received_bytes_ == self.received ? self.silent_steps + 1 : 0;
-    if (owner.loop_->now() < self.deadline) {
-      if (owner.closed_) return;
-      if (self.silent_steps < kSilenceSteps) return self.arm_next();
+    const base::Instant now = owner.loop_->now();
+    if (self.progress() != self.seen) {
+      self.silent_steps = 0;
+    } else if (now >= self.step_ends) {
+      ++self.silent_steps;
+    }
+    self.past_deadline = now >= self.deadline;
+    const bool late = self.past_deadline && (owner.options_.strict_deadlines || !owner.receiving_);
+    if (!late && self.silent_steps < kSilenceSteps) {
+      if (!owner.closed_) self.arm_next();
+      return;
     }
     self.fired = true;
     owner.close_reason_ = "no response to " + api_name(self.key) + " within the timeout";
@@ -82,8 +114,11 @@ struct Channel::Watchdog : rt::Timer {
   Channel* channel;
   wire::ApiKey key;
   base::Instant deadline;
-  std::uint64_t received = 0;  // by the channel, when this step began
+  base::Instant step_ends;
+  std::optional<std::uint64_t> pieces_when_sent;
+  std::uint64_t seen = 0;  // the progress when this step began
   int silent_steps = 0;
+  bool past_deadline = false;
   bool fired = false;
 };
 
@@ -113,6 +148,9 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
         kind, "cannot connect to " + endpoint.to_string() + ": " + connection.error().to_string());
     failed.error().refused = connection.error().code == rt::IoErrorCode::kRefused;
     co_return failed;
+  }
+  if (options.receive_buffer_bytes > 0) {
+    (*connection)->set_receive_buffer(options.receive_buffer_bytes);
   }
   if (options.security.tls != nullptr) {
     auto secured = co_await loop.net().start_tls(
@@ -236,7 +274,15 @@ rt::Task<bool> Channel::send_frame(base::ByteChain frame, std::shared_ptr<Pendin
   std::vector<base::Bytes> slices;
   slices.reserve(frame.parts().size());
   for (const auto& part : frame.parts()) slices.push_back(part.span());
-  const auto sent = co_await connection_->send(slices);
+  rt::IoResult<std::size_t> sent = 0;
+  if (frame.size() <= kRequestPieceBytes) {
+    sent = co_await connection_->send(slices);
+  } else {
+    for (std::span<base::Bytes> rest = slices; sent && !rest.empty(); ++sent_pieces_) {
+      const std::vector<base::Bytes> piece = next_piece(rest);
+      sent = co_await connection_->send(piece);
+    }
+  }
   if (!sent) {
     if (close_reason_.empty()) close_reason_ = sent.error().to_string();
     close();
@@ -260,7 +306,13 @@ rt::Task<ClientResult<void>> Channel::call_untyped_at(CallMessages messages, std
   messages.encode_request(version, out);
   auto frame = wire::end_frame(out);
   if (!frame) co_return std::unexpected(malformed(what.key, frame.error()));
+  const base::Instant began = loop_->now();
   const base::SharedBytes bytes = CO_TRY(co_await exchange(what, std::move(*frame)));
+  // Not any call: an edge responds to some by itself.
+  if (what.key == wire::ApiKey::kFetch) {
+    const base::Duration took = loop_->now() - began;
+    quickest_fetch_ = std::min(quickest_fetch_.value_or(took), took);
+  }
   wire::Reader in(bytes);
   if (auto decoded = messages.decode_response(version, in); !decoded) {
     co_return std::unexpected(malformed(what.key, decoded.error()));
@@ -286,8 +338,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base:
   if (!logs_in) counted.slot = co_await in_flight_.acquire(1, scope_.token());
   if ((!logs_in && !counted.slot) || closed_) co_return std::unexpected(broken());
 
-  const Watchdog watchdog(*this, what.key,
-                          std::min(what.deadline, loop_->now() + options_.request_timeout));
+  Watchdog watchdog(*this, what.key, what.deadline);
   const auto ended = [&] {
     ClientError error = broken();
     if (watchdog.fired) error.kind = ClientErrorKind::kTimeout;
@@ -305,6 +356,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base:
   pending->id = what.id;
   pending->done = &done;
   const bool sent = co_await send_frame(std::move(frame), pending);
+  watchdog.pieces_when_sent = sent_pieces_;
   if (sent && !pending->answer) co_await done.wait();
   pending->done = nullptr;
   if (!pending->answer) co_return ended();
@@ -319,6 +371,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
     return fail(ClientErrorKind::kConnection, error.to_string());
   };
   std::array<std::byte, kSizeBytes> prefix;
+  receiving_ = false;
   auto received = co_await receive_all(*connection_, prefix, &received_bytes_);
   if (!received) co_return ended(received.error());
   const auto size = base::load_be<std::int32_t>(prefix.data());
@@ -331,6 +384,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
     co_return fail(ClientErrorKind::kMalformed,
                    "a response of " + std::to_string(size) + " bytes is outside the limits");
   }
+  receiving_ = true;
   base::ByteBuffer buffer;
   for (auto left = static_cast<std::size_t>(size); left > 0;) {
     const std::size_t step = std::min(left, std::max(kReadStepBytes, buffer.size()));
@@ -392,8 +446,16 @@ rt::Task<ClientResult<Channel::HandedOver>> Channel::hand_over(std::int16_t key,
   co_return HandedOver{.connection = std::move(connection_), .response = std::move(*response)};
 }
 
+std::int32_t Channel::fetch_bytes(std::int32_t near) const {
+  const auto round_trip =
+      std::chrono::duration_cast<base::Milliseconds64>(quickest_fetch_.value_or(base::Duration(0)));
+  const std::int64_t far =
+      std::min(round_trip.count() * kFetchBytesPerMillisecond, kFarFetchBytesMax);
+  return std::max(near, static_cast<std::int32_t>(far));
+}
+
 void Channel::allow_silence(base::Duration timeout) {
-  options_.silence_timeout = calls_ == 0 ? timeout : std::max(timeout, options_.silence_timeout);
+  options_.request_timeout = calls_ == 0 ? timeout : std::max(timeout, options_.request_timeout);
 }
 
 void Channel::close_because(std::string_view reason) {

@@ -2,8 +2,8 @@
 // order; each call picks the newest version that both sides know, from the ApiVersions exchange
 // that opens the channel. An error on the connection fails every call in flight and the channel
 // stays closed: whoever owns it connects anew. At most kRequestsInFlightMax calls wait at a time,
-// more wait their turn. A request without an answer within its time closes the channel, as in
-// Kafka's clients: a silent broker must not collect requests. One loop. Destroy it only after
+// more wait their turn. A call that makes no progress for its time closes the channel: a silent
+// broker must not collect requests. One loop. Destroy it only after
 // close_and_join(), which waits for the calls in flight too.
 #pragma once
 
@@ -51,12 +51,14 @@ struct ChannelTarget {
 struct ChannelOptions {
   std::string client_id = "moldau";
   base::Duration connect_timeout = std::chrono::seconds(10);
+  // A call times out when, for this long, no byte has arrived and its request has not moved.
   base::Duration request_timeout = std::chrono::seconds(30);
   ChannelSecurity security = {};
   // In place of the network, for a client inside a node.
   std::function<rt::IoResult<rt::ConnectionPtr>(const rt::Endpoint&)> dial = nullptr;
-  // A call also times out when no byte arrives for this long. Zero: it does not.
-  base::Duration silence_timeout{0};
+  // A call's deadline also ends it while a response is arriving.
+  bool strict_deadlines = false;
+  std::int32_t receive_buffer_bytes = -1;  // of the socket; -1: as the runtime has it
   // Another node that knows KIP-1242 fails connect() with the code REBOOTSTRAP_REQUIRED.
   ChannelTarget target = {};
 };
@@ -108,7 +110,11 @@ class Channel {
   [[nodiscard]] bool closed() const { return closed_; }
   [[nodiscard]] rt::Loop* loop() const { return loop_; }
 
-  // Sets the silence timeout. While calls are in flight it only grows: responses come in order.
+  // How much a fetch should ask of one partition. Only one fetch is under way at a time, so a far
+  // broker has to send more for each than the `near` bytes that suit a near one.
+  [[nodiscard]] std::int32_t fetch_bytes(std::int32_t near) const;
+
+  // Sets the request timeout. While calls are in flight it only grows: responses come in order.
   void allow_silence(base::Duration timeout);
 
   void close();
@@ -123,7 +129,7 @@ class Channel {
     std::optional<base::SharedBytes> answer;
   };
 
-  // Ends the channel when a request took too long, also while it still waits to be sent.
+  // Ends the channel when a call makes no progress, also while it still waits to be sent.
   struct Watchdog;
   struct Exchange {
     wire::ApiKey key;
@@ -163,6 +169,9 @@ class Channel {
   std::size_t calls_ = 0;                         // frames of exchange() that exist
   rt::Signal calls_ended_;
   std::uint64_t received_bytes_ = 0;
+  std::uint64_t sent_pieces_ = 0;  // of large requests
+  bool receiving_ = false;         // a response has begun to arrive
+  std::optional<base::Duration> quickest_fetch_;
   std::int32_t next_correlation_id_ = 0;
   bool closed_ = false;
   bool handing_over_ = false;

@@ -37,8 +37,9 @@ enum class OutOfRange : std::uint8_t { kFail, kEarliest, kLatest };
 struct ConsumerOptions {
   base::Duration wait_max = std::chrono::milliseconds(500);  // of one fetch
   std::int32_t bytes_min = 1;
-  std::int32_t bytes_max = 50 << 20;           // of one answer
-  std::int32_t partition_bytes_max = 1 << 20;  // of one partition in an answer
+  std::int32_t bytes_max = 50 << 20;  // of one answer
+  // Of one partition in an answer. Nothing: 1 MiB, and more from a far broker.
+  std::optional<std::int32_t> partition_bytes_max = std::nullopt;
   std::size_t buffer_bytes_max = std::size_t{64} << 20;
   std::size_t unpacked_bytes_max = record::kDecompressedBytesMax;
   OutOfRange out_of_range = OutOfRange::kFail;

@@ -12,6 +12,7 @@ namespace moldau::client {
 namespace {
 
 constexpr std::int16_t kFetchVersionWithNames = 12;
+constexpr std::int32_t kNearPartitionBytes = 1 << 20;
 constexpr std::int16_t kFetchVersionWithEpochs = 12;
 
 // A deposed leader with a shorter log would call the offset out of range, and the consumer would
@@ -60,6 +61,8 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
                                ->common_version(wire::ApiKey::kFetch, kFetchVersionWithEpochs,
                                                 wire::FetchRequest::kStableVersion)
                                .has_value();
+  const std::int32_t partition_bytes =
+      options_.partition_bytes_max.value_or(channel->fetch_bytes(kNearPartitionBytes));
   wire::FetchRequest request;
   request.max_wait_ms = std::chrono::duration_cast<base::Milliseconds32>(options_.wait_max);
   request.min_bytes = options_.bytes_min;
@@ -77,11 +80,10 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
          .current_leader_epoch = known_leader_epoch(*cluster_, id),
          .fetch_offset = partition.fetch_from,
          .last_fetched_epoch = with_epochs ? partition.fetched_epoch : base::kNoLeaderEpoch,
-         .partition_max_bytes = options_.partition_bytes_max});
+         .partition_max_bytes = partition_bytes});
   }
-  co_return co_await cluster_->call_broker<wire::FetchResponse>(
-      leader, std::move(request),
-      have_ids ? wire::FetchRequest::kStableVersion : kFetchVersionWithNames);
+  co_return co_await channel->call<wire::FetchResponse>(
+      std::move(request), have_ids ? wire::FetchRequest::kStableVersion : kFetchVersionWithNames);
 }
 
 rt::Task<> Consumer::fetch(base::BrokerId leader, Wanted wanted) {

@@ -20,10 +20,12 @@ constexpr Key kNetworkRows[] = {
     {"security.inter.broker.protocol", Type::kString, "PLAINTEXT",
      one_of("PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL"), Importance::kMedium, Update::kReadOnly,
      kHonoured, "The protocol that brokers use among themselves, when no listener name is set."},
-    {"socket.send.buffer.bytes", Type::kInt, "102400", any(), Importance::kHigh, Update::kReadOnly,
-     kHonoured, "Send buffer of a connection; -1 leaves it to the system."},
-    // Not Kafka's default, 102400, which ends a connection's window there:
+    // Not Kafka's default for both, 102400, which ends a connection's window there:
     // docs/internals/decisions/0002.
+    {"socket.send.buffer.bytes", Type::kInt, "-1", any(), Importance::kHigh, Update::kReadOnly,
+     kHonoured,
+     "Send buffer of a connection; -1 leaves it to the system, which lets it grow with the "
+     "distance."},
     {"socket.receive.buffer.bytes", Type::kInt, "-1", any(), Importance::kHigh, Update::kReadOnly,
      kHonoured,
      "Receive buffer of a connection; -1 leaves it to the system, which lets it grow with the "

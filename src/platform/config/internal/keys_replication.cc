@@ -12,10 +12,13 @@ constexpr Key kReplicationRows[] = {
      kHonoured,
      "The longest that a fetch or a transaction marker waits for a silent broker. The first "
      "attempt times out sooner."},
-    {"replica.socket.receive.buffer.bytes", Type::kInt, "65536", any(), Importance::kHigh,
-     Update::kReadOnly, kSystemBuffers, "Receive buffer of a follower's connection."},
+    {"replica.socket.receive.buffer.bytes", Type::kInt, "-1", any(), Importance::kHigh,
+     Update::kReadOnly, kHonoured,
+     "Receive buffer of a follower's connection; -1 leaves it to socket.receive.buffer.bytes."},
     {"replica.fetch.max.bytes", Type::kInt, "1048576", at_least(0), Importance::kMedium,
-     Update::kReadOnly, kHonoured, "Most bytes a follower fetches of one partition."},
+     Update::kReadOnly, kHonoured,
+     "Most bytes a follower fetches of one partition. While it is not set, a follower asks a far "
+     "leader for more."},
     {"replica.fetch.wait.max.ms", Type::kInt, "500", any(), Importance::kHigh, Update::kReadOnly,
      kHonoured, "How long a leader may wait for data before it answers a follower."},
     {"replica.fetch.backoff.ms", Type::kInt, "1000", at_least(0), Importance::kMedium,

@@ -24,8 +24,6 @@ inline constexpr std::string_view kNoAssertions = "a node gets its tokens withou
 inline constexpr std::string_view kLoginRetry = "a node logs in again with its next connection";
 inline constexpr std::string_view kTokenRefresh =
     "sasl.login.refresh.window.factor alone says when a token is renewed";
-inline constexpr std::string_view kSystemBuffers =
-    "the system sizes the buffers of such connections";
 inline constexpr std::string_view kOwnMetrics = "metrics are read from /metrics, without samples";
 inline constexpr std::string_view kNoPurgatory =
     "waiting requests are removed when they are answered";

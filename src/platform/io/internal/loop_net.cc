@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <coroutine>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
@@ -36,6 +37,13 @@ void set_buffers(int socket, const RuntimeOptions& options) {
   }
 }
 
+// The system lets a send buffer grow to megabytes. With this mark it holds only what is on the way,
+// and little more: a client that does not read takes no memory that the node's budgets cannot see.
+void limit_unsent(int socket) {
+  constexpr int kUnsentBytesMax = 128 << 10;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax, sizeof kUnsentBytesMax);
+}
+
 class TcpListener final : public rt::Listener {
  public:
   TcpListener(std::shared_ptr<Acceptor> acceptor, std::shared_ptr<Arrivals> arrivals)
@@ -61,6 +69,7 @@ class TcpListener final : public rt::Listener {
     acceptor_->made_room();
     EventLoop& loop = *arrivals_->loop;
     set_buffers(socket.get(), loop.shared().options);
+    if (loop.shared().options.send_buffer_bytes <= 0) limit_unsent(socket.get());
     co_return std::make_unique<TcpConnection>(loop, std::move(socket), acceptor_->guest());
   }
 

@@ -73,6 +73,10 @@ void TcpConnection::close() {
   }
 }
 
+void TcpConnection::set_receive_buffer(std::int32_t bytes) {
+  ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+}
+
 bool TcpConnection::submit(rt::NetOperation& operation) {
   ASSERT(loop_->is_current());
   if (!socket_.valid()) {

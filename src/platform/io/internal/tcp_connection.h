@@ -37,6 +37,7 @@ class TcpConnection final : public rt::Connection, private Watch, private rt::Ti
   ~TcpConnection() override;
 
   void close() override;
+  void set_receive_buffer(std::int32_t bytes) override;
   [[nodiscard]] const rt::Endpoint& peer() const override { return peer_; }
   [[nodiscard]] const rt::Endpoint& local() const override { return local_; }
   [[nodiscard]] bool submit(rt::NetOperation& operation) override;
