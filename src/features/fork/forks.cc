@@ -9,6 +9,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "config/link_filling.h"
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
 #include "fork/staged_logs.h"
@@ -67,6 +68,10 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
   } else if (registration == nullptr ||
              partition->check_read(plan.leader_epoch) != wire::ErrorCode::kNone) {
     plan.error_code = wire::ErrorCode::kNotLeaderOrFollower;
+  } else if (config::is_filling(
+                 image->configs(metadata::ResourceType::kTopic, partition->topic().view()))) {
+    plan.error_code = wire::ErrorCode::kOffsetNotAvailable;
+    plan.error_message = std::string(config::kFillingText);
   } else {
     plan.start_offset = log->log_start_offset();
     plan.end_offset = std::max(point->offset, plan.start_offset);

@@ -9,6 +9,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "config/link_filling.h"
 #include "config/memory_budget.h"
 #include "key_lookup/key_indexes.h"
 #include "lookup/key_index.h"
@@ -68,15 +69,29 @@ rt::Task<storage::Result<bool>> past_is_removed(storage::Log* log, base::Timesta
   co_return point->compacted;
 }
 
+// By the metadata, which has the mark before any replica is truncated.
+bool is_not_whole(const ApiContext& shard, const Partition& partition) {
+  return config::is_filling(
+      shard.image()->configs(metadata::ResourceType::kTopic, partition.topic().view()));
+}
+
+LookedUp refused_until_whole(base::PartitionIndex index) {
+  return refused_lookup(index, wire::ErrorCode::kOffsetNotAvailable,
+                        std::string(config::kFillingText));
+}
+
 rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, LookupTerms terms) {
   using enum wire::ErrorCode;
   const auto ready = co_await prepared_partition(*shard, id, base::kNoLeaderEpoch);
   if (!ready) co_return refused_lookup(id.partition, ready.error());
   Partition* partition = *ready;
   const Partition::Use use(*partition);
+  if (is_not_whole(*shard, *partition)) co_return refused_until_whole(id.partition);
   if (!partition->config().lookup) {
     co_return refused_lookup(id.partition, kInvalidConfig, "the topic has no key index");
   }
+  // Without keys the client asks only whether the topic is whole.
+  if (terms.shared->keys.empty()) co_return LookedUp{.partition_index = id.partition};
   if (co_await may_be_deposed(shard, partition)) {
     co_return refused_lookup(id.partition, kLeaderNotAvailable,
                              "the leader cannot confirm its leadership, so another broker "
@@ -100,6 +115,7 @@ rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, Lo
   if (partition->check_read(epoch) != kNone) {
     co_return refused_lookup(id.partition, kNotLeaderOrFollower);
   }
+  if (is_not_whole(*shard, *partition)) co_return refused_until_whole(id.partition);
   if (!found) {
     co_return refused_lookup(id.partition,
                              found.error().passes ? kOffsetNotAvailable : kKafkaStorageError,

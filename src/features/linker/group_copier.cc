@@ -226,10 +226,15 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   co_return problem;
 }
 
-rt::Task<std::string> cap_group_offsets(client::Cluster* own, links::EndsByTopic ends) {
+rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
+                                                                   links::EndsByTopic ends) {
   OffsetsByGroup all;
   const ClientResult<void> fetched = co_await fetch_all_committed(own, nullptr, &all);
-  if (!fetched) co_return fetched.error().message;
+  std::map<base::TopicName, std::string> problems;
+  if (!fetched) {
+    for (const auto& [topic, offsets] : ends) problems[topic] = fetched.error().message;
+    co_return problems;
+  }
   for (auto& [group, offsets] : all) {
     GroupOffsets capped;
     for (const auto& [id, committed] : offsets) {
@@ -238,13 +243,16 @@ rt::Task<std::string> cap_group_offsets(client::Cluster* own, links::EndsByTopic
     }
     if (capped.empty()) continue;
     const auto coordinator = co_await coordinator_of(own, group);
-    if (!coordinator) co_return coordinator.error().message;
-    const auto done = co_await commit_for(own, *coordinator, group, std::move(capped));
-    if (!done) co_return done.error().message;
+    ClientResult<bool> done = false;
+    if (coordinator) done = co_await commit_for(own, *coordinator, group, capped);
+    if (!coordinator) done = std::unexpected(coordinator.error());
+    if (done.value_or(false)) continue;
     // Its offsets would lie among the new writer's records, and it would pass over those.
-    if (!*done) co_return "the group " + group.value() + " has members; stop them";
+    const std::string why =
+        done ? "the group " + group.value() + " has members; stop them" : done.error().message;
+    for (const auto& [id, offset] : capped) problems.try_emplace(id.topic, why);
   }
-  co_return "";
+  co_return problems;
 }
 
 }  // namespace moldau::linker

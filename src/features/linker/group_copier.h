@@ -35,7 +35,9 @@ class GroupCopier {
   bool recheck_ = false;
 };
 
-// Moves the offsets of the cluster's groups back that lie behind these ends. Yields as copy().
-rt::Task<std::string> cap_group_offsets(client::Cluster* own, links::EndsByTopic ends);
+// Moves the offsets of the cluster's groups back that lie behind these ends. Yields, for each
+// topic in which some group may still be behind them, why.
+rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
+                                                                   links::EndsByTopic ends);
 
 }  // namespace moldau::linker

@@ -8,6 +8,7 @@
 #include "config/memory_budget.h"
 #include "config/tls_settings.h"
 #include "linker/commands.h"
+#include "links/filling_plan.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 
@@ -17,6 +18,9 @@ namespace {
 constexpr base::Duration kTransitionLook = std::chrono::milliseconds(50);
 // After a step that failed.
 constexpr base::Duration kTransitionRetry = std::chrono::seconds(1);
+// A mirror that is filling is looked at after this part of the time that it has taken so far.
+constexpr int kFillingLookShare = 10;
+constexpr base::Duration kFillingLookMax = std::chrono::milliseconds(500);
 
 std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image) {
   std::vector<links::LocalTopic> topics = links::linked_topics(image);
@@ -27,7 +31,8 @@ std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image
 }
 
 bool has_work_for_links(const metadata::Image& image) {
-  return !links::links_in(image).empty() || !topics_in_transition(image).empty();
+  return !links::links_in(image).empty() || !topics_in_transition(image).empty() ||
+         !links::filling_mirrors(image).empty();
 }
 
 std::string commands_in(const metadata::Image& image, const links::LinkSpec& link) {
@@ -46,12 +51,21 @@ bool takes_anonymous(const config::Layers& layers, const config::Listener& liste
   return !wanted || wanted->value != "required";
 }
 
-// Those that are about to be mirrors again, with the offsets at which their own history ends.
+// Groups move back before the truncation, so that a table stays whole while it waits for them. They
+// do so again after it, since a member may have joined and read the tail in between.
+bool waits_for_groups(const links::Change& change) {
+  return change.new_leader_epochs || std::ranges::any_of(change.settings, [](const auto& setting) {
+           return setting.name == config::kLinkStateKey &&
+                  setting.value == to_string(config::LinkState::kRewinding);
+         });
+}
+
+// Those whose step waits for groups, with the offsets at which their own history ends.
 links::EndsByTopic rewound_by(const metadata::Image& image,
                               const std::vector<links::Change>& changes) {
   links::EndsByTopic ends;
   for (const links::Change& change : changes) {
-    if (!change.new_leader_epochs) continue;
+    if (!waits_for_groups(change)) continue;
     const links::LocalTopic topic(image, *image.topic(change.topic_id));
     links::Offsets& boundary = ends[topic.topic().name];
     boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
@@ -103,9 +117,11 @@ rt::Task<> LinkNode::follow() {
     if (scope_.stop_requested()) break;
     keep_managers(*image);
     const bool moving = !topics_in_transition(*image).empty();
-    if (moving && links::manager_in(*image) == home_.broker().node_id() &&
-        !std::exchange(in_transitions_, true)) {
-      scope_.spawn(run_transitions());
+    if (links::manager_in(*image) == home_.broker().node_id()) {
+      if (moving && !std::exchange(in_transitions_, true)) scope_.spawn(run_transitions());
+      if (!links::filling_mirrors(*image).empty() && !std::exchange(watching_fillings_, true)) {
+        scope_.spawn(watch_fillings());
+      }
     }
     if (changed_) continue;
     if (!has_work_for_links(*image)) break;
@@ -169,10 +185,11 @@ rt::Task<bool> LinkNode::take_transitions() {
   if (links::EndsByTopic rewound = rewound_by(*image, changes); !rewound.empty()) {
     client::Cluster* own = home_.own_cluster().get();
     if (own == nullptr) co_return true;
-    const std::string problem = co_await cap_group_offsets(own, rewound);
-    for (std::size_t i = changes.size(); !problem.empty() && i-- > 0;) {
-      if (!changes[i].new_leader_epochs) continue;
-      problems[owners[i]] = "Its groups' offsets cannot be moved back: " + problem;
+    const auto held = co_await cap_group_offsets(own, rewound);
+    for (std::size_t i = changes.size(); i-- > 0;) {
+      const auto why = held.find(owners[i]);
+      if (why == held.end()) continue;
+      problems[owners[i]] = "Its groups' offsets cannot be moved back: " + why->second;
       changes.erase(changes.begin() + static_cast<std::ptrdiff_t>(i));
       owners.erase(owners.begin() + static_cast<std::ptrdiff_t>(i));
     }
@@ -184,6 +201,25 @@ rt::Task<bool> LinkNode::take_transitions() {
   }
   transition_problems_ = std::move(problems);
   co_return true;
+}
+
+rt::Task<> LinkNode::watch_fillings() {
+  links::FillingGoals goals;
+  const base::Instant began = home_.loop().now();
+  for (;;) {
+    const broker::ImagePtr image = home_.broker().image();
+    const std::vector<links::LocalTopic> topics = links::filling_mirrors(*image);
+    if (topics.empty() || links::manager_in(*image) != home_.broker().node_id()) break;
+    wire::ReportLinksRequest asked;
+    for (const links::LocalTopic& topic : topics) asked.topics.push_back(topic.id());
+    const links::Reports reports = co_await home_.gather(std::move(asked));
+    // What is not stored is planned again.
+    static_cast<void>(co_await home_.store(goals.plan(topics, reports)));
+    const auto pause = std::clamp<base::Duration>((home_.loop().now() - began) / kFillingLookShare,
+                                                  kTransitionLook, kFillingLookMax);
+    if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;
+  }
+  watching_fillings_ = false;
 }
 
 void LinkNode::stop() {
@@ -217,6 +253,15 @@ rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_
   wire::DescribeResidencyResponse response;
   response.cluster_id = broker.cluster_id();
   response.topics = links::describe_copies(*broker.image(), all_topics);
+  config::Layers layers = broker.config().layers;
+  layers.set_dynamic({}, broker.image()->configs(metadata::ResourceType::kBroker, ""));
+  response.default_regions =
+      config::Residency(layers.get(config::kDefaultResidencyKey).value_or("")).list();
+  response.topics_without_rule =
+      static_cast<std::int32_t>(std::ssize(broker.image()->topics()) -
+                                std::ranges::count_if(response.topics, [](const auto& topic) {
+                                  return !topic.regions.empty();
+                                }));
   response.links_declare_regions = std::ranges::any_of(
       broker.config().network.broker_listeners, [&](const config::Listener& listener) {
         return takes_anonymous(broker.config().layers, listener);

@@ -48,6 +48,8 @@ class LinkNode final : public broker::Feature {
   rt::Task<> run_transitions();
   // False when no topic is in one.
   rt::Task<bool> take_transitions();
+  // Takes the mark from the mirrors that have become whole, while any is filling.
+  rt::Task<> watch_fillings();
   rt::Task<> stop_all();
 
   Home home_;
@@ -55,6 +57,7 @@ class LinkNode final : public broker::Feature {
   bool following_ = false;
   bool changed_ = false;
   bool in_transitions_ = false;
+  bool watching_fillings_ = false;
   rt::Signal pause_{home_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
   MergeMemories memories_;

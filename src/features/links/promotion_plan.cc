@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "config/link_filling.h"
 #include "links/plan.h"
 
 namespace moldau::links {
@@ -36,10 +37,11 @@ Change begin_term(const LocalTopic& topic) {
   Change change = topic.step_to(config::LinkState::kOpen);
   set(change, config::kLinkParentKey, topic.term());
   set(change, config::kLinkTermKey, topic.id().to_string() + "/" + std::to_string(topic.step()));
-  for (const std::string_view key :
-       {config::kLinkSourceKey, config::kLinkCutKey, config::kLinkSyncedKey}) {
+  for (const std::string_view key : {config::kLinkSourceKey, config::kLinkCutKey,
+                                     config::kLinkSyncedKey, config::kLinkFillingKey}) {
     set(change, key, std::nullopt);
   }
+  set(change, std::string(config::kSourceRulePrefix) + std::string(topic.link()), std::nullopt);
   if (topic.link() == kOwnCluster) set(change, config::kLinkNameKey, std::nullopt);
   return change;
 }
@@ -89,6 +91,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   }
   Change change = topic.step_to(config::LinkState::kRewinding);
   set(change, config::kLinkCutKey, config::offsets_text(cut));
+  if (!with_tail.empty()) set(change, config::kLinkFillingKey, "true");
   return {std::move(change)};
 }
 
