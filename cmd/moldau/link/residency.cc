@@ -17,13 +17,16 @@ struct ResidencyOptions {
   bool all = false;
 };
 
+boost::json::array regions_document(std::string_view list) {
+  boost::json::array regions;
+  for (const std::string& region : config::split_list(list)) regions.emplace_back(region);
+  return regions;
+}
+
 boost::json::object residency_document(const wire::DescribeResidencyResponse& report,
                                        base::Timestamp now, std::size_t outside) {
   boost::json::array topics;
   for (const auto& topic : report.topics) {
-    boost::json::array regions;
-    for (const std::string& region : config::split_list(topic.regions))
-      regions.emplace_back(region);
     boost::json::array copies;
     for (const auto& copy : topic.copies) {
       boost::json::object entry{{"kind", copy.kind},
@@ -36,13 +39,15 @@ boost::json::object residency_document(const wire::DescribeResidencyResponse& re
       copies.push_back(std::move(entry));
     }
     topics.push_back(boost::json::object{{"name", topic.name.value()},
-                                         {"regions", std::move(regions)},
+                                         {"regions", regions_document(topic.regions)},
                                          {"copies", std::move(copies)}});
   }
   return {{"cluster_id", report.cluster_id},
           {"time", iso_time(now)},
           {"copies_outside", outside},
           {"links_declare_regions", report.links_declare_regions},
+          {"default_regions", regions_document(report.default_regions)},
+          {"topics_without_rule", report.topics_without_rule},
           {"topics", std::move(topics)}};
 }
 
@@ -74,6 +79,10 @@ rt::Task<int> report_residency(client::Cluster* cluster, const ResidencyOptions*
       std::cout << "This cluster takes clients without a login, so a link's region is the one that "
                    "the link declares.\n";
     }
+  }
+  if (!options->client.json && !report->default_regions.empty()) {
+    std::cout << "New topics get the rule " << escaped(report->default_regions) << " by default. "
+              << report->topics_without_rule << " topic(s) have no rule; --all lists them.\n";
   }
   co_return outside == 0 ? kExitDone : kExitFailed;
 }

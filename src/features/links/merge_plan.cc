@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "links/plan.h"
+#include "links/residency_plan.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -49,15 +50,9 @@ std::optional<Change> keep_conflict_topic(const metadata::Image& image, const Lo
     set(change, config::kLinkConflictsOfKey, local.name());
     return change;
   }
+  if (conflicts->partitions() >= local.partitions()) return inherit_rule(*conflicts, local);
   Change change = conflicts->change();
-  const config::Residency rule = config::Residency::of_topic(local.settings());
-  if (conflicts->partitions() < local.partitions()) {
-    change.partitions = static_cast<std::int32_t>(local.partitions());
-  } else if (rule.restricts() && rule != config::Residency::of_topic(conflicts->settings())) {
-    set(change, config::kResidencyKey, rule.list());
-  } else {
-    return std::nullopt;
-  }
+  change.partitions = static_cast<std::int32_t>(local.partitions());
   return change;
 }
 
@@ -181,17 +176,16 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   const LocalTopic local(*situation.image, *situation.image->topic(source.name.view()));
   const config::Residency own = config::Residency::of_topic(local.settings());
   const config::Residency theirs = config::Residency::of_topic(source.linked);
-  const std::optional<config::Residency> both = own.within(theirs);
-  if (!both) {
+  if (!own.within(theirs)) {
     return {.state = wire::link_word::kRefused,
             .problem = "The source's rule " + theirs.rule_of(local.name()) +
                        " and this cluster's, " + own.list() + ", have no region in common."};
   }
   // The rule travels with the records: they are about to lie here, and to be passed on from here.
-  if (*both != own) {
-    Change change = local.change();
-    set(change, config::kResidencyKey, both->list());
-    return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
+  Change ruled = local.change();
+  take_rule(ruled, link, source, local.settings());
+  if (!ruled.settings.empty()) {
+    return {.state = wire::link_word::kStarting, .changes = {std::move(ruled)}};
   }
   if (std::string abroad = replica_abroad(*situation.image, local); !abroad.empty()) {
     return {.state = wire::link_word::kRefused, .problem = std::move(abroad)};

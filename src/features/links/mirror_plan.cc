@@ -4,8 +4,11 @@
 #include <array>
 #include <utility>
 
+#include "config/link_filling.h"
 #include "config/table.h"
+#include "links/filling_plan.h"
 #include "links/plan.h"
+#include "links/residency_plan.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -71,14 +74,16 @@ void take_settings(Change& change, const LinkSpec& link, const SourceTopic& sour
       set(change, key, std::nullopt);
     }
   }
-  const config::Residency rule = config::Residency::of_topic(source.linked);
-  if (rule.restricts() && rule != config::Residency::of_topic(own)) {
-    set(change, config::kResidencyKey, rule.list());
-  }
+  take_rule(change, link, source, own);
 }
 
 Plan create_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
   if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStarting);
+  // This mirror would count as whole at an end that means nothing.
+  if (config::is_filling(source.linked)) {
+    return mirror_ends_in(wire::link_word::kStarting,
+                          "It waits for the source, which is a mirror that is not whole yet.");
+  }
   const config::Residency rule = config::Residency::of_topic(source.linked);
   std::size_t brokers = 0;
   for (const auto& [id, broker] : situation.image->brokers()) {
@@ -90,6 +95,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   change.replication_factor = std::max(
       situation.default_replicas, static_cast<std::int16_t>(std::min(source.replicas, brokers)));
   take_settings(change, link, source, {});
+  mark_if_table(change, source);
   take_term(change, source);
   set(change, config::kLinkStateKey, to_string(LinkState::kMirror));
   set(change, config::kLinkNameKey, link.name);

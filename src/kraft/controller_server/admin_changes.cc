@@ -6,6 +6,7 @@
 #include "base/secret.h"
 #include "base/trace.h"
 #include "config/lineage_settings.h"
+#include "config/residency.h"
 #include "server/config_keys.h"
 
 namespace moldau::broker {
@@ -73,11 +74,27 @@ bool is_link_progress(const wire::ConfigRecord& record, const metadata::Image& b
          before.configs(ConfigType::kTopic, record.resource_name).contains(key);
 }
 
+// Empty unless the record lets a topic, or new topics, into further regions.
+std::string loosened_rule(const wire::ConfigRecord& record, const metadata::Image& before) {
+  const auto type = static_cast<ConfigType>(record.resource_type);
+  const bool of_topic = type == ConfigType::kTopic && record.name == config::kResidencyKey;
+  if (!of_topic && (type != ConfigType::kBroker || record.name != config::kDefaultResidencyKey)) {
+    return "";
+  }
+  const config::Residency was(
+      config::text_at(before.configs(type, record.resource_name), record.name));
+  const config::Residency now(record.value.value_or(""));
+  if (was.covers(now)) return "";
+  const std::string rule = of_topic ? "the residency rule " + was.list() + " of " + owner_of(record)
+                                    : "the default residency rule " + was.list();
+  return now.restricts() ? "widened " + rule + " to " + now.list() : "lifted " + rule;
+}
+
 // Records about the same thing follow each other, and make one change.
 class ChangeReader {
  public:
-  ChangeReader(const metadata::Image& before, const metadata::Image& after)
-      : before_(&before), after_(&after) {}
+  ChangeReader(const metadata::Image& before, const metadata::Image& after, AdminChanges first)
+      : before_(&before), after_(&after), changes_(std::move(first)) {}
 
   void read(const wire::TopicRecord& record) { add(created(*after_->topic(record.topic_id))); }
   void read(const wire::PartitionRecord& record) {
@@ -182,7 +199,14 @@ AdminChanges partition_changes_of(std::span<const metadata::Record> records,
 
 AdminChanges changes_of(std::span<const metadata::Record> records, const metadata::Image& before,
                         const metadata::Image& after) {
-  ChangeReader reader(before, after);
+  // These come first, since the log has only the first changes of a request.
+  AdminChanges loosened;
+  for (const metadata::Record& record : records) {
+    const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
+    std::string change = setting == nullptr ? "" : loosened_rule(*setting, before);
+    if (!change.empty()) loosened.add(std::move(change));
+  }
+  ChangeReader reader(before, after, std::move(loosened));
   for (const metadata::Record& record : records) {
     std::visit([&](const auto& typed) { reader.read(typed); }, record.record);
   }

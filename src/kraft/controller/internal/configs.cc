@@ -164,6 +164,14 @@ bool cordons_more(const ConfigValues& before, const Changed& changed) {
   });
 }
 
+// Beside Apache Kafka no topic can have a rule, so none could be created any more.
+ApiError check_default_rule(const View& view, const ConfigValues& next,
+                            const ConfigValues& before) {
+  const std::string_view rule = config::text_at(next, config::kDefaultResidencyKey);
+  if (rule.empty() || rule == config::text_at(before, config::kDefaultResidencyKey)) return {};
+  return check_own_keys(view, {{std::string(config::kDefaultResidencyKey), std::string(rule)}});
+}
+
 ApiError check_change(const View& view, const Context& context, const ConfigResource& resource,
                       const Changed& changed) {
   const ConfigValues& before = view.image().configs(resource.type, resource.name);
@@ -190,6 +198,7 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_values(view, resource, changed, next, before); error.failed())
     return error;
   if (auto error = check_existence(view, resource); error.failed()) return error;
+  if (resource.type == ResourceType::kBroker) return check_default_rule(view, next, before);
   if (resource.type != ResourceType::kTopic) return {};
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;
   if (auto error = check_own_keys(view, next); error.failed()) return error;
@@ -202,7 +211,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   // A link brings the rule that its source has already. Without it this topic would go on passing
   // records to forbidden regions; with it those links are refused, and the report shows the copies.
   if (context.by_link) return {};
-  return check_new_residency(view, *view.image().topic(resource.name), next);
+  const metadata::Topic& topic = *view.image().topic(resource.name);
+  if (auto error = check_wider_residency(view, topic, next); error.failed()) return error;
+  return check_new_residency(view, topic, next);
 }
 
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,
@@ -286,12 +297,14 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
   return changed;
 }
 
-// The older request replaces everything: what it does not name is removed.
+// The older request replaces everything: what it does not name is removed. But a tool that sets the
+// retention must not lift a residency rule, the default one, or the regions of principals.
 std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResource& resource,
                                             const Legacy& request) {
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
-    if (!config::is_link_key(key)) changed[key] = std::nullopt;
+    if (config::is_link_key(key) || key.starts_with(config::kResidencyKey)) continue;
+    changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
   if (resource.type == ResourceType::kBroker && resource.name.empty() &&

@@ -145,6 +145,11 @@ ApiError check_residency(const View& view, std::string_view topic, const config:
 // An error when the settings have a new rule, and a copy of the topic lies outside of its regions.
 ApiError check_new_residency(const View& view, const metadata::Topic& topic,
                              const config::Values& settings);
+// An error when the settings widen or lift the rule, and a link would restore it.
+ApiError check_wider_residency(const View& view, const metadata::Topic& topic,
+                               const config::Values& settings);
+// Gives the settings of a new topic the cluster's default rule, unless they name a rule or none.
+void add_default_residency(const config::Layers& layers, config::Values& settings);
 // Whether all topics of which the broker has replicas may be in that region.
 bool may_return_in(const View& view, base::BrokerId broker, std::string_view region);
 

@@ -5,6 +5,7 @@
 #include "base/planted.h"
 #include "config/link_settings.h"
 #include "controller/internal/decisions.h"
+#include "wire/link_commands.h"
 
 namespace moldau::controller {
 namespace {
@@ -16,6 +17,18 @@ std::string_view region_of_broker(const View& view, base::BrokerId id) {
 
 ApiError against_residency(std::string message) {
   return {.code = wire::ErrorCode::kPolicyViolation, .message = std::move(message)};
+}
+
+// Whether the link exists, is not paused, and writes the topic.
+bool feeds(const View& view, const std::string& link, const config::Values& topic) {
+  const config::Values& settings =
+      view.image().configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
+  if (settings.empty() || config::text_at(settings, wire::link_setting::kPaused) == "true") {
+    return false;
+  }
+  return topic.contains(std::string(config::kLinkPeerPrefix) + link) ||
+         (config::is_copying(config::topic_link_of(topic).state) &&
+          config::text_at(topic, config::kLinkNameKey) == link);
 }
 
 }  // namespace
@@ -62,6 +75,32 @@ ApiError check_new_residency(const View& view, const metadata::Topic& topic,
                              reader.cluster_id + " --topic " + topic.name.value());
   }
   return {};
+}
+
+ApiError check_wider_residency(const View& view, const metadata::Topic& topic,
+                               const config::Values& settings) {
+  const config::Residency rule = config::Residency::of_topic(settings);
+  if (residency_of(view, topic).covers(rule)) return {};
+  for (auto at = settings.lower_bound(config::kSourceRulePrefix);
+       at != settings.end() && at->first.starts_with(config::kSourceRulePrefix); ++at) {
+    const std::string link = at->first.substr(config::kSourceRulePrefix.size());
+    const config::Residency theirs(at->second);
+    if (theirs.covers(rule) || !feeds(view, link, settings)) continue;
+    const std::string way =
+        config::topic_link_of(settings).merged
+            ? "Run moldau link pause for the links that merge the topic in every region, change "
+              "the rule in every region, and then run moldau link resume for them."
+            : "Change it at the source first.";
+    return against_residency("The link " + link + " brings the rule " +
+                             theirs.rule_of(topic.name.view()) +
+                             " from its source, and would restore it. " + way);
+  }
+  return {};
+}
+
+void add_default_residency(const config::Layers& layers, config::Values& settings) {
+  const config::Residency rule(layers.get(config::kDefaultResidencyKey).value_or(""));
+  if (rule.restricts()) settings.try_emplace(std::string(config::kResidencyKey), rule.list());
 }
 
 bool may_return_in(const View& view, base::BrokerId broker, std::string_view region) {

@@ -256,6 +256,8 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   auto configs = new_configs(layers, topic);
   if (!configs) return std::unexpected(configs.error());
+  // The cluster's own topics hold what is metadata, and coordinators must be placed in any case.
+  if (!is_clusters_own(topic.name.view())) add_default_residency(layers, *configs);
   if (auto error = check_own_keys(view, *configs); error.failed()) {
     return std::unexpected(std::move(error));
   }

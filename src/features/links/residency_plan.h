@@ -1,0 +1,19 @@
+// How a residency rule travels over links, and to the topics that links derive. No link lifts a
+// rule, or widens one that an operator of this cluster has chosen. Pure; any loop.
+#pragma once
+
+#include <optional>
+
+#include "links/plan.h"
+
+namespace moldau::links {
+
+// Adds what the source's rule means for a topic with these settings; nothing when they obey it.
+void take_rule(Change& change, const LinkSpec& link, const SourceTopic& source,
+               const config::Values& own);
+
+// Narrows the rule of a topic that holds records of `origin`; nothing when it is no weaker.
+[[nodiscard]] std::optional<Change> inherit_rule(const LocalTopic& derived,
+                                                 const LocalTopic& origin);
+
+}  // namespace moldau::links
