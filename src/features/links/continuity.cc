@@ -1,0 +1,177 @@
+// Marks of copied batches, and what a source's answers prove about them.
+#include "links/continuity.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "config/link_settings.h"
+#include "record/linked.h"
+
+namespace moldau::links {
+namespace {
+
+// An import has lost its producer, and tells only that a client of the source wrote it (frozen).
+constexpr std::int64_t kAnyClient = 1;
+// So that no sum of two stored numbers overflows.
+constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_t>::max() / 2;
+
+bool is_rewritten(const record::BatchHeader& header) {
+  return header.record_count != std::int64_t{header.last_offset_delta} + 1 ||
+         header.attributes.delete_horizon();
+}
+
+// The newest record's time changes with that record, unless a broker has set one time for all.
+base::Timestamp lasting_time(const record::BatchHeader& header) {
+  const bool lasts = !is_rewritten(header) ||
+                     header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime;
+  return lasts ? header.max_timestamp : base::kNoTimestamp;
+}
+
+std::int64_t maker_of(const record::BatchHeader& header) {
+  base::Fnv64 hash;
+  hash.add(header.producer_id.value());
+  hash.add(header.producer_epoch.value());
+  hash.add(header.base_sequence.value());
+  return static_cast<std::int64_t>(hash.value() >> 40) + kAnyClient + 1;
+}
+
+// The source's batch holds the mark's last offset.
+Continuity compare_with_mark(const Mark& last, const record::BatchHeader& header) {
+  const Mark there = Mark::of(header);
+  if (last.span > 0) {
+    const bool by_client = !header.attributes.control() && !record::Origin::of(header);
+    const bool same_maker = last.maker == kAnyClient ? by_client : last.maker == there.maker;
+    if (last.end != there.end || last.span != there.span || !same_maker) return Continuity::kLost;
+  }
+  // A source that is a mirror itself may have the very batch in another epoch.
+  if (last.checksum >= 0 && there.checksum >= 0) {
+    return last.checksum == there.checksum ? Continuity::kSameBatch : Continuity::kLost;
+  }
+  if (last.time >= base::Timestamp(0) && there.time >= base::Timestamp(0)) {
+    return last.time == there.time ? Continuity::kSameBatch : Continuity::kLost;
+  }
+  if (last.epoch == base::kNoLeaderEpoch || there.epoch == base::kNoLeaderEpoch) {
+    return Continuity::kUntested;
+  }
+  return last.epoch == there.epoch ? Continuity::kSameEpoch : Continuity::kLost;
+}
+
+bool epoch_ends_early(const Mark& last, const Shown& shown) {
+  return last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= base::Offset(0) &&
+         shown.epoch_end < last.end;
+}
+
+}  // namespace
+
+Mark Mark::of(const record::BatchHeader& header) {
+  Mark mark = of_import(header.next_offset(), std::int64_t{header.last_offset_delta} + 1,
+                        lasting_time(header));
+  mark.epoch = std::max(header.partition_leader_epoch, base::kNoLeaderEpoch);
+  mark.maker = maker_of(header);
+  if (!is_rewritten(header)) mark.checksum = header.crc;
+  return mark;
+}
+
+Mark Mark::of_import(base::Offset end, std::int64_t span, base::Timestamp time) {
+  // A producer may send any time.
+  const bool storable = time.value() >= 0 && time.value() <= kStoredNumberMax;
+  return {.end = end,
+          .span = std::max<std::int64_t>(span, 0),
+          .maker = kAnyClient,
+          .time = storable ? time : base::kNoTimestamp};
+}
+
+Mark Mark::of_import(const record::BatchHeader& header) {
+  const auto origin =
+      record::Origin::of(header.producer_id, header.producer_epoch, header.base_sequence);
+  return of_import(origin.end, std::int64_t{header.last_offset_delta} + 1, lasting_time(header));
+}
+
+bool Mark::identifies() const {
+  return end > base::Offset(0) && (span > 0 || epoch != base::kNoLeaderEpoch);
+}
+
+std::string Mark::text() const {
+  return numbers_text({end.value(), epoch.value(), span, maker, checksum, time.value()});
+}
+
+Mark Mark::from(std::span<const std::int64_t> numbers) {
+  std::array<std::int64_t, 6> all = {0, -1, 0, 0, -1, -1};
+  std::ranges::copy(numbers.first(std::min(numbers.size(), all.size())), all.begin());
+  const auto epoch = static_cast<std::int32_t>(std::min<std::int64_t>(all[1], INT32_MAX));
+  return {.end = base::Offset(std::max<std::int64_t>(all[0], 0)),
+          .epoch = base::LeaderEpoch(epoch),
+          .span = all[2],
+          .maker = all[3],
+          .checksum = all[4],
+          .time = base::Timestamp(all[5])};
+}
+
+std::vector<std::int64_t> numbers_in(std::string_view text) {
+  std::vector<std::int64_t> numbers;
+  for (const std::string_view field : config::fields_of(text, ':')) {
+    numbers.push_back(config::whole_number_of(field).value_or(-2));
+    if (numbers.back() < -1 || numbers.back() > kStoredNumberMax) return {};
+  }
+  return numbers;
+}
+
+std::string numbers_text(std::initializer_list<std::int64_t> numbers) {
+  std::string text;
+  for (const std::int64_t number : numbers) {
+    text += text.empty() ? "" : ":";
+    text += std::to_string(std::clamp<std::int64_t>(number, -1, kStoredNumberMax));
+  }
+  return text;
+}
+
+Continuity judge_continuity(const Mark& last, const Shown& shown) {
+  if (shown.batch && shown.batch->base_offset < last.end) {
+    return compare_with_mark(last, *shown.batch);
+  }
+  if (shown.start < base::Offset(0) || shown.end < base::Offset(0)) return Continuity::kUnknown;
+  const bool before_epoch =
+      shown.leader_epoch != base::kNoLeaderEpoch && shown.leader_epoch < last.epoch;
+  // Only the offset counts. A replica that has copied a compacted log may lack a whole epoch.
+  if (shown.end < last.end || before_epoch || epoch_ends_early(last, shown)) {
+    return Continuity::kLost;
+  }
+  if (shown.start > last.end) return Continuity::kGap;
+  // A source that was restored may have used the epoch again, so a batch that is there decides.
+  if (last.identifies() && !shown.batch && shown.start < last.end) return Continuity::kUnknown;
+  const bool by_epoch = last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= last.end;
+  return by_epoch ? Continuity::kSameEpoch : Continuity::kUntested;
+}
+
+std::optional<base::Offset> DivergenceSearch::next() const {
+  if (low_ >= high_) return std::nullopt;
+  const std::int64_t left = high_ - low_;
+  return stride_ == 0 ? low_ + left / 2 : high_ - std::min(stride_, left);
+}
+
+void DivergenceSearch::found_same(const Mark& mark, base::Offset behind) {
+  same_ = mark;
+  found_deleted(behind);
+}
+
+void DivergenceSearch::found_deleted(base::Offset behind) {
+  ASSERT(behind > low_);
+  low_ = behind;
+  stride_ = 0;
+}
+
+void DivergenceSearch::found_other() {
+  high_ = next().value_or(high_);
+  stride_ = std::min(stride_, kStoredNumberMax / 2) * 2;
+}
+
+Mark DivergenceSearch::result(const Mark& last, const Shown& shown) const {
+  if (same_) return *same_;
+  const base::Offset from = epoch_ends_early(last, shown) ? shown.epoch_end : shown.start;
+  return {.end = std::clamp(from, base::Offset(0), last.end)};
+}
+
+}  // namespace moldau::links
