@@ -4,6 +4,7 @@
 
 #include "apis/api.h"
 #include "apis/broker_services.h"
+#include "apis/response_sizes.h"
 #include "apis/served_apis.h"
 #include "rt/sleep.h"
 
@@ -55,6 +56,10 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
                    .min_version = api->min_version,
                    .max_version = api->max_version,
                    .pipelined = api->pipelined};
+}
+
+ResponseEstimate ApiContext::estimate_response(const Request& request) {
+  return estimate_of(*this, request).value_or(ResponseEstimate());
 }
 
 [[clang::coro_wrapper]] rt::Task<Answer> ApiContext::serve_request(Request request) {

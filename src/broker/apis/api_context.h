@@ -33,6 +33,7 @@ class ApiContext : public Processor {
   [[nodiscard]] std::optional<ServedApi> served_api(std::int16_t key,
                                                     ListenerKind listener) const override;
   rt::Task<Answer> serve_request(Request request) override;
+  [[nodiscard]] ResponseEstimate estimate_response(const Request& request) override;
   // These three are in tunnel_rules.cc.
   [[nodiscard]] tunnel::Welcome welcome(const RequestContext& asker,
                                         const tunnel::Hello& hello) const override;
@@ -62,8 +63,6 @@ class ApiContext : public Processor {
   [[nodiscard]] rt::Mutex& pattern_turns() { return pattern_turns_; }
   // Stopped once the coordinators have: nobody needs the result of a long match then.
   [[nodiscard]] rt::StopSource& matching() { return matching_; }
-  // Held by a listing that a pattern filters, which may take too long for long_answers().
-  [[nodiscard]] rt::Mutex& filtered_listings() { return filtered_listings_; }
   // For what admin requests change.
   [[nodiscard]] AdminLog& admin_log() { return admin_log_; }
   // Streams delete records all the time, which must not hide other changes.
@@ -84,7 +83,6 @@ class ApiContext : public Processor {
   HeartbeatConnections heartbeat_connections_;
   rt::StopSource matching_;
   rt::Mutex pattern_turns_{loop()};
-  rt::Mutex filtered_listings_{loop()};
   AdminLog admin_log_;
   AdminLog purge_log_;
   std::optional<StandardAuthorizer> acls_;

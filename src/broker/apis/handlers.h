@@ -113,10 +113,11 @@ rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request);
 
 // Broker listener: data.
 rt::Task<Answer> serve_produce(ApiContext& shard, Request request);
-// Adds to `waited` how long it has waited for records to come.
+// Adds to `waited` how long it has waited for records to come. `overdrawn`: of the Request.
 rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
                                            wire::FetchRequest request,
-                                           base::Duration* waited = nullptr);
+                                           base::Duration* waited = nullptr,
+                                           Allowance::Charge* overdrawn = nullptr);
 rt::Task<Answer> serve_fetch(ApiContext& shard, Request request);
 rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, RequestContext context,
                                                         wire::ListOffsetsRequest request);

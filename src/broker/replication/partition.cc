@@ -50,6 +50,7 @@ void take(storage::Result<storage::ReadResult> result, ReadOutcome& outcome) {
   }
   outcome.records = std::move(result->batches);
   outcome.next_offset = result->next_offset;
+  outcome.withheld_bytes = result->withheld_bytes;
   if (outcome.aborted) outcome.aborted = std::move(result->aborted);
 }
 
@@ -571,7 +572,8 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
                               .upto = outcome.decision.upto,
                               .bytes_max = terms.bytes_max,
                               .at_least_one_batch = terms.at_least_one_batch,
-                              .mapped_upto = outcome.decision.high_watermark};
+                              .mapped_upto = outcome.decision.high_watermark,
+                              .first_bytes_max = terms.first_bytes_max};
 }
 
 void Partition::count_refused_append() {
@@ -579,6 +581,7 @@ void Partition::count_refused_append() {
 }
 
 void Partition::count(const ReadTerms& terms, const ReadOutcome& outcome) {
+  if (outcome.withheld_bytes > 0) return;  // It is read again.
   if (terms.position.replica != base::kNoBroker) {
     replicas_->traffic().replicated_out_bytes += outcome.records.size();
     return;

@@ -147,6 +147,7 @@ struct ReadTerms {
   replica::FetchPosition position;
   std::size_t bytes_max = 0;
   bool at_least_one_batch = false;
+  std::size_t first_bytes_max = SIZE_MAX;  // as in storage::ReadRequest
 };
 
 struct ReadOutcome {
@@ -157,6 +158,7 @@ struct ReadOutcome {
   std::optional<std::vector<logstate::AbortedTxn>> aborted;  // for read_committed
   base::BrokerId leader{-1};
   base::LeaderEpoch leader_epoch{-1};
+  std::size_t withheld_bytes = 0;
 };
 
 // An error in place of a partition's data.

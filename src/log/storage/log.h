@@ -80,12 +80,15 @@ struct ReadRequest {
   // Batches below this may come as a mapping of their file (rt::Disk::map_cached), for a caller who
   // only sends them. A truncation would change such bytes, so it is the high watermark at most.
   base::Offset mapped_upto{0};
+  // A first batch beyond this and beyond bytes_max may be withheld, so that it takes no memory.
+  std::size_t first_bytes_max = SIZE_MAX;
 };
 struct ReadResult {
   base::ByteChain batches;      // whole batches; the first may begin before `from`
   base::Offset next_offset{0};  // where to go on; equals `from` when nothing was there
   std::vector<logstate::AbortedTxn> aborted;  // only for read_committed()
   bool from_cache = false;
+  std::size_t withheld_bytes = 0;  // of the first batch; then there are no batches
 };
 
 struct FoundOffset {

@@ -131,6 +131,38 @@ TEST(Log, ReadsNothingOfABatchThatMayNotGoOut) {
   EXPECT_EQ(not_yet->next_offset, Offset(0));
 }
 
+TEST(Log, WithholdsAFirstBatchBeyondItsLimitAndTellsItsSize) {
+  World world(6);
+  world.start();
+  Log* log = world.open("t");
+  for (const std::size_t bytes : {60'000U, 10U, 60'000U}) {
+    ASSERT_TRUE(world.append(*log, {.records = 1, .value_bytes = bytes}));
+  }
+  for (const bool cached : {true, false}) {
+    const auto read = [&](std::int64_t from, std::size_t first_bytes_max) {
+      return world
+          .run(0, log->read({.from = Offset(from),
+                             .upto = Offset(3),
+                             .bytes_max = 1000,
+                             .first_bytes_max = first_bytes_max}))
+          .value();
+    };
+    for (const std::int64_t from : {2, 0}) {
+      const ReadResult withheld = read(from, 1000);
+      EXPECT_EQ(withheld.from_cache, cached);
+      EXPECT_TRUE(withheld.batches.empty());
+      EXPECT_EQ(withheld.next_offset, Offset(from));
+      EXPECT_GT(withheld.withheld_bytes, 60'000U);
+      EXPECT_EQ(read(from, withheld.withheld_bytes).batches.size(), withheld.withheld_bytes);
+    }
+    EXPECT_EQ(read(1, 1000).next_offset, Offset(2));
+    ASSERT_TRUE(world.durable(*log).has_value());
+    ASSERT_TRUE(world.stop().has_value());
+    world.start();
+    log = world.open("t");
+  }
+}
+
 TEST(Log, ReadersWhoKeepUpDoNotTouchTheDisk) {
   World world(31);
   world.start();

@@ -26,6 +26,10 @@ class Allowance {
       if (from_ != nullptr) from_->used_.fetch_sub(bytes_, std::memory_order_relaxed);
     }
     explicit operator bool() const { return from_ != nullptr; }
+    void shrink_to(std::size_t bytes) {
+      if (from_ == nullptr || bytes >= bytes_) return;
+      from_->used_.fetch_sub(std::exchange(bytes_, bytes) - bytes, std::memory_order_relaxed);
+    }
 
    private:
     friend class Allowance;
@@ -48,6 +52,12 @@ class Allowance {
 
  private:
   std::atomic<std::size_t> used_ = 0;
+};
+
+// For what is too large for the budget of one loop.
+struct Overdraft {
+  Allowance bytes;
+  std::atomic<std::size_t> waiting = 0;
 };
 
 }  // namespace moldau::broker

@@ -4,7 +4,9 @@
 // all of it is taken; then fetches wait in line. So those who take much leave room for the others,
 // and those who take little do not starve them either. When the answers fill all of it, clients'
 // requests do not start until there is room again, and a connection that holds answers which do not
-// move is closed (Server). One loop, but for what says otherwise.
+// move is closed (Server). In a container, responses that are large for one loop also share the
+// node's Overdraft, from before they are built until they are sent. One loop, but for what says
+// otherwise.
 #pragma once
 
 #include <algorithm>
@@ -14,18 +16,27 @@
 #include "base/assert.h"
 #include "rt/sync.h"
 #include "rt/task.h"
+#include "server/allowance.h"
 
 namespace moldau::broker {
 
 class AnswerBudget {
  public:
   static constexpr std::size_t kFetchBytesMin = std::size_t{256} << 10;
-  // A read of at least one batch may bring so much, whatever it asks for: Kafka's default
+  // A fetch may read a first batch of this size without asking for it: Kafka's default
   // message.max.bytes.
-  static constexpr std::size_t kBatchBytesUsual = std::size_t{1} << 20;
+  static constexpr std::size_t kBatchBytesUsual = (std::size_t{1} << 20) + 12;
 
-  AnswerBudget(rt::Loop& loop, std::size_t bytes_max)
-      : loop_(&loop), bytes_max_(bytes_max), line_(loop, 1), returned_(loop), room_(loop) {}
+  AnswerBudget(rt::Loop& loop, std::size_t bytes_max, Overdraft* overdraft = nullptr,
+               std::size_t overdraft_bytes = 0)
+      : loop_(&loop),
+        bytes_max_(bytes_max),
+        overdraft_(overdraft),
+        overdraft_bytes_(overdraft_bytes),
+        line_(loop, 1),
+        overdraft_line_(loop, 1),
+        returned_(loop),
+        room_(loop) {}
 
   // Any loop, down to fetch_bytes_max().
   [[nodiscard]] std::size_t used() const { return used_.load(std::memory_order_relaxed); }
@@ -36,10 +47,11 @@ class AnswerBudget {
   [[nodiscard]] bool is_ample() const { return taken() <= bytes_max_ / 2; }
   // Somebody waits for room.
   [[nodiscard]] bool contended() const {
-    return full() || waiting_.load(std::memory_order_relaxed) > 0;
+    return has_line() ||
+           (overdraft_ != nullptr && overdraft_->waiting.load(std::memory_order_relaxed) > 0);
   }
   // A fetch may read without waiting in line.
-  [[nodiscard]] bool has_room() const { return taken() < bytes_max_ && !contended(); }
+  [[nodiscard]] bool has_room() const { return taken() < bytes_max_ && !has_line(); }
   // What one fetch may read once there is room.
   [[nodiscard]] std::size_t fetch_bytes_max() const {
     const std::size_t half = bytes_max_ / 2;
@@ -71,6 +83,8 @@ class AnswerBudget {
       if (bytes != bytes_) budget_->held_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
       bytes_ = bytes;
     }
+    // Sets it to a batch of that size, unless it would have to wait for that.
+    [[nodiscard]] bool try_batch(std::size_t bytes);
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] const AnswerBudget& budget() const { return *budget_; }
 
@@ -79,21 +93,35 @@ class AnswerBudget {
     std::size_t bytes_ = 0;
   };
 
-  // Waits in line until there is room, and sets the hold to one batch. False when the token stopped
-  // the wait.
-  rt::Task<bool> wait_for_batch(Hold* hold, rt::StopToken token);
+  // Waits in line until there is room, and sets the hold to a batch of that size. False when the
+  // token stopped the wait.
+  rt::Task<bool> wait_for_batch(Hold* hold, std::size_t bytes, rt::StopToken token);
+  // Replaces `charge` by what a response of that size needs of the overdraft. It comes before any
+  // wait for this loop's room. False when the token stopped the wait.
+  rt::Task<bool> overdraw(std::size_t bytes, Allowance::Charge* charge, rt::StopToken token);
+  [[nodiscard]] bool needs_overdraft(std::size_t bytes) const {
+    return overdraft_ != nullptr && bytes > std::max(bytes_max_ / 2, kBatchBytesUsual);
+  }
   // Look at full() again after it. False when the token stopped the wait.
   [[nodiscard]] rt::ListWait returned(rt::StopToken token) { return returned_.wait(token); }
 
  private:
   static constexpr std::size_t kFetchPart = 4;
 
+  [[nodiscard]] bool has_line() const {
+    return full() || waiting_.load(std::memory_order_relaxed) > 0;
+  }
+  [[nodiscard]] bool fits_batch(std::size_t bytes) const;
+
   rt::Loop* loop_;
   std::size_t bytes_max_;
+  Overdraft* overdraft_;
+  std::size_t overdraft_bytes_;
   std::atomic<std::size_t> used_ = 0;
   std::atomic<std::size_t> held_ = 0;
   std::atomic<std::size_t> waiting_ = 0;
   rt::Semaphore line_;
+  rt::Semaphore overdraft_line_;
   rt::Signal returned_;
   rt::Signal room_;  // for the first in line
 };

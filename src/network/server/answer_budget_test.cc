@@ -7,6 +7,7 @@
 
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "server/response_room.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/run_task.h"
 #include "sim/runtime/simulation.h"
@@ -53,7 +54,7 @@ TEST(AnswerBudget, FetchesWaitInLineForOneBatchEach) {
   std::vector<int> served;
   const auto fetch = [&](int name) -> rt::Task<> {
     AnswerBudget::Hold hold(budget);
-    EXPECT_TRUE(co_await budget.wait_for_batch(&hold, {}));
+    EXPECT_TRUE(co_await budget.wait_for_batch(&hold, kBatch, {}));
     served.push_back(name);
     budget.add(hold.bytes());
   };
@@ -70,6 +71,57 @@ TEST(AnswerBudget, FetchesWaitInLineForOneBatchEach) {
   sim::run_task(world, loop, whole());
   EXPECT_EQ(served, (std::vector<int>{0, 1, 2, 3, 4, 5}));
   EXPECT_EQ(budget.taken(), 4 * kBatch);
+}
+
+TEST(AnswerBudget, LargeResponsesOfAllLoopsGoOneAtATime) {
+  constexpr std::size_t kMiB = std::size_t{1} << 20;
+  sim::Simulation world({.seed = 1});
+  rt::Loop& loop = world.add_node({}).loop(0);
+  Overdraft overdraft;
+  AnswerBudget one(loop, 8 * kMiB, &overdraft, 32 * kMiB);
+  AnswerBudget other(loop, 8 * kMiB, &overdraft, 32 * kMiB);
+  EXPECT_TRUE(AnswerBudget::Hold(one).try_batch(4 * kMiB));
+  EXPECT_FALSE(AnswerBudget::Hold(one).try_batch(5 * kMiB));
+  Allowance::Charge first;
+  Allowance::Charge second;
+  Allowance::Charge small;
+  const auto wait = [&]() -> rt::Task<> { co_await other.overdraw(40 * kMiB, &second, {}); };
+  const auto whole = [&]() -> rt::Task<> {
+    rt::Scope scope(loop);
+    EXPECT_TRUE(co_await one.overdraw(40 * kMiB, &first, {}));
+    scope.spawn(wait());
+    co_await rt::sleep_for(loop, std::chrono::seconds(1));
+    EXPECT_FALSE(second);
+    EXPECT_TRUE(one.contended()) << "so that a peer that stalls is cut off";
+    EXPECT_TRUE(other.has_room()) << "usual fetches go on";
+    EXPECT_TRUE(co_await other.overdraw(5 * kMiB, &small, {}));
+    first.shrink_to(kMiB);
+    co_await scope.join();
+  };
+  sim::run_task(world, loop, whole());
+  EXPECT_TRUE(second);
+}
+
+TEST(ResponseRoom, AnApiThatHasFilledItHoldsUpOnlyItself) {
+  sim::Simulation world({.seed = 1});
+  rt::Loop& loop = world.add_node({}).loop(0);
+  ResponseRoom room(loop, 100);
+  std::vector<int> began;
+  const auto serve = [&](int name, wire::ApiKey key) -> rt::Task<> {
+    ResponseRoom::Share share;
+    EXPECT_TRUE(co_await room.take(key, 50, &share, {}));
+    began.push_back(name);
+    co_await rt::sleep_for(loop, std::chrono::seconds(1));
+  };
+  const auto whole = [&]() -> rt::Task<> {
+    rt::Scope scope(loop);
+    for (int name = 0; name < 4; ++name) scope.spawn(serve(name, wire::ApiKey::kDescribeLogDirs));
+    scope.spawn(serve(4, wire::ApiKey::kMetadata));
+    co_await scope.join();
+  };
+  sim::run_task(world, loop, whole());
+  EXPECT_EQ(began, (std::vector<int>{0, 1, 4, 2, 3}));
+  EXPECT_EQ(room.used(), 0U);
 }
 
 }  // namespace

@@ -198,7 +198,9 @@ bool ClientConnection::is_full() const {
 // Only the handler of a fetch can tell a follower from a consumer, and lets the consumer wait.
 bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot) const {
   const AnswerBudget& budget = processor_->answer_budget();
-  if (!budget.full() || of_cluster_ || slot.brief) return false;
+  if (!budget.full() || slot.brief) return false;
+  // Admin clients may use a controller's listener, too.
+  if (of_cluster_ && slot.estimate.bytes == 0) return false;
   if (api.key == wire::ApiKey::kFetch) return session_ != nullptr;
   // Consumers on slow links keep the budget full. Others still have to find leaders and groups.
   return budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
@@ -209,18 +211,30 @@ bool ClientConnection::lacks_frame_room(const Slot& slot) const {
   return frames_.budget().decoded_too_much() && !of_cluster_ && !slot.brief && !is_relayed();
 }
 
-rt::Semaphore* ClientConnection::gatherings_of(const ServedApi& api) const {
-  if (!processor_->limits().in_container || api.pipelined || !gathers_state(api.key))
-    return nullptr;
-  return &processor_->gatherings(session_ != nullptr);
+ResponseEstimate ClientConnection::estimate_response(const Request& request) const {
+  ResponseEstimate estimate = processor_->estimate_response(request);
+  if (session_ == nullptr) return estimate;
+  estimate.awaits_nodes = true;
+  if (processor_->limits().in_container && gathers_state(request.context.api_key)) {
+    estimate.bytes = std::max(estimate.bytes, processor_->response_room(true).bytes_max() / 2);
+  }
+  return estimate;
 }
 
-rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, const Slot* slot,
-                                                 rt::Semaphore* gatherings) {
+rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, Slot* slot,
+                                                 ResponseRoom::Share* building) {
   const auto in_order = co_await gate_.lock();
-  if (gatherings != nullptr) co_await gatherings->acquire(1);
   // A peer that sends no more, or is handed back, may still want its answers.
   const rt::StopToken token(closed_);
+  if (const auto [bytes, awaits_nodes] = slot->estimate; bytes > 0) {
+    AnswerBudget& budget = processor_->answer_budget();
+    ResponseRoom& room = processor_->response_room(awaits_nodes);
+    if (!awaits_nodes && budget.needs_overdraft(bytes)) {
+      if (!co_await budget.overdraw(bytes, &slot->overdrawn, token)) co_return false;
+    } else if (!co_await room.take(api.key, bytes, building, token)) {
+      co_return false;
+    }
+  }
   while (!closing_) {
     if (lacks_answer_room(api, *slot)) {
       co_await processor_->answer_budget().returned(token);
@@ -231,9 +245,7 @@ rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, const Slot* slot
     }
   }
   // What a producer has sent is written also when it has left.
-  if (api.pipelined) co_return true;
-  if (gatherings != nullptr) gatherings->release(1);
-  co_return false;
+  co_return api.pipelined;
 }
 
 rt::Task<bool> ClientConnection::request_alone_ends() {
@@ -402,6 +414,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   slot.logs_in = verdict == Verdict::kLogIn;
   slot.brief = slots_.size() == 1 && (slot.logs_in || is_brief(api->key, request.frame.size()));
   request.share = &slot.share;
+  request.overdrawn = &slot.overdrawn;
   if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
   processor_->request_began(may_wait_for_others(api->key));
@@ -441,10 +454,11 @@ rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& s
 }
 
 rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
-  rt::Semaphore* gatherings = gatherings_of(api);
-  const bool waits = gatherings != nullptr || gate_.locked() || lacks_answer_room(api, slot) ||
+  if (!api.pipelined && !slot.brief) slot.estimate = estimate_response(request);
+  ResponseRoom::Share building;
+  const bool waits = slot.estimate.bytes > 0 || gate_.locked() || lacks_answer_room(api, slot) ||
                      lacks_frame_room(slot);
-  if (waits && !co_await wait_for_memory(api, &slot, gatherings)) {
+  if (waits && !co_await wait_for_memory(api, &slot, &building)) {
     slot.answer.close = true;
     co_return finish(api, slot);
   }
@@ -474,7 +488,6 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   if (slot.answer.frame && traced) [[unlikely]] {
     trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
   }
-  if (gatherings != nullptr) gatherings->release(1);
   finish(api, slot);
 }
 
@@ -503,6 +516,7 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
     processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
   }
+  slot.overdrawn.shrink_to(slot.answer_bytes());
   unsent_bytes_ += slot.answer_bytes();
   processor_->answer_budget().add(slot.answer_bytes());
   changed_.notify_all();

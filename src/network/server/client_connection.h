@@ -26,6 +26,7 @@
 #include "server/account.h"
 #include "server/frame_reader.h"
 #include "server/request.h"
+#include "server/response_room.h"
 #include "server/session.h"
 #include "server/slow_requests.h"
 
@@ -92,6 +93,8 @@ class ClientConnection {
   struct Slot {
     explicit Slot(FrameBudget::Share held) : share(std::move(held)) {}
     FrameBudget::Share share;
+    ResponseEstimate estimate;
+    Allowance::Charge overdrawn;
     bool ready = false;
     bool logs_in = false;
     bool brief = false;  // request_gate.h, and the only one of its connection
@@ -130,10 +133,9 @@ class ClientConnection {
   [[nodiscard]] bool is_full() const;
   [[nodiscard]] bool lacks_answer_room(const ServedApi& api, const Slot& slot) const;
   [[nodiscard]] bool lacks_frame_room(const Slot& slot) const;
-  [[nodiscard]] rt::Semaphore* gatherings_of(const ServedApi& api) const;
-  // False when the connection closed before there was room; a turn of `gatherings` is taken
-  // otherwise.
-  rt::Task<bool> wait_for_memory(ServedApi api, const Slot* slot, rt::Semaphore* gatherings);
+  [[nodiscard]] ResponseEstimate estimate_response(const Request& request) const;
+  // False when the connection closed before there was room.
+  rt::Task<bool> wait_for_memory(ServedApi api, Slot* slot, ResponseRoom::Share* building);
   void finish(const ServedApi& api, Slot& slot);
   rt::Task<bool> send_ready();
   // One of the slices of a send, which goes from its file to the socket.

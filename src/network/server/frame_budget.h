@@ -32,12 +32,6 @@ inline constexpr std::size_t kFollowerFrameBytes = std::size_t{8} << 20;
 // times what the entry has decoded to.
 inline constexpr std::size_t kServedPerDecodedByte = 4;
 
-// Any loop.
-struct Overdraft {
-  Allowance bytes;
-  std::atomic<std::size_t> waiting = 0;
-};
-
 class FrameBudget {
  public:
   // A frame that is larger than `overdraft_bytes` goes over the budget alone.

@@ -6,7 +6,6 @@
 #include "config/memory_budget.h"
 #include "rt/call.h"
 #include "server/frame_reader.h"
-#include "server/request_gate.h"
 
 namespace moldau::broker {
 namespace {
@@ -46,6 +45,11 @@ NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   return limits;
 }
 
+// Estimates are high, and where no limit kills the node they should seldom make anybody wait.
+std::size_t building_bytes_of(const NetworkLimits& limits) {
+  return limits.in_container ? limits.answer_bytes_max / 2 : 8 * limits.answer_bytes_max;
+}
+
 Quotas::Windows windows_of(const config::QuotaSettings& quotas) {
   return {.clients = {.count = quotas.window_count, .length = quotas.window_length},
           .mutations = {.count = quotas.mutation_window_count,
@@ -73,10 +77,11 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       frame_budget_of_nodes_(loop, std::max(limits_.frame_bytes_max / 4, 2 * kFrameFirstBytes),
                              limits_.in_container ? &shared_.memory->large_frames : nullptr,
                              overdraft_bytes_of(*shared.config)),
-      answer_budget_(loop, limits_.answer_bytes_max),
-      long_answers_(loop),
-      gatherings_(loop, kGatheringsMax),
-      routed_gatherings_(loop, kGatheringsMax),
+      answer_budget_(loop, limits_.answer_bytes_max,
+                     limits_.in_container ? &shared_.memory->large_answers : nullptr,
+                     limits_.answer_bytes_max * shared.loops.size()),
+      own_responses_(loop, building_bytes_of(limits_)),
+      awaited_responses_(loop, building_bytes_of(limits_)),
       peer_log_(loop, "network", kPeerLinesMax),
       parked_log_(loop, "network", 1),
       audit_(loop, *shared.config, shared.loops.size()),

@@ -22,6 +22,7 @@
 #include "server/quotas.h"
 #include "server/request.h"
 #include "server/request_stats.h"
+#include "server/response_room.h"
 #include "server/session.h"
 #include "server/slow_requests.h"
 #include "tunnel/opening.h"
@@ -47,6 +48,7 @@ struct NetworkLimits {
 // What the loops of a node count together.
 struct SharedMemory {
   Overdraft large_frames;
+  Overdraft large_answers;
   Allowance connections;
   // For when clients have taken all of `connections`.
   Allowance spare_of_brokers;
@@ -82,6 +84,9 @@ class Processor {
                                                             ListenerKind listener) const = 0;
   // Only for a request of an API that served_api() knows.
   virtual rt::Task<Answer> serve_request(Request request) = 0;
+  [[nodiscard]] virtual ResponseEstimate estimate_response(const Request& /*request*/) {
+    return {};
+  }
   // Asked for each connection of a routed listener. Null: serve_request() serves it.
   [[nodiscard]] virtual std::unique_ptr<Session> open_session(ClientConnection& /*connection*/) {
     return nullptr;
@@ -111,12 +116,10 @@ class Processor {
   [[nodiscard]] std::atomic<std::size_t>& unread_in_tunnels() const {
     return shared_.memory->unread_in_tunnels;
   }
-  // Turns of requests that gather state. Routed ones wait for other nodes, and so have their own.
-  [[nodiscard]] rt::Semaphore& gatherings(bool routed) {
-    return routed ? routed_gatherings_ : gatherings_;
+  // Requests that wait for other nodes have their own: those nodes may be waiting for this one.
+  [[nodiscard]] ResponseRoom& response_room(bool awaits_nodes) {
+    return awaits_nodes ? awaited_responses_ : own_responses_;
   }
-  // Held while an answer is made that may be very large.
-  [[nodiscard]] rt::Mutex& long_answers() { return long_answers_; }
   [[nodiscard]] Quotas& quotas() { return quotas_; }
   [[nodiscard]] const Quotas& quotas() const { return quotas_; }
   [[nodiscard]] const Admissions& admissions() const { return *shared_.admissions; }
@@ -174,9 +177,8 @@ class Processor {
   FrameBudget frame_budget_;
   FrameBudget frame_budget_of_nodes_;
   AnswerBudget answer_budget_;
-  rt::Mutex long_answers_;
-  rt::Semaphore gatherings_;
-  rt::Semaphore routed_gatherings_;
+  ResponseRoom own_responses_;
+  ResponseRoom awaited_responses_;
   RequestStats stats_;
   tunnel::TunnelStats served_tunnels_;
   PacedLog peer_log_;

@@ -42,6 +42,14 @@ struct Request {
   std::size_t body_from = 0;
   // What the frame holds of the loop's budget, until the answer is sent; null in some tests.
   FrameBudget::Share* share = nullptr;
+  // What the response holds of the node's overdraft, until it is sent; null in some tests.
+  Allowance::Charge* overdrawn = nullptr;
+};
+
+// What building the response to a request may take, beyond what is charged with the request.
+struct ResponseEstimate {
+  std::size_t bytes = 0;
+  bool awaits_nodes = false;  // the handler waits for other nodes
 };
 
 // The answer may come only when others have done something, however fast the node is.

@@ -19,14 +19,13 @@ namespace moldau::broker {
          key == kWriteTxnMarkers || key == kAddPartitionsToTxn;
 }
 
-// The response is gathered from other loops and may hold all that the node stores of its kind. Its
-// size is known only at the end, so in a container only kGatheringsMax run on a loop at a time.
+// The response may hold all that a node stores of its kind. An edge or a routed listener cannot
+// estimate what other nodes store, so in a container such a request takes half of its room.
 [[nodiscard]] constexpr bool gathers_state(wire::ApiKey key) {
   using enum wire::ApiKey;
   return key == kListGroups || key == kDescribeGroups || key == kConsumerGroupDescribe ||
          key == kOffsetFetch || key == kListTransactions || key == kDescribeTransactions ||
          key == kDescribeProducers || key == kDescribeLogDirs;
 }
-inline constexpr std::size_t kGatheringsMax = 2;
 
 }  // namespace moldau::broker

@@ -10,7 +10,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
-#include "apis/listing_turn.h"
+#include "apis/response_sizes.h"
 #include "config/describe.h"
 #include "controller/topic_name.h"
 #include "rt/work.h"
@@ -28,9 +28,6 @@ constexpr std::size_t kDescribedHereMax = 100;
 // A cluster has so many topics, and each is described once. All else can be named without end, and
 // who asks for one config costs as much as who asks for all: so many are looked at for a request.
 constexpr std::size_t kOtherConfigsMax = 1'000'000;
-// Half of what the length of an answer can say: 100,000 topics with synonyms and documentation, and
-// several times as many without.
-constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 30;
 
 // What the resource's type asks of the principal, and how a refusal is told.
 struct Guard {
@@ -220,13 +217,6 @@ DescribedConfigs answer_to(Question question) {
   return answer;
 }
 
-// Enough for all topics without synonyms and documentation: then each takes less than 2 KiB, and
-// on a single broker it counts 5 KiB as metadata.
-std::size_t described_bytes_max(const ApiContext& shard) {
-  const std::int64_t stored = shard.broker().config().controller.metadata_bytes_max;
-  return std::min(kAnswerBytesMax, static_cast<std::size_t>(stored / 2));
-}
-
 // Takes what the principal may not see out of the request, and yields the answers for it.
 std::vector<Result> take_refused(const ApiContext& shard, const RequestContext& context,
                                  wire::DescribeConfigsRequest& request) {
@@ -265,10 +255,8 @@ rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request) {
   wire::DescribeConfigsRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   std::optional<DescribedConfigs> described = refuse_strangers(message, context.api_version);
-  std::optional<rt::Mutex::Guard> turn;
   if (!described) {
     const bool here = message.resources.size() <= kDescribedHereMax;
-    if (!here) turn.emplace(co_await listing_turn(&shard, context.peer_gone));
     auto refused = take_refused(shard, context, message);
     Question question{.describer = Describer(shard),
                       .request = std::move(message),

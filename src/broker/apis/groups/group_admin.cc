@@ -12,7 +12,6 @@
 #include "apis/broker_services.h"
 #include "apis/groups/consumer_groups.h"
 #include "apis/handlers.h"
-#include "apis/listing_turn.h"
 #include "apis/security/allowed_operations.h"
 #include "controller_server/admin_changes.h"
 #include "rt/call_all.h"
@@ -143,12 +142,10 @@ wire::DeleteGroupsRequest delete_of(std::vector<base::GroupId> groups) {
 
 rt::Task<wire::ListGroupsResponse> handle_list_groups(ApiContext& shard, RequestContext context,
                                                       wire::ListGroupsRequest request) {
-  // It may wait for other nodes, so it comes before the turn.
   std::optional<Activity> activity;
   if (const auto wish = ActivityWish::in(request.unknown_tags)) {
     activity = co_await visible_lags(&shard, context, *wish);
   }
-  const auto turn = co_await listing_turn(&shard, context.peer_gone);
   rt::CallAll<wire::ListGroupsResponse> calls(shard.loop());
   for (std::size_t i = 0; i < shard.broker().shard_count(); ++i) {
     ApiContext& there = shard.broker().shard(i);
@@ -180,7 +177,6 @@ rt::Task<wire::DescribeGroupsResponse> handle_describe_groups(ApiContext& shard,
   // A group's description may take megabytes: one that is named again is described once.
   std::set<base::GroupId> named;
   std::erase_if(request.groups, [&](const auto& group) { return !named.insert(group).second; });
-  const auto turn = co_await listing_turn(&shard, context.peer_gone);
   rt::CallAll<wire::DescribeGroupsResponse> calls(shard.loop());
   for (auto& [id, part] :
        by_partition(shard, context, Operation::kDescribe, request.groups, refuse)) {
@@ -212,7 +208,6 @@ rt::Task<wire::ConsumerGroupDescribeResponse> handle_consumer_group_describe(
     const bool allowed = may(shard, context, Operation::kDescribe, none);
     refuse(none, allowed ? ErrorCode::kInvalidGroupId : ErrorCode::kGroupAuthorizationFailed);
   }
-  const auto turn = co_await listing_turn(&shard, context.peer_gone);
   rt::CallAll<wire::ConsumerGroupDescribeResponse> calls(shard.loop());
   for (auto& [id, part] :
        by_partition(shard, context, Operation::kDescribe, request.group_ids, refuse)) {

@@ -13,7 +13,7 @@
 #include "apis/groups/consumer_groups.h"
 #include "apis/groups/group_audit.h"
 #include "apis/handlers.h"
-#include "apis/listing_turn.h"
+#include "apis/response_sizes.h"
 #include "controller_server/admin_changes.h"
 #include "coord/offset_fetch_forms.h"
 #include "membership/metadata_publisher.h"
@@ -370,11 +370,6 @@ rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, Reque
                                                         wire::OffsetFetchRequest request) {
   const bool require_stable = request.require_stable;
   auto groups = coord::groups_of(std::move(request), context.api_version);
-  // A consumer names its partitions, and does not wait for those who list all offsets.
-  std::optional<rt::Mutex::Guard> turn;
-  if (std::ranges::any_of(groups, [](const auto& group) { return !group.topics; })) {
-    turn.emplace(co_await listing_turn(&shard, context.peer_gone));
-  }
   std::vector<coord::OffsetFetchResponseGroup> responses(groups.size());
   // A repeated partition counts with the most that its response may take.
   const auto offset_bytes_max =

@@ -53,6 +53,14 @@ struct Group {
   bool answered = false;
 };
 
+// The memory that a fetch waits for, before it tries again.
+struct BatchWanted {
+  std::size_t bytes = AnswerBudget::kBatchBytesUsual;
+  // Of a batch that was withheld.
+  std::optional<std::size_t> loop;
+  std::size_t position = SIZE_MAX;
+};
+
 rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
   poll->end(shard.loop().index());
   co_return;
@@ -84,12 +92,13 @@ class FetchOperation {
     if (!failed && !waits) wait_refused_ = wait;
   }
 
-  // `has_turn`: it has waited for memory already, and waits for nothing else.
-  rt::Task<> run(bool has_turn) {
+  // With `granted` it has waited for memory already, and waits for nothing else.
+  rt::Task<> run(std::optional<BatchWanted> granted) {
     if (groups_.empty()) co_return;
-    had_turn_ = has_turn;
-    if (has_turn) deadline_ = shard_.loop().now();
-    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_, has_turn);
+    granted_ = granted;
+    if (granted) deadline_ = shard_.loop().now();
+    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_,
+                                            granted && !granted->loop);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
       keep(group,
@@ -112,15 +121,17 @@ class FetchOperation {
   [[nodiscard]] std::optional<FetchPlan> wake_changed() {
     FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
     const bool wakes = session != nullptr && !changed_.empty();
-    if (!wakes && !(starved_ && !token_.stop_requested())) return std::nullopt;
+    if (!wakes && !(wanted_ && !token_.stop_requested())) return std::nullopt;
     if (wakes) {
       for (const SessionPlace& place : changed_) session->wake(place);
     }
-    const bool has_response = std::ranges::any_of(items_, [](const FetchAnswer& item) {
-      return item.data.error_code != wire::ErrorCode::kNone ||
-             (item.data.records && !item.data.records->empty());
-    });
-    if (has_response) return std::nullopt;
+    // Records behind a withheld batch do not count, or a busy partition would keep it out for ever.
+    const std::size_t withheld = wanted_ && !token_.stop_requested() ? wanted_->position : SIZE_MAX;
+    for (std::size_t i = 0; i < items_.size(); ++i) {
+      const PartitionData& data = items_[i].data;
+      if (data.error_code != wire::ErrorCode::kNone) return std::nullopt;
+      if (i < withheld && data.records && !data.records->empty()) return std::nullopt;
+    }
     FetchPlan again = std::move(plan_);
     if (wakes) again.targets = session->targets();
     return again;
@@ -128,7 +139,7 @@ class FetchOperation {
 
   [[nodiscard]] const FetchPlan& plan() const { return plan_; }
   [[nodiscard]] std::vector<FetchAnswer>& items() { return items_; }
-  [[nodiscard]] bool starved() const { return starved_; }
+  [[nodiscard]] std::optional<BatchWanted> wanted() const { return wanted_; }
   // For records to come.
   [[nodiscard]] base::Duration waited() const { return waited_; }
   // Of the client, in place of a wait that was refused: so it asks no more often than if it had
@@ -208,6 +219,7 @@ class FetchOperation {
                      .committed = committed_,
                      .from_followers = from_followers_,
                      .rack = rack_};
+    if (granted_ && granted_->loop == group.loop) terms.granted_bytes = granted_->bytes;
     if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
       terms.lease = plan_.lease;
       terms.newly_quiet.swap(quiet->second);
@@ -250,7 +262,7 @@ class FetchOperation {
       const FetchPoll::Place& place = poll.place(group.loop);
       waited_ = std::max(waited_, place.waited);
       complete = complete || place.complete;
-      starved_ = starved_ || (place.starved && !had_turn_);
+      if (place.starved && !granted_ && !wanted_) wanted_ = BatchWanted{};
       changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
     }
     if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
@@ -263,6 +275,9 @@ class FetchOperation {
     for (FetchItem& item : items) {
       const bool read_nothing = !item.data.records || item.data.records->empty();
       if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
+      if (item.withheld_bytes > 0 && (!wanted_ || item.position < wanted_->position)) {
+        wanted_ = {.bytes = item.withheld_bytes, .loop = group.loop, .position = item.position};
+      }
       item.data.partition_index = item.id.partition;
       items_[item.position].data = std::move(item.data);
     }
@@ -282,8 +297,8 @@ class FetchOperation {
   std::vector<Group> groups_;  // in the order in which the request first names one of their items
   std::vector<SessionPlace> changed_;
   std::forward_list<AnswerBudget::Hold> holds_;
-  bool had_turn_ = false;
-  bool starved_ = false;
+  std::optional<BatchWanted> granted_;
+  std::optional<BatchWanted> wanted_;
   rt::Event first_;  // a loop has answered
   base::Duration waited_{0};
   base::Milliseconds32 wait_refused_{0};
@@ -363,10 +378,17 @@ std::size_t response_bytes(ApiContext& shard, const RequestContext& context,
   return encoded_size(response, context.api_version) + sizeof(std::int32_t);
 }
 
+rt::Task<bool> wait_for_turn(AnswerBudget* budget, std::size_t bytes, AnswerBudget::Hold* turn,
+                             Allowance::Charge* overdrawn, rt::StopToken token) {
+  if (overdrawn != nullptr && !co_await budget->overdraw(bytes, overdrawn, token)) co_return false;
+  co_return co_await budget->wait_for_batch(turn, bytes, token);
+}
+
 }  // namespace
 
 rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
-                                           wire::FetchRequest request, base::Duration* waited) {
+                                           wire::FetchRequest request, base::Duration* waited,
+                                           Allowance::Charge* overdrawn) {
   wire::FetchResponse response;
   auto plan = shard.fetch_sessions().plan(request, context.api_version, shard.loop().now());
   Quotas& quotas = shard.quotas();
@@ -382,9 +404,13 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
   std::optional<FetchOperation> last;
   for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
     AnswerBudget::Hold turn(shard.answer_budget());
-    const bool has_turn = last && last->starved() &&
-                          co_await shard.answer_budget().wait_for_batch(&turn, context.peer_gone);
-    co_await last.emplace(shard, context, request, std::move(*next), began).run(has_turn);
+    std::optional<BatchWanted> wanted = last ? last->wanted() : std::nullopt;
+    last.reset();  // Nobody may hold memory while waiting for more.
+    if (wanted && !co_await wait_for_turn(&shard.answer_budget(), wanted->bytes, &turn, overdrawn,
+                                          context.peer_gone)) {
+      wanted.reset();
+    }
+    co_await last.emplace(shard, context, request, std::move(*next), began).run(wanted);
     if (waited != nullptr) *waited += last->waited();
   }
   FetchOperation& operation = *last;
@@ -418,7 +444,8 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   if (follower_of(message) >= base::BrokerId(0)) {
     response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
   } else {
-    response = co_await handle_fetch(shard, request.context, std::move(message), &waited);
+    response = co_await handle_fetch(shard, request.context, std::move(message), &waited,
+                                     request.overdrawn);
   }
   Answer answered = throttled_answer(shard, request.context, response, response.throttle_time_ms);
   answered.waiting = waited;

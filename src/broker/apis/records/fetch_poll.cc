@@ -20,7 +20,8 @@ class LoopReads {
         terms_(terms),
         poll_(poll),
         hold_(*terms.hold),
-        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max())) {}
+        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max())),
+        has_turn_(terms.granted_bytes > 0) {}
 
   // Reads every item that may have more, the first time all of them. Returns how much more there
   // is for the answer than before.
@@ -36,7 +37,7 @@ class LoopReads {
       }
       if (first_ && redirects(*partition, item)) continue;
       ReadTerms terms = read_terms(*partition, item);
-      if (!has_memory_for(*partition, item)) {
+      if (withheld_ || !has_memory_for(*partition, item)) {
         terms.bytes_max = 0;
         terms.at_least_one_batch = false;
         starved_ = urgent_ = true;
@@ -46,6 +47,9 @@ class LoopReads {
         const std::size_t batch = terms.at_least_one_batch ? AnswerBudget::kBatchBytesUsual : 0;
         hold_.set(bytes_read_ + std::max(terms.bytes_max, batch));
         outcome = co_await partition->read(terms);
+      }
+      if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {
+        outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
       }
       found += take(item, terms, *outcome);
     }
@@ -82,6 +86,15 @@ class LoopReads {
   }
 
  private:
+  rt::Task<ReadOutcome> read_withheld(base::TopicIdPartition id, ReadTerms terms,
+                                      std::size_t bytes) {
+    Partition* partition = shard_.partitions().find(id);
+    if (partition == nullptr) co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
+    terms.bytes_max = 0;
+    terms.first_bytes_max = bytes;
+    co_return co_await partition->read(terms);
+  }
+
   // Who has begun to read may go on while memory lasts; who has the turn, to the end of its bytes.
   [[nodiscard]] bool has_memory_for(const Partition& partition, const FetchItem& item) {
     if (has_turn_ || hold_.budget().has_room()) return true;
@@ -132,7 +145,8 @@ class LoopReads {
                          .isolation = terms_.committed ? replica::Isolation::kCommitted
                                                        : replica::Isolation::kHighWatermark},
             .bytes_max = std::min(item.bytes_left, bytes_left_),
-            .at_least_one_batch = nothing_read_};
+            .at_least_one_batch = nothing_read_,
+            .first_bytes_max = std::max(terms_.granted_bytes, AnswerBudget::kBatchBytesUsual)};
   }
 
   [[nodiscard]] static bool has_records(const FetchItem& item) {
@@ -148,6 +162,11 @@ class LoopReads {
     urgent_ = urgent_ || refused;
     fill_partition_data(item.data, outcome);
     if (refused) return 0;
+    if (outcome.withheld_bytes > 0) {
+      item.withheld_bytes = outcome.withheld_bytes;
+      item.full = withheld_ = urgent_ = true;
+      return 0;
+    }
     item.next_offset = outcome.next_offset;
     item.seen_end = std::max(item.seen_end, upto);
     nothing_read_ = nothing_read_ && size == 0;
@@ -181,8 +200,9 @@ class LoopReads {
   AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
   std::size_t bytes_read_ = 0;
-  bool has_turn_ = false;
+  bool has_turn_;
   bool starved_ = false;
+  bool withheld_ = false;
   bool first_ = true;
   bool nothing_read_ = true;
   bool urgent_ = false;

@@ -32,9 +32,10 @@ struct FetchItem {
   base::LeaderEpoch current_leader_epoch{-1};
   base::LeaderEpoch last_fetched_epoch{-1};
   base::Offset next_offset;
-  std::size_t bytes_left = 0;  // of what the client wants of this partition at most
-  base::Offset seen_end{-1};   // up to here there was something to read, when last looked at
-  bool full = false;           // there is more, but a limit holds it back
+  std::size_t bytes_left = 0;      // of what the client wants of this partition at most
+  base::Offset seen_end{-1};       // up to here there was something to read, when last looked at
+  bool full = false;               // there is more, but a limit holds it back
+  std::size_t withheld_bytes = 0;  // of its next batch, for which there was no memory
   wire::FetchResponse::PartitionData data;
 };
 
@@ -45,6 +46,8 @@ struct FetchTerms {
   std::size_t bytes_max = 0;
   // Of the connection's loop, which keeps it until the records are part of the answer.
   AnswerBudget::Hold* hold = nullptr;
+  // The fetch has waited in line for a first batch of this size on this loop.
+  std::size_t granted_bytes = 0;
   bool committed = false;
   // The consumer may be sent to, and read from, a follower in its rack.
   bool from_followers = false;
@@ -56,7 +59,7 @@ struct FetchTerms {
 
 class FetchPoll {
  public:
-  // `has_turn`: the fetch has waited in line for memory.
+  // `has_turn`: the fetch has waited in line for memory, which any loop may use.
   FetchPoll(std::size_t loops, std::size_t bytes_min, bool has_turn)
       : places_(loops), bytes_min_(bytes_min), has_turn_(has_turn) {}
 

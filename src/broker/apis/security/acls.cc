@@ -2,7 +2,6 @@
 #include "apis/security/acls.h"
 
 #include "apis/admin/controller.h"
-#include "apis/listing_turn.h"
 #include "wire/describe_acls_request.h"
 #include "wire/describe_acls_response.h"
 
@@ -52,7 +51,6 @@ rt::Task<Answer> serve_describe_acls(ApiContext* shard, Request request) {
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   base::Milliseconds32 throttle(0);
   if (has_quotas(*shard)) throttle = co_await pause_after_request(*shard, request.context);
-  const auto turn = co_await listing_turn(shard, request.context.peer_gone);
   auto response = described_acls(*shard, request.context, metadata::acl_filter_of(message));
   co_return throttled_answer(*shard, request.context, response, throttle);
 }

@@ -7,7 +7,6 @@
 
 #include "apis/admin/controller.h"
 #include "apis/forward.h"
-#include "apis/listing_turn.h"
 #include "rt/work.h"
 #include "security/scram.h"
 #include "server/logins.h"
@@ -195,7 +194,6 @@ rt::Task<Answer> serve_describe_tokens(ApiContext* shard, Request request) {
                               : wire::ErrorCode::kDelegationTokenRequestNotAllowed;
     co_return throttled_answer(*shard, context, response, throttle);
   }
-  const auto turn = co_await listing_turn(shard, context.peer_gone);
   response = visible_tokens(*shard, context, message);
   std::vector<std::string> ids;
   ids.reserve(response.tokens.size());

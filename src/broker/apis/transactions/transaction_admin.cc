@@ -9,9 +9,9 @@
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
-#include "apis/listing_turn.h"
 #include "apis/match_names.h"
 #include "apis/may.h"
+#include "apis/response_sizes.h"
 #include "apis/transactions/transactions.h"
 #include "coordinator/transaction_host.h"
 
@@ -158,8 +158,6 @@ rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
   read_transaction_filter(request, shard->loop().wall_now(), filter,
                           response.unknown_state_filters);
   const std::string expression = request.transactional_id_pattern.value_or("");
-  const auto turn = co_await listing_turn(
-      shard, context.peer_gone, expression.empty() ? nullptr : &shard->filtered_listings());
   for (std::size_t i = 0; i < shard->broker().shard_count(); ++i) {
     ApiContext* there = &shard->broker().shard(i);
     const bool all = co_await rt::call(shard->loop(), there->loop(),

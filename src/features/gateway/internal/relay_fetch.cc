@@ -146,7 +146,8 @@ class RelayedFetch {
       leg->node = shard_->node_id();
       RequestContext context = request_->context;
       context.peer_gone = enough;
-      response = co_await handle_fetch(*shard_, context, std::move(leg->request), nullptr);
+      response = co_await handle_fetch(*shard_, context, std::move(leg->request), nullptr,
+                                       request_->overdrawn);
     }
     take(*leg, *response);
     first_.set();

@@ -66,8 +66,10 @@ struct Slice {
   base::SharedBytes batches;
   base::Offset next_offset{0};
   std::uint64_t next_position = 0;
-  base::Offset passed{0};          // where the batch before that position ends
-  std::size_t wanted = 0;          // size of the first batch, when it is not whole in what was read
+  base::Offset passed{0};  // where the batch before that position ends
+  std::size_t wanted = 0;  // size of the first batch, when it is not whole in what was read
+  std::optional<record::BatchHeader> unread;  // of that batch, if its header is whole
+  std::size_t withheld = 0;
   bool reached_end = false;        // every batch that was read lies before the wanted offset
   bool after_gap = false;          // the first batch begins above the wanted offset
   std::vector<CheckedSpan> spans;  // of `batches`
@@ -117,11 +119,15 @@ class SliceCut {
     return std::unexpected(SliceFault{.position = start_.position + at, .text = std::move(text)});
   }
 
+  [[nodiscard]] bool is_misplaced(const record::BatchHeader& header, std::size_t at) const {
+    const bool misled = at == 0 && start_.from_index && header.last_offset() > request_.from;
+    return header.base_offset < slice_.passed || header.next_offset() > limit_ || misled;
+  }
+
   // What is wrong with the batch at `at`; empty when nothing is.
   std::string take(const record::BatchView& batch, std::size_t at) {
     const record::BatchHeader& header = batch.header();
-    const bool misled = at == 0 && start_.from_index && header.last_offset() > request_.from;
-    if (header.base_offset < slice_.passed || header.next_offset() > limit_ || misled) {
+    if (is_misplaced(header, at)) {
       return "offset " + std::to_string(header.base_offset.value()) + " has no place there";
     }
     const bool is_empty = record::is_placeholder(header) && header.record_count == 0;
@@ -172,6 +178,9 @@ class SliceCut {
       if (!size) return size.error().message;
       slice_.wanted = size->value_or(record::kBatchHeaderBytes);
       slice_.next_position = start_.position + batches_.position();
+      if (rest.size() < record::kBatchHeaderBytes) return {};
+      const auto header = record::parse_header(rest);
+      if (header && !is_misplaced(*header, batches_.position())) slice_.unread = *header;
     } else if (rest.size() >= sizeof(std::int64_t) &&
                base::Offset(base::load_be<std::int64_t>(rest.data())) < slice_.passed) {
       return "the offset before it has no place there";
@@ -206,6 +215,16 @@ rt::Task<Result<ReadStart>> find_start(LogState& log, SegmentRef segment, base::
 base::Offset limit_of(const LogState& log, const SegmentRef& segment) {
   const Segment* above = log.segment_after(segment);
   return above == nullptr ? log.end : above->base_offset;
+}
+
+// Whether the slice's unread batch stays on the disk, since it would not go out. It may be large.
+bool leaves_unread(Slice& slice, const ReadRequest& request) {
+  if (!slice.unread) return false;
+  if (slice.unread->last_offset() >= request.upto) return true;
+  if (slice.wanted <= request.bytes_max) return false;
+  if (!request.at_least_one_batch) return true;
+  if (slice.wanted > request.first_bytes_max) slice.withheld = slice.wanted;
+  return slice.withheld > 0;
 }
 
 // Means nothing when the log was truncated or the segment replaced meanwhile.
@@ -259,6 +278,12 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     if (slice->wanted > segment->written - slice->next_position || *count < size) {
       co_return note_damage(log, segment, slice->next_position, "the file ends within a batch");
     }
+    if (slice->unread && slice->unread->last_offset() < request.from) {
+      start = {.position = slice->next_position + slice->wanted,
+               .offset_min = slice->unread->next_offset()};
+      continue;
+    }
+    if (leaves_unread(*slice, request)) co_return std::move(*slice);
     start = {.position = slice->next_position, .offset_min = slice->passed};
     // With the offset of the batch behind it.
     wanted = std::max(wanted, slice->wanted + record::kLogOverheadBytes);
@@ -372,6 +397,11 @@ std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const Read
     if (batch.last_offset >= request.upto) break;
     const bool first = result.batches.empty() && request.at_least_one_batch;
     if (result.batches.size() + batch.size() > request.bytes_max && !first) break;
+    // A response would keep it in memory when the cache has dropped it.
+    if (batch.size() > std::max(request.bytes_max, request.first_bytes_max)) {
+      result.withheld_bytes = batch.size();
+      break;
+    }
     result.batches.append(batch.header);
     result.batches.append(batch.body);
     result.next_offset = batch.last_offset + 1;
@@ -427,6 +457,9 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       // Compaction took the rest of this segment, or all of it: go on with the next one.
       request.from = std::max(request.from, next);
       continue;
+    }
+    if (slice->unread) {
+      co_return ReadResult{.next_offset = request.from, .withheld_bytes = slice->withheld};
     }
     log.remember_cursor({.offset = slice->next_offset,
                          .segment_base = segment->base_offset,
