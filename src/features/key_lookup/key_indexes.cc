@@ -45,8 +45,8 @@ class KeyIndexObserver final : public PartitionObserver {
 
 class KeyIndexes final : public PartitionFeature {
  public:
-  KeyIndexes(ReplicaManager& replicas, std::size_t entries_max)
-      : replicas_(&replicas), share_(replicas.loop(), entries_max) {}
+  KeyIndexes(ReplicaManager& replicas, lookup::IndexLimits limits)
+      : replicas_(&replicas), share_(replicas.loop(), limits) {}
 
   void configure(Partition& partition) override {
     if (!partition.config().lookup || partition.attached<KeyIndexObserver>() != nullptr) return;
@@ -61,8 +61,8 @@ class KeyIndexes final : public PartitionFeature {
 }  // namespace
 
 std::unique_ptr<PartitionFeature> make_key_indexes(ReplicaManager& replicas,
-                                                   std::size_t entries_max) {
-  return std::make_unique<KeyIndexes>(replicas, entries_max);
+                                                   lookup::IndexLimits limits) {
+  return std::make_unique<KeyIndexes>(replicas, limits);
 }
 
 lookup::KeyIndex* key_index_of(const Partition& partition) {

@@ -9,9 +9,9 @@
 
 namespace moldau::broker {
 
-// For the loop of `replicas`, whose indexes share `entries_max` entries in memory.
+// For the loop of `replicas`, whose indexes share the limits.
 [[nodiscard]] std::unique_ptr<PartitionFeature> make_key_indexes(ReplicaManager& replicas,
-                                                                 std::size_t entries_max);
+                                                                 lookup::IndexLimits limits);
 
 // Null unless the topic has moldau.lookup=true and the log is open.
 [[nodiscard]] lookup::KeyIndex* key_index_of(const Partition& partition);

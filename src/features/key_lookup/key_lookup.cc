@@ -8,6 +8,7 @@
 
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
+#include "apis/response_sizes.h"
 #include "apis/security/residency_gate.h"
 #include "config/link_filling.h"
 #include "config/memory_budget.h"
@@ -23,7 +24,6 @@ using LookedUp = wire::LookUpKeysResponse::Partition;
 
 // The client asks again for the keys that a response leaves out.
 constexpr std::size_t kLookupKeysMax = 1000;
-constexpr std::size_t kLookupBytesMax = std::size_t{8} << 20;
 constexpr base::Milliseconds32 kLookupWaitMax{5000};
 
 // What the partitions of one request share, on all loops.
@@ -126,14 +126,14 @@ rt::Task<LookedUp> look_up_here(ApiContext* shard, base::TopicIdPartition id, Lo
   co_return result;
 }
 
-void fill_lookup(const ApiContext& shard, const RequestContext& context,
-                 wire::LookUpKeysRequest& request, SharedLookup& shared) {
+void fill_lookup(ApiContext& shard, const RequestContext& context, wire::LookUpKeysRequest& request,
+                 SharedLookup& shared) {
   const std::size_t count = std::min(request.keys.size(), kLookupKeysMax);
   for (std::size_t i = 0; i < count; ++i) shared.keys.push_back(std::move(request.keys[i].key));
-  shared.bytes_max = kLookupBytesMax;
+  shared.bytes_max = record_bytes_max(shard);
   if (const auto allowed = shard.quotas().fetch_bytes_max(context)) {
     shared.bytes_max =
-        std::clamp<std::size_t>(static_cast<std::size_t>(*allowed) / 2, 1, kLookupBytesMax);
+        std::clamp<std::size_t>(static_cast<std::size_t>(*allowed) / 2, 1, shared.bytes_max);
   }
   lookup::Question& question = shared.question;
   question.keys = shared.keys;
@@ -190,27 +190,32 @@ rt::Task<Answer> look_up_keys(ApiContext* shard, Request request) {
 
 class KeyLookups final : public Feature {
  public:
-  explicit KeyLookups(std::size_t loop_entries_max) : loop_entries_max_(loop_entries_max) {}
+  explicit KeyLookups(lookup::IndexLimits limits) : limits_(limits) {}
 
   void add_apis(ApiTable& table) override {
     table.add(routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {})));
   }
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
-    return make_key_indexes(replicas, loop_entries_max_);
+    return make_key_indexes(replicas, limits_);
   }
 
  private:
-  std::size_t loop_entries_max_;
+  lookup::IndexLimits limits_;
 };
 
 }  // namespace
 
 std::unique_ptr<Feature> make_key_lookups(const BrokerServices& broker) {
-  const std::size_t entry_bytes = lookup::kTableEntryBytes * broker.shard_count();
-  const std::int64_t bytes =
-      config::limit_for(broker.config().layers, config::MemoryUse::kKeyTables,
-                        static_cast<std::int64_t>(lookup::kLoopEntriesMax * entry_bytes));
-  return std::make_unique<KeyLookups>(static_cast<std::size_t>(bytes) / entry_bytes);
+  const auto of_loop = [&broker](config::MemoryUse use, std::size_t most) {
+    const auto all = static_cast<std::int64_t>(most * broker.shard_count());
+    return static_cast<std::size_t>(config::limit_for(broker.config().layers, use, all)) /
+           broker.shard_count();
+  };
+  const std::size_t table_bytes =
+      of_loop(config::MemoryUse::kKeyTables, lookup::kLoopEntriesMax * lookup::kTableEntryBytes);
+  return std::make_unique<KeyLookups>(lookup::IndexLimits{
+      .entries_max = table_bytes / lookup::kTableEntryBytes,
+      .filter_bytes_max = of_loop(config::MemoryUse::kKeyFilters, lookup::kLoopFilterBytesMax)});
 }
 
 }  // namespace moldau::broker

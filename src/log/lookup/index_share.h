@@ -17,22 +17,31 @@ inline constexpr std::size_t kTableEntriesMin = 1024;
 inline constexpr std::size_t kTableEntryBytes = 32;
 // Full tables of one index that wait for their files; then the index waits for them.
 inline constexpr std::size_t kSealedTablesMax = 2;
+// The filters and fences of a loop's runs. Further runs are searched on the disk.
+inline constexpr std::size_t kLoopFilterBytesMax = std::size_t{256} << 20;
 // Further ones are opened for each read.
 inline constexpr std::size_t kOpenRunsMax = 512;
 inline constexpr std::size_t kIndexReadsMax = 16;
 inline constexpr std::size_t kIndexMergesMax = 2;
 
+// Of one loop; less in a small container.
+struct IndexLimits {
+  std::size_t entries_max = kLoopEntriesMax;
+  std::size_t filter_bytes_max = kLoopFilterBytesMax;
+};
+
 struct IndexShare {
-  explicit IndexShare(rt::Loop& on, std::size_t entries = kLoopEntriesMax)
-      : loop(&on), entries_max(entries), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
+  explicit IndexShare(rt::Loop& on, IndexLimits most = {})
+      : loop(&on), limits(most), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
 
   rt::Loop* loop;
-  std::size_t entries_max;  // kLoopEntriesMax, or less in a small container
-  rt::Semaphore reads;      // of logs, for their keys
-  rt::Semaphore merges;     // and rebuilds after compaction
+  IndexLimits limits;
+  rt::Semaphore reads;   // of logs, for their keys
+  rt::Semaphore merges;  // and rebuilds after compaction
   record::CodecContexts contexts;
   std::size_t indexes = 0;
   std::size_t open_files = 0;
+  std::size_t filter_bytes = 0;
 };
 
 }  // namespace moldau::lookup

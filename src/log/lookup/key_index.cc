@@ -102,8 +102,8 @@ internal::RunSite KeyIndex::site() {
 }
 
 bool KeyIndex::is_full(const internal::KeyTable& table) const {
-  const std::size_t least = share_->entries_max / (kLoopEntriesMax / kTableEntriesMin) + 1;
-  const std::size_t entries = std::clamp(share_->entries_max / share_->indexes,
+  const std::size_t least = share_->limits.entries_max / (kLoopEntriesMax / kTableEntriesMin) + 1;
+  const std::size_t entries = std::clamp(share_->limits.entries_max / share_->indexes,
                                          std::min(least, kTableEntriesMin), kTableEntriesMax);
   const auto segment = static_cast<std::size_t>(log_->options().segment_bytes);
   return table.size() >= entries || table.log_bytes() >= std::min(segment, kTableLogBytesMax);

@@ -66,7 +66,7 @@ class IndexedLog : public ::testing::Test, storage::LogListener {
                                 .options = options_};
     log_ = run(storage_->store(0).open(**storage_->place(spec), spec, this)).value();
     log_->set_high_watermark(log_->end_offset());
-    share_ = std::make_unique<IndexShare>(node_->loop(0));
+    share_ = std::make_unique<IndexShare>(node_->loop(0), limits_);
     index_ = std::make_unique<KeyIndex>(*share_, *log_);
     scope_ = std::make_unique<rt::Scope>(node_->loop(0));
     scope_->spawn(index_->run());
@@ -155,6 +155,7 @@ class IndexedLog : public ::testing::Test, storage::LogListener {
   base::Rng rng_{1};
   base::TopicId id_{{.msb = 0x4000, .lsb = 0x8000}};
   storage::LogOptions options_;
+  IndexLimits limits_;
   std::optional<storage::Registration> registration_;
   std::int32_t epoch_ = 0;
   std::unique_ptr<storage::Storage> storage_;
@@ -179,6 +180,21 @@ TEST_F(IndexedLog, FindsTheNewestAndThePastThroughMergesAndCrashes) {
   EXPECT_GT(marked("key runs merged"), 0U);
   world_.run_for(1s);
   EXPECT_EQ(run_files().size(), index_->run_count());
+}
+
+TEST_F(IndexedLog, FindsTheSameWhenFiltersHaveNoRoom) {
+  for (const std::size_t bytes : {1000U, 0U, 1000U}) {
+    limits_.filter_bytes_max = bytes;
+    start();
+    write(45);
+    expect_model();
+    expect_model(base::Timestamp(rng_.between(0, log_->end_offset().value())));
+    EXPECT_LE(share_->filter_bytes, bytes);
+    EXPECT_EQ(share_->filter_bytes > 0, bytes > 0);
+    crash();
+  }
+  EXPECT_GT(marked("key run without filter"), 0U);
+  EXPECT_GT(marked("key runs merged"), 0U);
 }
 
 TEST_F(IndexedLog, ARunThatIsDamagedOrGoneIsBuiltAnew) {

@@ -43,7 +43,8 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kGroups, 36},
     {MemoryUse::kProducers, 8},
     {MemoryUse::kTransactions, 4},
-    {MemoryUse::kKeyTables, 4},
+    {MemoryUse::kKeyTables, 2},
+    {MemoryUse::kKeyFilters, 2},
     {MemoryUse::kMergedKeys, 4},
 });
 

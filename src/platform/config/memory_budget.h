@@ -44,6 +44,7 @@ enum class MemoryUse : std::uint8_t {
   kProducers,
   kTransactions,
   kKeyTables,
+  kKeyFilters,
   kMergedKeys,  // versions of the tables that links merge
 };
 

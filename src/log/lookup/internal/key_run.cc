@@ -93,6 +93,14 @@ rt::Task<Result<void>> merge_into(rt::Loop* loop, std::vector<RunRef> runs,
 
 }  // namespace
 
+KeyRun::KeyRun(IndexShare& share, std::string path, RunSummary summary)
+    : share_(&share), charge_(share), path_(std::move(path)), summary_(std::move(summary)) {
+  if (charge_.take(summary_.memory_bytes())) return;
+  share.loop->mark("key run without filter");
+  summary_.filter = std::vector<std::uint64_t>();
+  summary_.fences = std::vector<Fence>();
+}
+
 KeyRun::~KeyRun() {
   if (file_ != nullptr) --share_->open_files;
 }
@@ -124,14 +132,39 @@ rt::Task<Result<base::SharedBytes>> KeyRun::read_blocks(std::size_t first, std::
   co_return std::move(*bytes);
 }
 
+rt::Task<Result<void>> KeyRun::read_entries(std::size_t block, std::vector<KeyEntry>* entries) {
+  const base::SharedBytes bytes = CO_TRY(co_await read_blocks(block, 1));
+  entries->clear();
+  if (!decode_blocks(bytes.span(), block, *entries) || entries->empty()) co_return note_damage();
+  co_return Result<void>();
+}
+
+rt::Task<Result<std::optional<KeyEntry>>> KeyRun::newest_without_fences(Probe probe) {
+  std::vector<KeyEntry> entries;
+  std::optional<std::size_t> read;
+  BlockSearch search(probe, summary_.blocks());
+  while (const auto block = search.next()) {
+    read = block;
+    CO_TRY(co_await read_entries(*block, &entries));
+    search.see(*block, entries);
+  }
+  for (std::size_t block = search.first(); block < summary_.blocks(); ++block) {
+    if (std::exchange(read, block) != block) CO_TRY(co_await read_entries(block, &entries));
+    for (const KeyEntry& entry : entries) {
+      if (probe.matches(entry)) co_return entry;
+    }
+    if (entries.back().hash() > probe.hash) break;
+  }
+  co_return std::nullopt;
+}
+
 rt::Task<Result<std::optional<KeyEntry>>> KeyRun::newest(Probe probe) {
+  if (summary_.fences.empty()) co_return co_await newest_without_fences(probe);
   std::vector<KeyEntry> entries;
   for (auto block = summary_.next_block(probe, 0); block;
        block = summary_.next_block(probe, *block + 1)) {
     const std::size_t number = *block;
-    const base::SharedBytes bytes = CO_TRY(co_await read_blocks(number, 1));
-    entries.clear();
-    if (!decode_blocks(bytes.span(), number, entries)) co_return note_damage();
+    CO_TRY(co_await read_entries(number, &entries));
     for (const KeyEntry& entry : entries) {
       if (probe.matches(entry)) co_return entry;
     }
@@ -151,12 +184,15 @@ rt::Task<Result<RunRef>> open_run(IndexShare* share, std::string path) {
       (co_await read_exactly(&disk, *file, *size - kRunFooterBytes, kRunFooterBytes))
           .value_or(std::nullopt);
   const auto wanted = footer ? summary_bytes(footer->span(), *size) : std::nullopt;
-  if (!wanted) co_return RunRef();
-  const auto bytes =
-      (co_await read_exactly(&disk, *file, *size - *wanted, *wanted)).value_or(std::nullopt);
-  if (!bytes) co_return RunRef();
-  auto summary =
-      co_await rt::run_work(*share->loop, [all = *bytes] { return decode_summary(all.span()); });
+  if (!footer || !wanted) co_return RunRef();
+  std::optional<RunSummary> summary = decode_bare_summary(footer->span());
+  if (FilterCharge reading(*share); reading.take(*wanted)) {
+    const auto bytes =
+        (co_await read_exactly(&disk, *file, *size - *wanted, *wanted)).value_or(std::nullopt);
+    if (!bytes) co_return RunRef();
+    summary =
+        co_await rt::run_work(*share->loop, [all = *bytes] { return decode_summary(all.span()); });
+  }
   if (!summary) co_return RunRef();
   co_return std::make_shared<KeyRun>(*share, std::move(path), std::move(*summary));
 }
@@ -188,12 +224,16 @@ rt::Task<Result<RunRef>> merge_runs(RunSite site, std::vector<RunRef> runs) {
     coverage.extend(run->coverage());
     hashes += run->summary().hashes;
   }
+  // The largest runs do without: each byte of a small run's filter saves more reads.
+  FilterCharge building(*site.share);
+  if (!building.take(filter_bytes(hashes))) hashes = 0;
   coverage.from =
       std::clamp(site.log->log_start_offset(), coverage.from, runs.front()->coverage().upto - 1);
   const auto merger = std::make_shared<RunMerger>(RunBuilder(id_of(*site.log), coverage, hashes),
                                                   coverage.from, runs.size());
   RunOutput output(site, coverage);
   Result<void> written = co_await merge_into(site.share->loop, std::move(runs), merger, &output);
+  building.release();
   co_return co_await output.finish(std::move(written), &merger->builder());
 }
 

@@ -1,4 +1,5 @@
-// KeyRun is a run's file in a partition's directory, with its summary in memory. Nothing here is
+// KeyRun is a run's file in a partition's directory, with its summary in memory as far as the
+// loop has room for it. Nothing here is
 // synced: what a crash leaves of a file fails its checksums, and the log has it all. One loop.
 #pragma once
 
@@ -7,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lookup/index_share.h"
@@ -21,10 +23,31 @@ namespace moldau::lookup::internal {
 
 using storage::Result;
 
+// Bytes of IndexShare::filter_bytes.
+class FilterCharge {
+ public:
+  explicit FilterCharge(IndexShare& share) : share_(&share) {}
+  FilterCharge(const FilterCharge&) = delete;
+  FilterCharge& operator=(const FilterCharge&) = delete;
+  ~FilterCharge() { release(); }
+
+  // False when the limit has no room for them.
+  [[nodiscard]] bool take(std::size_t bytes) {
+    if (share_->filter_bytes + bytes > share_->limits.filter_bytes_max) return false;
+    share_->filter_bytes += bytes;
+    bytes_ += bytes;
+    return true;
+  }
+  void release() { share_->filter_bytes -= std::exchange(bytes_, 0); }
+
+ private:
+  IndexShare* share_;
+  std::size_t bytes_ = 0;
+};
+
 class KeyRun {
  public:
-  KeyRun(IndexShare& share, std::string path, RunSummary summary)
-      : share_(&share), path_(std::move(path)), summary_(std::move(summary)) {}
+  KeyRun(IndexShare& share, std::string path, RunSummary summary);
   KeyRun(const KeyRun&) = delete;
   KeyRun& operator=(const KeyRun&) = delete;
   ~KeyRun();
@@ -42,7 +65,13 @@ class KeyRun {
                                                                 std::size_t count);
 
  private:
+  [[nodiscard]] rt::Task<Result<std::optional<KeyEntry>>> newest_without_fences(Probe probe);
+  // Replaces the entries by those of the block.
+  [[nodiscard]] rt::Task<Result<void>> read_entries(std::size_t block,
+                                                    std::vector<KeyEntry>* entries);
+
   IndexShare* share_;
+  FilterCharge charge_;
   std::string path_;
   RunSummary summary_;
   rt::FileRef file_;  // null while it was not read, or too many are open

@@ -80,6 +80,7 @@ void copy_items(base::Bytes from, std::vector<T>& into) {
 }  // namespace
 
 bool RunSummary::may_have(std::uint64_t hash) const {
+  if (filter.empty()) return true;
   const std::size_t line = filter_line(hash, filter.size());
   std::uint64_t bits = filter_bits(hash);
   for (int i = 0; i < kFilterProbes; ++i, bits <<= 9) {
@@ -102,8 +103,8 @@ std::optional<std::size_t> RunSummary::next_block(const Probe& probe, std::size_
 }
 
 std::size_t RunSummary::bytes_of_blocks(std::size_t first, std::size_t count) const {
-  if (first >= fences.size()) return 0;
-  count = std::min(count, fences.size() - first);
+  if (first >= blocks()) return 0;
+  count = std::min(count, blocks() - first);
   const std::size_t held = std::min(count * kBlockEntries, entries - first * kBlockEntries);
   return held * sizeof(KeyEntry) + count * sizeof(std::uint32_t);
 }
@@ -131,11 +132,9 @@ std::optional<std::size_t> summary_bytes(base::Bytes footer, std::uint64_t file_
   return read->summary_size();
 }
 
-std::optional<RunSummary> decode_summary(base::Bytes bytes) {
+std::optional<RunSummary> decode_bare_summary(base::Bytes bytes) {
   const std::optional<RunFooter> footer = decode_footer(bytes);
-  if (!footer || footer->summary_size() != bytes.size()) return std::nullopt;
-  bytes = bytes.first(bytes.size() - kRunFooterBytes);
-  if (base::crc32c(bytes) != footer->summary_check) return std::nullopt;
+  if (!footer) return std::nullopt;
   RunSummary summary;
   summary.log = {.topic_id = base::TopicId({.msb = footer->topic_high, .lsb = footer->topic_low}),
                  .partition = base::PartitionIndex(footer->partition)};
@@ -146,16 +145,55 @@ std::optional<RunSummary> decode_summary(base::Bytes bytes) {
                       .doubtful = footer->doubtful != 0};
   summary.entries = footer->entries;
   summary.hashes = footer->hashes;
-  copy_items(bytes.first(footer->blocks() * sizeof(Fence)), summary.fences);
-  copy_items(bytes.subspan(footer->blocks() * sizeof(Fence)), summary.filter);
   return summary;
+}
+
+std::optional<RunSummary> decode_summary(base::Bytes bytes) {
+  const std::optional<RunFooter> footer = decode_footer(bytes);
+  std::optional<RunSummary> summary = decode_bare_summary(bytes);
+  if (!footer || !summary || footer->summary_size() != bytes.size()) return std::nullopt;
+  bytes = bytes.first(bytes.size() - kRunFooterBytes);
+  if (base::crc32c(bytes) != footer->summary_check) return std::nullopt;
+  copy_items(bytes.first(footer->blocks() * sizeof(Fence)), summary->fences);
+  copy_items(bytes.subspan(footer->blocks() * sizeof(Fence)), summary->filter);
+  return summary;
+}
+
+std::size_t filter_bytes(std::uint64_t hashes) {
+  return ((hashes * kFilterBitsAHash / kLineBits) + 1) * kLineWords * sizeof(std::uint64_t);
+}
+
+std::optional<std::size_t> BlockSearch::next() const {
+  // The many versions of one key upset the proportion.
+  constexpr int kGuessesMax = 4;
+  if (low_ >= high_) return std::nullopt;
+  if (seen_ >= kGuessesMax) return std::midpoint(low_, high_ - 1);
+  const double part = static_cast<double>(probe_.hash - low_hash_) /
+                      static_cast<double>(high_hash_ - low_hash_ + 1);
+  return low_ + static_cast<std::size_t>(part * static_cast<double>(high_ - low_));
+}
+
+void BlockSearch::see(std::size_t block, std::span<const KeyEntry> entries) {
+  const auto is_before = [this](const KeyEntry& entry) {
+    return entry.hash() != probe_.hash ? entry.hash() < probe_.hash
+                                       : entry.offset() >= probe_.below;
+  };
+  ++seen_;
+  if (is_before(entries.back())) {
+    low_ = block + 1;
+    low_hash_ = entries.back().hash();
+    return;
+  }
+  high_ = block;
+  high_hash_ = entries.front().hash();
+  if (is_before(entries.front())) low_ = block;
 }
 
 RunBuilder::RunBuilder(base::TopicIdPartition log, const Coverage& coverage,
                        std::uint64_t hashes_max) {
   summary_.log = log;
   summary_.coverage = coverage;
-  summary_.filter.assign((hashes_max * kFilterBitsAHash / kLineBits + 1) * kLineWords, 0);
+  summary_.filter.assign(filter_bytes(hashes_max) / sizeof(std::uint64_t), 0);
   block_.reserve(kBlockEntries);
 }
 

@@ -3,8 +3,8 @@
 //   fences   one for each block
 //   filter   a Bloom filter of the hashes, whose bits for one hash lie in one cache line
 //   footer   what it covers, the sizes, checksums
-// Fences and filter stay in memory. Numbers are in the machine's byte order: another machine takes
-// the file for damaged, and builds its own. Pure; any thread.
+// Fences and filter stay in memory, if there is room. Numbers are in the machine's byte order:
+// another machine takes the file for damaged, and builds its own. Pure; any thread.
 #pragma once
 
 #include <cstddef>
@@ -37,11 +37,16 @@ struct RunSummary {
   Coverage coverage;
   std::uint64_t entries = 0;
   std::uint64_t hashes = 0;  // different ones
+  // Both are empty when there is no room for them.
   std::vector<Fence> fences;
   std::vector<std::uint64_t> filter;
 
+  [[nodiscard]] std::size_t blocks() const { return (entries + kBlockEntries - 1) / kBlockEntries; }
+  [[nodiscard]] std::size_t memory_bytes() const {
+    return (fences.capacity() * sizeof(Fence)) + (filter.capacity() * sizeof(std::uint64_t));
+  }
   [[nodiscard]] bool may_have(std::uint64_t hash) const;
-  // The first block from `block` on that may hold a match.
+  // The first block from `block` on that may hold a match, by the fences.
   [[nodiscard]] std::optional<std::size_t> next_block(const Probe& probe, std::size_t block) const;
   // Of `count` blocks from `first` on, as far as the run has them.
   [[nodiscard]] std::size_t bytes_of_blocks(std::size_t first, std::size_t count) const;
@@ -53,9 +58,37 @@ struct RunSummary {
 // From the last kRunFooterBytes of a file of that size: how many of its last bytes are the summary.
 [[nodiscard]] std::optional<std::size_t> summary_bytes(base::Bytes footer, std::uint64_t file_size);
 [[nodiscard]] std::optional<RunSummary> decode_summary(base::Bytes bytes);
+// The same without fences and filter, from the last kRunFooterBytes.
+[[nodiscard]] std::optional<RunSummary> decode_bare_summary(base::Bytes bytes);
+
+// What the filter of so many hashes takes.
+[[nodiscard]] std::size_t filter_bytes(std::uint64_t hashes);
+
+// Finds the block in which the matches of a probe begin, without fences. Hashes are evenly spread,
+// so it goes by proportion and needs few blocks.
+class BlockSearch {
+ public:
+  BlockSearch(const Probe& probe, std::size_t blocks) : probe_(probe), high_(blocks) {}
+
+  // The block to show to see(); nothing when the search has ended.
+  [[nodiscard]] std::optional<std::size_t> next() const;
+  void see(std::size_t block, std::span<const KeyEntry> entries);
+  // No match lies in an earlier block.
+  [[nodiscard]] std::size_t first() const { return low_; }
+
+ private:
+  Probe probe_;
+  // The first entry that does not come before the matches is in a block from low_ to high_.
+  std::size_t low_ = 0;
+  std::size_t high_;
+  std::uint64_t low_hash_ = 0;
+  std::uint64_t high_hash_ = kEntryFieldMax;
+  int seen_ = 0;
+};
 
 class RunBuilder {
  public:
+  // With more hashes than `hashes_max` the filter lets more absent ones pass.
   RunBuilder(base::TopicIdPartition log, const Coverage& coverage, std::uint64_t hashes_max);
 
   // In the order of a run.
