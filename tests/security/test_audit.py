@@ -166,6 +166,11 @@ def change_nodes(cluster):
 
 
 def change_links(cluster):
+    with Region(cluster.folder, "south") as south:
+        south.run("link", "create", "in", "--source", cluster[1].bootstrap, "--topics", "none",
+                  "--copy", "users")
+        wait_for_entry(cluster, f"user(s) to link in of cluster {south.id}")
+        yield "ExportUsers", "exported the SCRAM credentials of"
     with Region(cluster.folder, "east", settings=AUDITED) as east:
         east.run("link", "create", "in", "--source", cluster[1].bootstrap, "--topics", "a")
         east.wait_for_state("in", "a", "mirroring")

@@ -1,4 +1,4 @@
-// moldau link: its command line, and create|pause|resume|delete|forget.
+// moldau link: its command line, and create|alter|pause|resume|delete|forget.
 #include "cmd/moldau/link/link.h"
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "rt/sleep.h"
+#include "survey/units.h"
 
 namespace moldau::cmd {
 namespace {
@@ -47,20 +48,10 @@ void add_link_tls(wire::ManageLinkRequest& request, const rt::TlsSettings& tls) 
 }
 
 // The files are read here, and the brokers get what is in them.
-std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOptions& options) {
+std::expected<void, std::string> add_link_security(wire::ManageLinkRequest& request,
+                                                   const LinkOptions& options) {
   config::Properties file;
   if (!options.source_config.empty()) file = TRY(read_client_properties(options.source_config));
-  wire::ManageLinkRequest request = options.request(wire::LinkCommand::kCreate);
-  const bool merges = options.mode == "merge";
-  for (const auto& [name, value] : {std::pair{link_setting::kMode, options.mode},
-                                    {link_setting::kSource, options.source},
-                                    {link_setting::kTopics, options.pattern},
-                                    {link_setting::kGroups, merges ? "" : options.groups},
-                                    {link_setting::kRegion, options.region},
-                                    {link_setting::kOwnSettings, options.own_settings},
-                                    {link_setting::kConflicts, options.flag ? "true" : ""}}) {
-    if (!value.empty()) add_link_setting(request, name, value);
-  }
   const auto wanted = wanted_security(std::move(file), options.source_security);
   if (!wanted) {
     std::string why = wanted.error();
@@ -75,7 +66,36 @@ std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOpti
       login && !login->contains("sasl.mechanisms") && !login->contains("sasl.mechanism")) {
     return std::unexpected("the source's settings ask for SASL, and name no sasl.mechanism");
   }
+  return {};
+}
+
+std::expected<wire::ManageLinkRequest, std::string> link_creation(const LinkOptions& options) {
+  wire::ManageLinkRequest request = options.request(wire::LinkCommand::kCreate);
+  config::Values settings = options.settings;
+  settings.emplace(link_setting::kMode, options.mode);
+  settings.emplace(link_setting::kGroups, ".*");
+  if (options.mode == "merge") settings.erase(std::string(link_setting::kGroups));
+  if (options.flag) settings.emplace(link_setting::kConflicts, "true");
+  for (const auto& [name, value] : settings) {
+    if (!value.empty()) add_link_setting(request, name, value);
+  }
+  TRY(add_link_security(request, options));
   return request;
+}
+
+// A setting of TLS or of the login replaces the stored ones that belong with it, even when empty.
+std::expected<wire::ManageLinkRequest, std::string> link_alteration(const LinkOptions& options) {
+  wire::ManageLinkRequest request = options.request(wire::LinkCommand::kAlter);
+  const bool whole = !options.source_config.empty();
+  if (whole || options.source_security.tls) add_link_setting(request, link_setting::kTlsTrust, "");
+  for (const auto name :
+       {link_setting::kTls, link_setting::kTlsIdentity, link_setting::kMechanism}) {
+    if (whole) add_link_setting(request, name, "");
+  }
+  for (const auto& [name, value] : options.settings) add_link_setting(request, name, value);
+  TRY(add_link_security(request, options));
+  if (!request.settings.empty()) return request;
+  return std::unexpected("name what to change, as with --topics; see moldau link alter --help");
 }
 
 rt::Task<int> create_link(client::Cluster* cluster, const LinkOptions* options) {
@@ -104,6 +124,7 @@ rt::Task<int> create_link(client::Cluster* cluster, const LinkOptions* options) 
     } else {
       std::cout << "created link " << escaped(options->name) << "\n";
       if (link) print_link_topics(*link);
+      if (link) print_link_access(*link);
     }
     co_return kExitDone;
   }
@@ -126,6 +147,15 @@ rt::Task<int> change_link(client::Cluster* cluster, const LinkOptions* options,
     std::cout << topics->size() << " topic(s) " << about_topics << "\n";
   }
   co_return kExitDone;
+}
+
+rt::Task<int> alter_link(client::Cluster* cluster, const LinkOptions* options) {
+  auto request = link_alteration(*options);
+  if (!request) {
+    print_error(request.error());
+    co_return kExitUsage;
+  }
+  co_return co_await change_link(cluster, options, std::move(*request), "altered link", "");
 }
 
 rt::Task<int> pause_link(client::Cluster* cluster, const LinkOptions* options) {
@@ -217,6 +247,41 @@ void add_source_security(CLI::App& command, LinkOptions& options) {
       ->excludes(user);
 }
 
+void add_link_settings(CLI::App& command, LinkOptions& options) {
+  const auto add = [&](const char* flag, std::string_view name, const char* help) {
+    const auto take = [&options, name](const std::string& value) {
+      std::string plain = survey::plain_value(name, value);
+      if (name == link_setting::kBytesPerSecond && plain == "0") plain.clear();
+      options.settings[std::string(name)] = std::move(plain);
+    };
+    command.add_option_function<std::string>(flag, take, help);
+  };
+  add("--source", link_setting::kSource, "Brokers of the other cluster, host:port,...");
+  add("--topics", link_setting::kTopics, "Regular expression for whole topic names");
+  add("--groups", link_setting::kGroups,
+      "The same for the groups whose offsets a mirror copies; '' for none");
+  add("--region", link_setting::kRegion,
+      "Where this cluster is, for a source without logins (default: by broker.rack)");
+  add("--own-settings", link_setting::kOwnSettings,
+      "Topic settings that a mirror does not take over, with commas between");
+  add("--copy", link_setting::kCopy,
+      "What else a mirror copies: acls, quotas, users, with commas between; '' for none");
+  add("--bytes-per-second", link_setting::kBytesPerSecond,
+      "The most that the link fetches, such as 10MB; 0 for no limit");
+}
+
+void add_link_alter(CLI::App& link, Action& action) {
+  const LinkSubcommand alter = add_link_command<&alter_link>(
+      link, action, "alter", "Change a link's topics, credentials or limit",
+      "What you do not name stays. With another source or other TLS settings, give the credentials "
+      "again.\n\nExamples:\n"
+      "  moldau link alter from-eu --topics 'orders|payments' --bytes-per-second 10MB\n"
+      "  moldau link alter from-eu --source-sasl-user london --source-sasl-password-file new.txt");
+  alter.takes_name();
+  add_link_settings(*alter.command, *alter.options);
+  add_source_security(*alter.command, *alter.options);
+}
+
 void add_link_create(CLI::App& link, Action& action) {
   const LinkSubcommand create = add_link_command<&create_link>(
       link, action, "create", "Have this cluster copy topics from another",
@@ -226,24 +291,15 @@ void add_link_create(CLI::App& link, Action& action) {
   create.takes_name();
   CLI::App& command = *create.command;
   LinkOptions& options = *create.options;
-  command.add_option("--source", options.source, "Brokers of the other cluster, host:port,...")
-      ->required();
+  add_link_settings(command, options);
+  command.get_option("--source")->required();
+  command.get_option("--topics")->required();
+  command.get_option("--groups")->default_str(".*");
   command
       .add_option("--mode", options.mode,
                   "mirror: a read-only copy with the same offsets; merge: written in every region")
       ->check(CLI::IsMember({"mirror", "merge"}))
       ->capture_default_str();
-  command.add_option("--topics", options.pattern, "Regular expression for whole topic names")
-      ->required();
-  command
-      .add_option("--groups", options.groups,
-                  "The same for the groups whose offsets a mirror copies; '' for none")
-      ->capture_default_str();
-  command.add_option(
-      "--region", options.region,
-      "Where this cluster is, for a source without logins (default: by broker.rack)");
-  command.add_option("--own-settings", options.own_settings,
-                     "Topic settings that a mirror does not take over, with commas between");
   command.add_flag("--conflicts", options.flag,
                    "Keep the writes that lose in a merged table, in TOPIC.conflicts");
   add_source_security(command, options);
@@ -307,6 +363,7 @@ void add_link(CLI::App& app, Action& action) {
       "  moldau link describe from-kafka\n"
       "  moldau link switchover from-kafka");
   add_link_create(link, action);
+  add_link_alter(link, action);
   const LinkSubcommand list =
       add_link_command<&list_links>(link, action, "list", "List the links with their lag",
                                     "Example:\n  moldau link list --watch");

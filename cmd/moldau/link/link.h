@@ -21,13 +21,9 @@ struct LinkOptions {
   bool flag = false;  // each command has one at most
   double wait_seconds = 60;
 
-  // Of create.
-  std::string source;
+  // Of create and alter.
+  config::Values settings;  // by the link's names for them; an empty one is removed
   std::string mode = "mirror";
-  std::string pattern;
-  std::string groups = ".*";
-  std::string region;
-  std::string own_settings;
   std::string source_config;
   SecurityFlags source_security;
 
@@ -38,6 +34,8 @@ struct LinkOptions {
 [[nodiscard]] boost::json::object link_document(const DescribedLink& link);
 // With what is wrong with each below the table.
 void print_link_topics(const DescribedLink& link);
+// The ACLs, quotas and users that it copies, with the conflicts.
+void print_link_access(const DescribedLink& link);
 rt::Task<int> list_links(client::Cluster* cluster, const LinkOptions* options);
 rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options);
 

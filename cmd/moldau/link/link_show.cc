@@ -48,6 +48,29 @@ void print_link_partitions(const DescribedLink& link) {
   table.print();
 }
 
+boost::json::object access_document(const DescribedLink& link) {
+  boost::json::object kinds;
+  for (const auto& access : link.access) {
+    kinds[access.kind] = {
+        {"copied", number_or_null(access.copied)},
+        {"waits", access.waits},
+        {"problem", text_or_null(access.problem)},
+        {"conflict_count", access.conflict_count},
+        {"conflicts", boost::json::array(access.conflicts.begin(), access.conflicts.end())}};
+  }
+  return kinds;
+}
+
+std::string_view access_state(const DescribedLink& link,
+                              const wire::DescribeLinksResponse::Access& access) {
+  if (link.state == wire::link_word::kPaused || link.state == wire::link_word::kRetrying) {
+    return link.state;
+  }
+  if (access.copied < 0) return wire::link_word::kStarting;
+  if (!access.problem.empty()) return wire::link_word::kRetrying;
+  return access.waits ? wire::link_word::kStandby : wire::link_word::kMirroring;
+}
+
 }  // namespace
 
 boost::json::object link_document(const DescribedLink& link) {
@@ -79,6 +102,10 @@ boost::json::object link_document(const DescribedLink& link) {
                      {"state", link.state},
                      {"problem", text_or_null(link.problem)}},
                     link);
+  document["groups"] = text_or_null(link.groups);
+  document["bytes_per_second"] =
+      number_or_null(link.bytes_per_second > 0 ? link.bytes_per_second : -1);
+  document["copy"] = access_document(link);
   document["topics"] = std::move(topics);
   return document;
 }
@@ -107,6 +134,24 @@ void print_link_topics(const DescribedLink& link) {
     if (topic.side_topic.empty()) continue;
     std::cout << name << ": what was written here and never reached the source is in the topic "
               << escaped(topic.side_topic) << ".\n";
+  }
+}
+
+void print_link_access(const DescribedLink& link) {
+  if (link.access.empty()) return;
+  Table table({"COPY", "STATE", ">COPIED", ">CONFLICTS"});
+  for (const auto& access : link.access) {
+    table.add({access.kind, std::string(access_state(link, access)),
+               count_or_unknown(access.copied), count_or_unknown(access.conflict_count)});
+  }
+  std::cout << "\n";
+  table.print();
+  for (const auto& access : link.access) {
+    const std::string kind = escaped(access.kind) + ": ";
+    if (!access.problem.empty()) std::cout << kind << printable(access.problem) << "\n";
+    for (const std::string& one : access.conflicts) std::cout << kind << printable(one) << ".\n";
+    const std::int64_t more = access.conflict_count - std::ssize(access.conflicts);
+    if (more > 0) std::cout << kind << "there are " << more << " more conflicts.\n";
   }
 }
 
@@ -147,8 +192,13 @@ rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options) {
   if (!link->source_cluster_id.empty())
     std::cout << ", cluster " << escaped(link->source_cluster_id);
   if (!link->region.empty()) std::cout << ", into region " << escaped(link->region);
+  if (link->bytes_per_second > 0) {
+    std::cout << ", at most " << human_bytes(static_cast<double>(link->bytes_per_second))
+              << " a second";
+  }
   std::cout << "\n";
   print_link_topics(*link);
+  print_link_access(*link);
   if (options->flag) print_link_partitions(*link);
   co_return kExitDone;
 }

@@ -7,6 +7,7 @@
 
 #include "apis/forward.h"
 #include "base/result.h"
+#include "linker/alter_link.h"
 #include "linker/key_file.h"
 #include "links/deletions.h"
 #include "metadata/moldau_version.h"
@@ -80,6 +81,8 @@ Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkS
   }
   for (const auto& [key, value] : wanted.settings) {
     if (concerns(key)) links::set(change, key, value);
+    if (concerns(key) || stored.get(key) == value) continue;
+    return refuse_command("The link " + wanted.name + " was altered meanwhile; try again.");
   }
   if (change.settings.empty())
     return refuse_command("The link " + wanted.name + " has no credentials.");
@@ -93,10 +96,9 @@ Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpe
   if (const std::optional<links::LinkSpec> known = links::find_link(image, link.name)) {
     // An earlier try has made it, and its answer was lost.
     if (known->get(links::kLinkIdSetting) == link.get(links::kLinkIdSetting)) return Intent();
-    return refuse_command("The link " + link.name +
-                              " exists. To change it, delete it and create it again: it goes on "
-                              "where it was.",
-                          ErrorCode::kDuplicateResource);
+    return refuse_command(
+        "The link " + link.name + " exists. Change it with: moldau link alter " + link.name,
+        ErrorCode::kDuplicateResource);
   }
   links::Change change = change_of_link(link.name, "");
   expect_encrypting_controller(change, link);
@@ -222,18 +224,13 @@ rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
   links::LinkSpec link{.name = request->name};
   for (const auto& setting : request->settings) link.settings[setting.name] = setting.value;
   if (auto valid = link.check(); !valid) co_return refuse_command(std::move(valid.error()));
+  if (std::string why = settings_refusal(*home, link.settings); !why.empty()) {
+    co_return refuse_command(std::move(why));
+  }
   const auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
   link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string());
-  // A broker that was forgotten when the others got their key file must not store them as they are.
-  const config::BrokerConfig* node = &home->broker().config();
-  const bool encrypts = !node->access.link_key_file.empty() ||
-                        std::ranges::any_of(links::links_in(*home->broker().image()),
-                                            [](const links::LinkSpec& other) {
-                                              return !links::key_id_of(other).empty();
-                                            });
-  if (!encrypts) co_return link;
-  auto encrypted = co_await encrypt_link(&home->loop(), node, std::move(link));
+  auto encrypted = co_await ready_to_store(home, std::move(link));
   if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
   co_return std::move(*encrypted);
 }
@@ -319,7 +316,7 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
       return plan_undeletion(image, request);
     case LinkCommand::kForget:
       return plan_forgetting_all(image, request);
-    case LinkCommand::kAlter:
+    case LinkCommand::kAlter:  // alter_link() plans it
       break;
     case LinkCommand::kCheckSwitchover:
       break;
@@ -367,6 +364,9 @@ rt::Task<Planned<std::vector<base::TopicName>>> carry_out_command(
 }  // namespace
 
 rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request) {
+  if (static_cast<LinkCommand>(request.command) == LinkCommand::kAlter) {
+    co_return co_await alter_link(home, std::move(request));
+  }
   auto done = co_await carry_out_command(home, &request);
   wire::ManageLinkResponse response;
   if (done) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "linker/access_cache.h"
 #include "linker/source.h"
 #include "links/plan.h"
 #include "wire/change_links_response.h"
@@ -25,6 +26,7 @@ class Home {
   [[nodiscard]] broker::BrokerServices& broker() const { return *broker_; }
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
   [[nodiscard]] OwnCluster& own_cluster() { return own_; }
+  [[nodiscard]] AccessCache& access() { return access_; }
   [[nodiscard]] bool is_compacted(const links::LocalTopic& topic) const;
   [[nodiscard]] links::Situation situation(const metadata::Image& image,
                                            const links::Reports& reports) const;
@@ -43,6 +45,7 @@ class Home {
   broker::BrokerServices* broker_;
   LinkNode* node_;
   OwnCluster own_;
+  AccessCache access_;
 };
 
 // The change was decided on old metadata, or no controller took it: it is to be planned anew.

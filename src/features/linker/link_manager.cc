@@ -39,8 +39,7 @@ LinkManager::LinkManager(Home& home, MergeMemories& memories, links::LinkSpec li
 }
 
 bool LinkManager::serves(const links::LinkSpec& link) const {
-  return link.name == link_.name &&
-         link.get(links::kLinkIdSetting) == link_.get(links::kLinkIdSetting) &&
+  return link.name == link_.name && link.connection() == link_.connection() &&
          home_->caller(link).region == caller_.region;
 }
 
@@ -116,6 +115,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   round->reports = co_await home_->gather({});
   plan(*round);
+  co_await access_.copy(source_.get(), link_, &round->plans);
   problem = co_await copy_groups(round);
   // The topics of a switchover go together: one that cannot leaves all as they were.
   const bool all_drained =
@@ -203,6 +203,7 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
   note.link = link_.name;
   note.link_id = link_.get(links::kLinkIdSetting);
   note.source_cluster_id = source_ == nullptr ? "" : source_->cluster_id();
+  note.access = access_.notes();
   note.problem = std::move(problem);
   if (!note.problem.empty() && before.problem.empty()) {
     log_.write(base::LogLevel::kWarn, "link {link} tries again: {error}",

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "linker/access_copier.h"
 #include "linker/group_copier.h"
 #include "linker/home.h"
 #include "rt/sync.h"
@@ -24,7 +25,7 @@ class LinkManager {
  public:
   LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link);
 
-  // Whether it is for this link, as it is named at the source.
+  // Whether it is for this link, as it connects to the source and is named there.
   [[nodiscard]] bool serves(const links::LinkSpec& link) const;
   // A command has changed the link or one of its topics: the next round begins now.
   void hurry();
@@ -69,6 +70,7 @@ class LinkManager {
   std::map<base::TopicName, KnownSettings> settings_;
   std::map<base::TopicName, HeardEnds> ends_;
   std::set<base::TopicId> announced_;  // the source has heard that their copying begins
+  AccessCopier access_{*home_};
   GroupCopier copier_;
   base::Instant groups_forgotten_;
   std::optional<links::LinkNote> note_;

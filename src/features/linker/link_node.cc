@@ -36,7 +36,10 @@ bool has_work_for_links(const metadata::Image& image) {
 }
 
 std::string commands_in(const metadata::Image& image, const links::LinkSpec& link) {
-  std::string text(link.get(links::kPausedSetting));
+  std::string text;
+  for (const auto& [key, value] : link.settings) {
+    if (!wire::link_setting::is_credential(key)) text += key + "=" + value + "\n";
+  }
   for (const links::LocalTopic& topic : links::topics_of_link(image, link.name)) {
     text += " " + std::to_string(topic.step());
   }

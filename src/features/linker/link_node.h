@@ -39,6 +39,7 @@ class LinkNode final : public broker::Feature {
   rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics);
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
   rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
+  [[nodiscard]] Home& home() { return home_; }
 
  private:
   void make_loops();

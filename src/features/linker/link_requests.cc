@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
+#include "linker/access_export.h"
 #include "linker/link_node.h"
 #include "rt/call.h"
 #include "wire/link_commands.h"
@@ -59,16 +60,40 @@ std::string link_change_text(const wire::ManageLinkRequest& request) {
                                                       "undid a deletion by link "};
   const auto command = static_cast<std::size_t>(request.command);
   std::string text = std::string(command < kDone.size() ? kDone.at(command) : "") + request.name;
+  const bool alters = static_cast<wire::LinkCommand>(command) == wire::LinkCommand::kAlter;
   for (const auto& setting : request.settings) {
-    if (wire::link_setting::is_credential(setting.name)) continue;
+    if (wire::link_setting::is_credential(setting.name)) {
+      if (alters) text += ", " + setting.name + (setting.value.empty() ? "=" : "=[hidden]");
+      continue;
+    }
     text += ", " + setting.name + "=" + setting.value;
   }
   return text;
 }
 
+// Whether the command decides where this cluster's quotas come from.
+bool directs_quotas(const metadata::Image& image, const wire::ManageLinkRequest& request) {
+  const auto command = static_cast<wire::LinkCommand>(request.command);
+  if (command != wire::LinkCommand::kCreate && command != wire::LinkCommand::kAlter) return false;
+  links::LinkSpec link = links::find_link(image, request.name).value_or(links::LinkSpec());
+  for (const auto& setting : request.settings) link.settings[setting.name] = setting.value;
+  return link.copies(metadata::AccessKind::kQuotas);
+}
+
 rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiContext* shard,
                                                    RequestContext context,
                                                    wire::ManageLinkRequest request) {
+  // ACLs and users need the right that every command needs.
+  if (directs_quotas(*shard->image(), request) &&
+      shard->authorizer().allows(context, Operation::kAlter, ResourceType::kCluster,
+                                 kClusterResource) &&
+      !shard->authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
+                                     kClusterResource)) {
+    wire::ManageLinkResponse refused;
+    refused.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+    refused.error_message = "A link that copies quotas also needs alter-configs on this cluster.";
+    co_return refused;
+  }
   const std::string text = link_change_text(request);
   auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
                                               links->manage(std::move(request)));
@@ -152,6 +177,14 @@ rt::Task<wire::DescribeResidencyResponse> handle_describe_residency(
                                         links->describe_residency(request.all_topics));
 }
 
+rt::Task<wire::ExportUsersResponse> handle_export_users(linker::LinkNode* links, ApiContext* shard,
+                                                        RequestContext context,
+                                                        wire::ExportUsersRequest request) {
+  co_return co_await rt::call(
+      shard->loop(), shard->broker().loop0(),
+      linker::export_access(&links->home(), std::move(context), std::move(request)));
+}
+
 }  // namespace
 
 void add_link_apis(ApiTable& table, linker::LinkNode* links) {
@@ -160,6 +193,7 @@ void add_link_apis(ApiTable& table, linker::LinkNode* links) {
   table.add(routed(Routing::kEntry, by_broker<&handle_describe_links>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_report_links>(links)));
   table.add(routed(Routing::kEntry, by_broker<&admit_visit>(links)));
+  table.add(routed(Routing::kEntry, by_broker<&handle_export_users>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_describe_residency>(links)));
 }
 

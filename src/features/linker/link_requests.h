@@ -12,6 +12,8 @@
 #include "wire/describe_links_response.h"
 #include "wire/describe_residency_request.h"
 #include "wire/describe_residency_response.h"
+#include "wire/export_users_request.h"
+#include "wire/export_users_response.h"
 #include "wire/manage_link_request.h"
 #include "wire/manage_link_response.h"
 #include "wire/report_links_request.h"

@@ -41,8 +41,8 @@ struct LoopLinks::Wanted {
     if (link == specs.end() || link->merges() == (kind == PullKind::kMirror)) return;
     const auto [region, is_new] = regions.try_emplace(link->name);
     if (is_new) region->second = links::declared_region(*link, *image);
-    Work& work =
-        by_key[{link->name, std::string(link->get(links::kLinkIdSetting)), region->second, kind}];
+    if (is_new) connections[link->name] = link->connection();
+    Work& work = by_key[{link->name, connections[link->name], region->second, kind}];
     if (work.targets.empty()) work.link = *link;
     work.targets.push_back(std::move(target));
   }
@@ -50,6 +50,7 @@ struct LoopLinks::Wanted {
   const metadata::Image* image = nullptr;
   std::vector<links::LinkSpec> specs;
   std::map<std::string, std::string> regions;
+  std::map<std::string, std::string> connections;
   std::map<PullerKey, Work> by_key;
   Tables tables;
 };

@@ -31,7 +31,7 @@ class LoopLinks {
   rt::Task<> stop();
 
  private:
-  // The link's name, its id, the region that it declares, and the kind.
+  // The link's name, its connection(), the region that it declares, and the kind.
   using PullerKey = std::tuple<std::string, std::string, std::string, PullKind>;
   using Tables = std::map<base::TopicIdPartition, std::shared_ptr<Table>>;
   struct Wanted;

@@ -64,7 +64,7 @@ class Puller {
   Puller(broker::ReplicaManager& replicas, OwnCluster& own, links::LinkSpec link, PullKind kind,
          std::string region);
 
-  // Only what pauses the link, or lets it skip, may differ from before.
+  // The link has the same connection() as before.
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
   // Of each fetch, where the memory is short of the usual size.
   void limit_fetches(std::int64_t bytes) { fetch_bytes_max_ = bytes; }

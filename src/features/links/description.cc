@@ -152,6 +152,24 @@ std::string security_of(const LinkSpec& link) {
   return key.empty() ? text : text + ", credentials encrypted with key " + key;
 }
 
+void tell_access(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
+  for (const metadata::AccessKind kind : kAccessKinds) {
+    if (!link.copies(kind)) continue;
+    auto& access = told.access.emplace_back();
+    access.kind = name_of(kind);
+    access.copied = -1;
+    if (note == nullptr) continue;
+    for (const auto& noted : note->access) {
+      if (noted.kind != access.kind) continue;
+      access.copied = noted.copied;
+      access.problem = noted.problem;
+      access.waits = noted.waits;
+      access.conflict_count = noted.conflict_count;
+      access.conflicts = noted.conflicts;
+    }
+  }
+}
+
 void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   std::size_t copied = 0;
   const ToldTopic* halted = nullptr;
@@ -179,6 +197,10 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
     told.problem =
         "Topic " + halted->name.value() + " is " + halted->state + ". " + halted->problem;
   }
+  for (const auto& access : told.access) {
+    if (!told.problem.empty() || access.problem.empty() || link.paused()) continue;
+    told.problem = "The " + access.kind + " of the source are not all copied. " + access.problem;
+  }
 }
 
 }  // namespace
@@ -199,6 +221,9 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
   told.mode = link.get(wire::link_setting::kMode);
   told.source = link.get(wire::link_setting::kSource);
   told.pattern = link.get(wire::link_setting::kTopics);
+  told.groups = link.get(wire::link_setting::kGroups);
+  told.bytes_per_second =
+      config::whole_number_of(link.get(wire::link_setting::kBytesPerSecond)).value_or(0);
   told.region = declared_region(link, image);
   told.security = security_of(link);
   const LinkNote* note = reports.note_of(link.name, link.get(kLinkIdSetting));
@@ -223,6 +248,7 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
   }
   std::ranges::sort(told.topics, {}, &ToldTopic::name);
   if (note == nullptr && told.topics.empty()) told.lag_records = -1;
+  tell_access(told, link, note);
   sum_up(told, link, note);
   return told;
 }

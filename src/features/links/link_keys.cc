@@ -107,7 +107,7 @@ std::expected<LinkSpec, std::string> LinkKeys::decrypted(LinkSpec link) const {
       security::decrypt(key->bytes, encryption_context(link), base::from_base64(text).value_or(""));
   if (!lines) {
     return std::unexpected("the link was changed after the key " + id +
-                           " had encrypted it; delete the link and create it again");
+                           " had encrypted it; give them again with moldau link alter");
   }
   std::erase_if(link.settings, [](const auto& entry) {
     return entry.first == wire::link_setting::kEncrypted ||

@@ -22,11 +22,11 @@ constexpr auto kStoredLink = static_cast<metadata::ResourceType>(config::kLinkRe
 constexpr std::size_t kSettingBytesMax = 32'767;  // of a ConfigRecord's value
 
 bool is_known_setting(std::string_view key) {
-  constexpr std::array kKnown = {setting::kMode,       setting::kSource,      setting::kTopics,
-                                 setting::kGroups,     setting::kRegion,      setting::kOwnSettings,
-                                 setting::kConflicts,  setting::kSkipLost,    setting::kTls,
-                                 setting::kTlsAnyHost, setting::kTlsTrust,    setting::kTlsIdentity,
-                                 setting::kTlsKey,     setting::kTlsKeySecret};
+  constexpr std::array kKnown = {
+      setting::kMode,   setting::kSource,       setting::kTopics,         setting::kGroups,
+      setting::kRegion, setting::kOwnSettings,  setting::kConflicts,      setting::kSkipLost,
+      setting::kTls,    setting::kTlsAnyHost,   setting::kTlsTrust,       setting::kTlsIdentity,
+      setting::kTlsKey, setting::kTlsKeySecret, setting::kBytesPerSecond, setting::kCopy};
   if (key.starts_with("sasl.")) return config::is_plain_name(key);
   if (key.starts_with("tls.") && key.ends_with(setting::kPassword)) {
     key.remove_suffix(setting::kPassword.size());
@@ -76,13 +76,54 @@ std::expected<void, std::string> check_pattern(std::string_view text) {
                          compiled.error() + ". For all names write '.*'.");
 }
 
+std::expected<void, std::string> check_copied_kinds(const LinkSpec& link) {
+  for (const std::string& word : config::split_list(link.get(setting::kCopy))) {
+    const auto is_named = [&word](metadata::AccessKind kind) { return name_of(kind) == word; };
+    if (std::ranges::none_of(kAccessKinds, is_named)) {
+      return std::unexpected("A link can copy acls, quotas and users, but not '" + word + "'.");
+    }
+    if (link.merges()) return std::unexpected("Only a mirror copies ACLs, quotas and users.");
+  }
+  return {};
+}
+
+// Each loop reads the links at each change of the metadata, and the ledger may be large.
+config::Values without_ledger(const config::Values& stored) {
+  config::Values settings;
+  for (const auto& [key, value] : stored) {
+    if (!key.starts_with(setting::kLedgerPrefix)) settings.emplace(key, value);
+  }
+  return settings;
+}
+
 }  // namespace
+
+std::string_view name_of(metadata::AccessKind kind) {
+  constexpr std::array<std::string_view, 3> kNames = {"acls", "quotas", "users"};
+  const auto index = static_cast<std::size_t>(kind);
+  return index < kNames.size() ? kNames.at(index) : "";
+}
 
 std::string_view LinkSpec::get(std::string_view key) const {
   return config::text_at(settings, key);
 }
 
 bool LinkSpec::merges() const { return get(setting::kMode) == "merge"; }
+
+bool LinkSpec::copies(metadata::AccessKind kind) const {
+  return std::ranges::count(config::split_list(get(setting::kCopy)), name_of(kind)) > 0;
+}
+
+std::string LinkSpec::connection() const {
+  std::string text;
+  for (const auto& [key, value] : settings) {
+    if (key == kLinkIdSetting || key == setting::kSource || key.starts_with(setting::kTls) ||
+        key.starts_with("sasl.") || key.starts_with(setting::kEncrypted)) {
+      text += key + " " + std::to_string(value.size()) + " " + value;
+    }
+  }
+  return text;
+}
 
 std::expected<std::vector<Address>, std::string> LinkSpec::source() const {
   std::vector<Address> addresses;
@@ -134,6 +175,12 @@ std::expected<void, std::string> LinkSpec::check() const {
   if (!merges() && is_on(setting::kConflicts)) {
     return std::unexpected("Only a link that merges has conflicts.");
   }
+  if (const std::string_view limit = get(setting::kBytesPerSecond);
+      !limit.empty() && config::whole_number_of(limit).value_or(0) < 1) {
+    return std::unexpected("'" + std::string(limit) +
+                           "' is no limit in bytes a second. Write it like 500000 or 10MB.");
+  }
+  TRY(check_copied_kinds(*this));
   return check_own_settings(get(setting::kOwnSettings));
 }
 
@@ -142,7 +189,7 @@ std::vector<LinkSpec> links_in(const metadata::Image& image) {
   const auto& configs = image.configs();
   for (auto at = configs.lower_bound(metadata::ConfigResource{.type = kStoredLink, .name = {}});
        at != configs.end() && (*at).key.type == kStoredLink; ++at) {
-    found.push_back({.name = (*at).key.name, .settings = *(*at).value});
+    found.push_back({.name = (*at).key.name, .settings = without_ledger(*(*at).value)});
   }
   return found;
 }
@@ -150,7 +197,7 @@ std::vector<LinkSpec> links_in(const metadata::Image& image) {
 std::optional<LinkSpec> find_link(const metadata::Image& image, std::string_view name) {
   const config::Values& settings = image.configs(kStoredLink, name);
   if (settings.empty()) return std::nullopt;
-  return LinkSpec{.name = std::string(name), .settings = settings};
+  return LinkSpec{.name = std::string(name), .settings = without_ledger(settings)};
 }
 
 std::string declared_region(const LinkSpec& link, const metadata::Image& image) {

@@ -1,6 +1,7 @@
 // A link as its operator has defined it, and as the metadata keeps it. Values; any loop.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "config/value.h"
+#include "metadata/access_item.h"
 #include "metadata/image.h"
 #include "wire/link_commands.h"
 
@@ -22,6 +24,11 @@ inline constexpr std::size_t kPatternBytesMax = 4096;
 inline constexpr std::string_view kLinkIdSetting = wire::link_setting::kId;
 inline constexpr std::string_view kPausedSetting = wire::link_setting::kPaused;
 
+inline constexpr std::array kAccessKinds = {
+    metadata::AccessKind::kAcls, metadata::AccessKind::kQuotas, metadata::AccessKind::kUsers};
+// As the setting "copy" names it; empty for a number without a name.
+[[nodiscard]] std::string_view name_of(metadata::AccessKind kind);
+
 struct Address {
   std::string host;
   std::uint16_t port = 0;
@@ -29,13 +36,17 @@ struct Address {
 
 struct LinkSpec {
   std::string name;
-  config::Values settings;  // with the credentials, which may be encrypted (link_keys.h)
+  // With the credentials, which may be encrypted (link_keys.h), and without the ledger.
+  config::Values settings;
 
   [[nodiscard]] std::string_view get(std::string_view key) const [[clang::lifetimebound]];
   [[nodiscard]] bool is_on(std::string_view key) const { return get(key) == "true"; }
   [[nodiscard]] bool merges() const;
   [[nodiscard]] bool paused() const { return is_on(kPausedSetting); }
   [[nodiscard]] std::expected<std::vector<Address>, std::string> source() const;
+  [[nodiscard]] bool copies(metadata::AccessKind kind) const;
+  // Connections to the source are made anew when this changes. It holds the credentials.
+  [[nodiscard]] std::string connection() const;
   // Whether a client may create a link with these settings.
   [[nodiscard]] std::expected<void, std::string> check() const;
 

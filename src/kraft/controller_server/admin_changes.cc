@@ -8,6 +8,7 @@
 #include "config/lineage_settings.h"
 #include "config/residency.h"
 #include "server/config_keys.h"
+#include "wire/link_commands.h"
 
 namespace moldau::broker {
 namespace {
@@ -111,6 +112,11 @@ class ChangeReader {
     const auto type = static_cast<ConfigType>(record.resource_type);
     if (record.resource_type == config::kDeletionResourceType) return;  // told with the topic
     if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
+    // The ACLs, quotas and users that change with it are told.
+    if (record.resource_type == config::kLinkResourceType &&
+        record.name.starts_with(wire::link_setting::kLedgerPrefix)) {
+      return;
+    }
     const config::Key* key = find_config_key(type, record.name);
     const bool hidden = may_be_secret(type, record.name);
     const std::string* value = record.value ? hidden ? &kHidden : &*record.value : nullptr;

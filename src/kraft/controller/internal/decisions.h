@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -160,6 +161,10 @@ Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context
 ApiError check_link_keys(const Context& context, const config::Values& next,
                          const config::Values& before);
 
+// --- copied_access.cc ---
+std::expected<std::vector<metadata::Record>, ApiError> copy_access(
+    const View& view, const Context& context, const wire::ChangeLinksRequest::Change& change);
+
 // --- acls.cc ---
 Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& context,
                                                const wire::CreateAclsRequest& request);
@@ -169,6 +174,9 @@ Decision<wire::DeleteAclsResponse> delete_acls(const View& view,
 // --- scram_users.cc, tokens.cc ---
 Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(
     const View& view, const wire::AlterUserScramCredentialsRequest& request);
+// Of the tokens that these deleted principals own or have asked for.
+std::vector<metadata::Record> token_revocations(const View& view,
+                                                const std::set<std::string>& principals);
 Decision<wire::CreateDelegationTokenResponse> create_token(
     const View& view, const Context& context,
     const SentBy<wire::CreateDelegationTokenRequest>& request);

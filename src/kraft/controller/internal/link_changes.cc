@@ -1,10 +1,13 @@
 // What brokers store for links between clusters. Each change names what it expects to find, so two
 // brokers that both take themselves for the manager of the links cannot undo each other.
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "config/link_settings.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
@@ -26,6 +29,7 @@ bool finds_expected(const LinkChange& change, const config::Values& stored) {
   return std::ranges::all_of(change.expected, [&](const auto& expected) {
     // No link stores this one, so a controller that predates encryption refuses such a change.
     if (change.of_link && expected.name == metadata::kMoldauVersionFeature) return true;
+    if (change.of_link && expected.name == wire::link_setting::kCopiesAccess) return true;
     return config::text_at(stored, expected.name) == expected.value.value_or("");
   });
 }
@@ -44,7 +48,18 @@ std::size_t count_links(const View& view) {
   return count;
 }
 
-LinkRecords change_link_itself(const View& view, const LinkChange& change) {
+// A link that is deleted takes its ledger along, and what was set since the command has looked.
+std::map<std::string, std::optional<std::string>> link_settings_to_store(
+    const LinkChange& change, const config::Values& stored) {
+  std::map<std::string, std::optional<std::string>> settings;
+  for (const auto& setting : change.settings) settings[setting.name] = setting.value;
+  const auto id = settings.find(std::string(wire::link_setting::kId));
+  if (id == settings.end() || id->second) return settings;
+  for (const auto& [key, value] : stored) settings[key] = std::nullopt;
+  return settings;
+}
+
+LinkRecords change_link_itself(const View& view, const Context& context, const LinkChange& change) {
   const config::Values& stored = view.image().configs(kLinkResource, change.name);
   if (!finds_expected(change, stored)) return changed_meanwhile();
   if (auto error = check_new_link(view); error.failed()) return std::unexpected(std::move(error));
@@ -59,16 +74,17 @@ LinkRecords change_link_itself(const View& view, const LinkChange& change) {
                   "The cluster has " + std::to_string(kLinksInClusterMax) +
                       " links and may have no more; delete one.");
   }
-  std::vector<metadata::Record> records;
-  for (const auto& setting : change.settings) {
+  std::vector<metadata::Record> records = TRY(copy_access(view, context, change));
+  const std::size_t first = records.size();
+  for (const auto& [name, value] : link_settings_to_store(change, stored)) {
     wire::ConfigRecord record;
     record.resource_type = config::kLinkResourceType;
     record.resource_name = change.name;
-    record.name = setting.name;
-    record.value = setting.value;
+    record.name = name;
+    record.value = value;
     records.push_back(view.record(std::move(record)));
   }
-  if (auto error = view.admit(records, 0, Claim::kAdministration); error.failed()) {
+  if (auto error = view.admit(records, first, Claim::kAdministration); error.failed()) {
     return std::unexpected(std::move(error));
   }
   return records;
@@ -182,7 +198,7 @@ Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context
     const bool fits = partitions == 0 || !check_partition_count(view, partitions + more).failed();
     if (fits && decision.records.size() < kRecordsInDecisionMax &&
         named.emplace(change.of_link, change.name).second) {
-      records = change.of_link ? change_link_itself(view, change)
+      records = change.of_link ? change_link_itself(view, context, change)
                                : change_linked_topic(view, context, change);
     }
     auto& result = decision.response.results.emplace_back();

@@ -78,6 +78,8 @@ bool deletes_last_credential(const View& view, const wire::RemoveUserScramCreden
       metadata::ScramKey{static_cast<std::int8_t>(other), gone.name});
 }
 
+}  // namespace
+
 // A deleted user knows the HMAC of the tokens that it owns or has asked for. Kafka keeps them.
 // These records may exceed kRecordsInDecisionMax: a user must not be able to prevent its deletion.
 std::vector<metadata::Record> token_revocations(const View& view,
@@ -90,8 +92,6 @@ std::vector<metadata::Record> token_revocations(const View& view,
   }
   return records;
 }
-
-}  // namespace
 
 Decision<wire::AlterUserScramCredentialsResponse> alter_scram_users(const View& view,
                                                                     const ScramRequest& request) {

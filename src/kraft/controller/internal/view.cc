@@ -10,8 +10,22 @@
 #include "config/table.h"
 #include "controller/internal/stored_bytes.h"
 #include "metadata/metadata_version.h"
+#include "wire/link_commands.h"
 
 namespace moldau::controller {
+namespace {
+
+// A full cluster must still be able to pause a link, limit it, and let it go on.
+bool slows_link(const wire::ConfigRecord* setting) {
+  namespace names = wire::link_setting;
+  constexpr std::size_t kNumberBytesMax = 20;
+  return setting != nullptr && setting->resource_type == config::kLinkResourceType &&
+         setting->value && setting->value->size() <= kNumberBytesMax &&
+         (setting->name == names::kPaused || setting->name == names::kSkipLost ||
+          setting->name == names::kBytesPerSecond);
+}
+
+}  // namespace
 
 bool View::is_active(base::BrokerId broker) const {
   const auto* registration = image().broker(broker);
@@ -100,7 +114,7 @@ ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, 
     const bool is_link_state =
         setting != nullptr && config::is_link_key(setting->name) &&
         setting->resource_type == std::to_underlying(metadata::ResourceType::kTopic);
-    if (!is_link_state) growth += growth_by(image(), record);
+    if (!is_link_state && !slows_link(setting)) growth += growth_by(image(), record);
     if (const auto* partition = std::get_if<wire::PartitionRecord>(&record.record)) {
       growth += replica_bytes(image(), std::ssize(partition->replicas));
     }

@@ -1,0 +1,204 @@
+#include "linker/access_copier.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "apis/api_context.h"
+#include "links/description.h"
+#include "rt/work.h"
+#include "security/digest.h"
+#include "server/logins.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr std::size_t kAccessStepsInChangeMax = 1'000;
+// Each takes some requests to find, so a pass gives up on a stage after so many.
+constexpr int kRefusedItemsMax = 4;
+constexpr base::Duration kAccessRetry = std::chrono::seconds(10);
+constexpr int kOutdatedPassesUntold = 3;
+
+// A user of the source with such a name would get what this cluster's files give that name.
+std::set<links::AccessId> reserved_users(const Home& home) {
+  constexpr std::string_view kUserType = "User:";
+  std::set<links::AccessId> ids;
+  const auto add = [&ids](std::string name) {
+    ids.insert(links::id_of(metadata::UserItem{.name = std::move(name)}));
+  };
+  for (const std::string& principal : home.broker().config().access.super_users) {
+    if (principal.starts_with(kUserType)) add(principal.substr(kUserType.size()));
+  }
+  for (const wire::PlainUser& user : home.broker().shard(0).logins().plain_users()) add(user.name);
+  return ids;
+}
+
+// Its topics show that the source is the writer of what this cluster has. That is not so after a
+// promotion here, nor when the source was set up anew. A link without topics follows the cluster
+// that it has met first.
+bool follows_source(const metadata::Image& image, const links::LinkSpec& link,
+                    const AccessCopier::TopicPlans& topics, bool same_source) {
+  if (topics.empty()) return same_source && links::topics_of_link(image, link.name).empty();
+  return std::ranges::any_of(topics, [&](const auto& one) {
+    const auto local = links::LocalTopic::find(image, one.first.view());
+    return local && config::is_copying(local->state()) &&
+           (one.second.state == wire::link_word::kMirroring ||
+            one.second.state == wire::link_word::kDraining);
+  });
+}
+
+void leave_out(AccessCopier::Note& note, std::span<const links::AccessStep> steps,
+               std::string problem) {
+  for (const links::AccessStep& step : steps) {
+    if (step.stage != links::AccessStage::kLedger && !step.after.empty()) --note.copied;
+  }
+  if (note.problem.empty()) note.problem = std::move(problem);
+}
+
+std::string refused_step(const links::AccessStep& step, const std::string& why) {
+  const auto item = metadata::decode_item(step.after.empty() ? step.before : step.after);
+  return "This cluster refuses " + (item ? metadata::item_text(*item) : "the link's ledger") +
+         ": " + why;
+}
+
+}  // namespace
+
+rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
+                              const TopicPlans* topics) {
+  rt::Loop& loop = home_->loop();
+  // A switchover ends with this round, and takes the newest state along.
+  bool asks = loop.now() >= ask_at_ ||
+              std::ranges::any_of(*topics, [](const auto& one) { return one.second.drained; });
+  for (const metadata::AccessKind kind : links::kAccessKinds) {
+    if (!link.copies(kind)) source_.erase(kind);
+    if (link.copies(kind) && source_.try_emplace(kind).second) asks = true;
+  }
+  if (source_.empty()) {
+    notes_.clear();
+    planned_for_.clear();
+    co_return;
+  }
+  if (asks) {
+    const base::Duration period =
+        co_await ask_for_access(source, home_->broker().cluster_id(), &source_);
+    ask_at_ = loop.now() + period;
+  }
+  Pass pass{
+      .link = std::move(link), .source_id = source->cluster_id(), .image = home_->broker().image()};
+  pass.ledger = links::ledger_settings(*pass.image, pass.link.name);
+  const std::string_view known = config::text_at(pass.ledger, links::kLedgerSourceSetting);
+  const bool same_source = known.empty() || known == pass.source_id;
+  pass.follows = follows_source(*pass.image, pass.link, *topics, same_source);
+  std::string inputs = co_await inputs_of(&pass);
+  if (inputs == planned_for_ && loop.now() < retry_at_) co_return;
+  std::vector<links::AccessStep> steps = co_await plan(&pass);
+  if (!same_source && !pass.follows) steps.clear();
+  for (auto first = steps.begin(); first != steps.end() && !pass.outdated;) {
+    const auto last = std::find_if(first, steps.end(), [&first](const links::AccessStep& step) {
+      return step.stage != first->stage || step.kind != first->kind;
+    });
+    co_await take_stage(&pass, std::span(first, last));
+    first = last;
+  }
+  planned_for_ = pass.outdated ? "" : std::move(inputs);
+  retry_at_ = pass.failed.empty() ? base::kNever : loop.now() + kAccessRetry;
+  outdated_passes_ = pass.outdated ? outdated_passes_ + 1 : 0;
+  if (pass.outdated && outdated_passes_ <= kOutdatedPassesUntold) co_return;
+  notes_.clear();
+  for (auto& [kind, note] : pass.notes) notes_.push_back(std::move(note));
+}
+
+rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
+  std::string inputs = pass->follows ? "follows" : "waits";
+  for (const auto& [kind, access] : source_) {
+    const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
+    inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
+  }
+  for (const auto& [name, page] : pass->ledger) inputs += name + page;
+  co_return security::digest_of(security::Digest::kSha256, inputs);
+}
+
+rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
+  std::vector<links::AccessStep> steps;
+  for (const auto& [kind, access] : source_) {
+    Note& note = pass->notes[kind];
+    note.kind = links::name_of(kind);
+    note.waits = !pass->follows;
+    note.problem = access.problem;
+    if (access.items == nullptr) {
+      const links::Ledger ledger = links::ledger_in(pass->ledger, kind);
+      note.copied = static_cast<std::int32_t>(
+          std::ranges::count_if(ledger, [](const auto& one) { return one.second.copied; }));
+      // New users must not come without the denials that the source may have for them.
+      if (kind == metadata::AccessKind::kAcls) {
+        pass->failed.push_back(links::AccessStage::kNewDenials);
+      }
+      continue;
+    }
+    const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
+    links::AccessSituation situation{.kind = kind,
+                                     .source = access.items.get(),
+                                     .here = here.get(),
+                                     .taken = access.taken,
+                                     .reserved = reserved_users(*home_),
+                                     .follows = pass->follows};
+    links::AccessPlan planned =
+        co_await rt::run_work(home_->loop(), [with = std::move(situation), ledger = pass->ledger,
+                                              kept = std::pair(access.items, here)]() mutable {
+          with.ledger = links::ledger_in(ledger, with.kind);
+          return links::plan_access(with);
+        });
+    note.copied = static_cast<std::int32_t>(planned.copied);
+    note.conflict_count = static_cast<std::int32_t>(planned.conflict_count);
+    note.conflicts = std::move(planned.conflicts);
+    std::ranges::move(planned.steps, std::back_inserter(steps));
+  }
+  std::ranges::sort(steps, {}, [](const links::AccessStep& step) {
+    return std::tuple(step.stage, step.kind, step.id);
+  });
+  co_return steps;
+}
+
+// A change that is refused is halved until the item is found that causes it; the others go on.
+rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessStep> steps) {
+  const links::AccessStage stage = steps.front().stage;
+  Note& note = pass->notes[steps.front().kind];
+  if (std::ranges::any_of(pass->failed,
+                          [stage](links::AccessStage one) { return waits_for(stage, one); })) {
+    co_return leave_out(note, steps, "What would allow more waits until the ACLs are copied.");
+  }
+  std::size_t size = kAccessStepsInChangeMax;
+  for (int refused = 0; !steps.empty() && refused < kRefusedItemsMax;) {
+    const auto some = steps.first(std::min(size, steps.size()));
+    const std::vector<links::Change> changes = {
+        links::access_change(pass->link, pass->ledger, pass->source_id, some)};
+    const std::vector<Home::Result> results = co_await home_->store(changes);
+    const Home::Result& result = results.front();
+    if (may_pass(result)) {
+      pass->outdated = true;
+      co_return leave_out(note, steps,
+                          "The controller does not take the changes. It needs release 0.4.0, and "
+                          "says: " +
+                              result.error_message);
+    }
+    if (result.error_code == wire::ErrorCode::kNone) {
+      for (const auto& page : changes.front().settings) {
+        pass->ledger[page.name] = page.value.value_or("");
+      }
+      size = std::min(2 * size, kAccessStepsInChangeMax);
+    } else if (some.size() > 1) {
+      size = some.size() / 2;
+      continue;
+    } else {
+      ++refused;
+      pass->failed.push_back(stage);
+      leave_out(note, some, refused_step(some.front(), result.error_message));
+    }
+    steps = steps.subspan(some.size());
+  }
+  leave_out(note, steps, "");
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,115 @@
+#include "links/access_ledger.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/endian.h"
+#include "config/link_settings.h"
+#include "links/link_spec.h"
+#include "security/digest.h"
+
+namespace moldau::links {
+namespace {
+
+constexpr std::size_t kLedgerEntryBytes = 17;
+constexpr int kBitsBelowPage = 56;
+
+std::uint64_t short_hash(std::string_view bytes) {
+  const std::string hash = security::digest_of(security::Digest::kSha256, bytes);
+  return std::max<std::uint64_t>(base::load_be<std::uint64_t>(base::as_bytes(hash).data()), 1);
+}
+
+std::string pages_of(metadata::AccessKind kind) {
+  return std::string(wire::link_setting::kLedgerPrefix) + std::string(name_of(kind)) + ".";
+}
+
+const config::Values& stored_settings(const metadata::Image& image [[clang::lifetimebound]],
+                                      std::string_view link) {
+  return image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
+}
+
+}  // namespace
+
+AccessId id_of(const metadata::AccessItem& item) { return short_hash(metadata::identity_of(item)); }
+
+AccessSet AccessSet::of(const std::vector<metadata::AccessItem>& items) {
+  AccessSet set;
+  Ledger prints;
+  for (const metadata::AccessItem& item : items) {
+    std::string bytes = metadata::encode_item(item);
+    const AccessId id = id_of(item);
+    const AccessPrint print = short_hash(bytes);
+    prints[id].print = print;
+    set.items[id] = {.print = print, .bytes = std::move(bytes)};
+  }
+  set.digest = security::digest_of(security::Digest::kSha256, encode_ledger(prints));
+  return set;
+}
+
+std::string encode_ledger(const Ledger& ledger) {
+  std::string bytes;
+  for (const auto& [id, entry] : ledger) {
+    std::array<std::byte, kLedgerEntryBytes> one{};
+    base::store_be(one.data(), id);
+    base::store_be(one.data() + sizeof id, entry.print);
+    one.back() = static_cast<std::byte>(entry.copied);
+    bytes += base::as_text(one);
+  }
+  return bytes;
+}
+
+Ledger decode_ledger(std::string_view bytes) {
+  Ledger ledger;
+  if (bytes.size() % kLedgerEntryBytes != 0) return ledger;
+  for (; !bytes.empty(); bytes.remove_prefix(kLedgerEntryBytes)) {
+    const std::byte* one = base::as_bytes(bytes).data();
+    ledger[base::load_be<AccessId>(one)] = {
+        .print = base::load_be<AccessPrint>(one + sizeof(AccessId)),
+        .copied = bytes[kLedgerEntryBytes - 1] == 1};
+  }
+  return ledger;
+}
+
+std::string ledger_page(metadata::AccessKind kind, AccessId id) {
+  return pages_of(kind) + std::to_string(id >> kBitsBelowPage);
+}
+
+Ledger page_entries(std::string_view value) {
+  return decode_ledger(base::from_base64(value).value_or(""));
+}
+
+std::string page_value(const Ledger& entries) { return base::to_base64(encode_ledger(entries)); }
+
+config::Values ledger_settings(const metadata::Image& image, std::string_view link) {
+  config::Values settings;
+  for (const auto& [key, value] : stored_settings(image, link)) {
+    if (key.starts_with(wire::link_setting::kLedgerPrefix)) settings.emplace(key, value);
+  }
+  return settings;
+}
+
+Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind) {
+  Ledger ledger;
+  const std::string prefix = pages_of(kind);
+  for (const auto& [key, value] : settings) {
+    if (key.starts_with(prefix)) ledger.merge(page_entries(value));
+  }
+  return ledger;
+}
+
+Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
+                  metadata::AccessKind kind) {
+  Ledger taken;
+  for (const LinkSpec& link : links_in(image)) {
+    const config::Values& stored = stored_settings(image, link.name);
+    if (!link.copies(kind) || config::text_at(stored, kLedgerSourceSetting) != cluster_id) continue;
+    for (const auto& [id, entry] : ledger_in(stored, kind)) {
+      if (entry.copied) taken.emplace(id, entry);
+    }
+  }
+  return taken;
+}
+
+}  // namespace moldau::links

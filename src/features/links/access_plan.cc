@@ -1,0 +1,223 @@
+#include "links/access_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "config/link_settings.h"
+
+namespace moldau::links {
+namespace {
+
+using metadata::AccessKind;
+
+// One item, as each side has it.
+struct Versions {
+  AccessPrint source = kNoItem;
+  AccessPrint here = kNoItem;
+  std::optional<LedgerEntry> noted;
+  std::optional<AccessPrint> taken;
+  bool reserved = false;
+
+  [[nodiscard]] bool was_copied() const { return noted && noted->copied; }
+  [[nodiscard]] bool is_news() const { return !noted || noted->print != source; }
+};
+
+struct Verdict {
+  std::optional<LedgerEntry> entry;
+  bool replaces = false;
+  std::string_view conflict;
+};
+
+// That the source lacks an item is worth an entry only while its own link remembers the item.
+std::optional<LedgerEntry> entry_for(const Versions& item, bool copied) {
+  if (item.source != kNoItem) return LedgerEntry{.print = item.source, .copied = copied};
+  return item.taken ? std::optional(LedgerEntry()) : std::nullopt;
+}
+
+// Whether the source has changed the item, and this cluster has not.
+bool passes_on(const Versions& item) {
+  if (item.reserved || !item.is_news()) return false;
+  if (item.here == kNoItem) return !item.taken;
+  return item.here == item.taken || (item.was_copied() && item.here == item.noted->print);
+}
+
+Verdict judge_conflict(const Versions& item) {
+  if (item.source == kNoItem) {
+    return {.entry = item.taken ? LedgerEntry() : LedgerEntry{.print = item.here},
+            .conflict = "is gone at the source, and stays because it was made or changed here"};
+  }
+  const bool copied = item.was_copied() && !item.is_news();
+  std::string_view conflict = "differs from the source's, and stays as it was made here";
+  if (item.here == kNoItem) conflict = "was removed here, and the source still has it";
+  if (item.reserved) conflict = "is not copied, because this cluster's own settings name that user";
+  return {.entry = entry_for(item, copied), .conflict = conflict};
+}
+
+Verdict judge_item(const Versions& item, bool follows) {
+  if (item.here == item.source) {
+    // What the source has taken over from here is this cluster's own from now on.
+    const bool handed_over = item.taken == item.source && item.is_news();
+    return {.entry = entry_for(item, item.was_copied() && !handed_over)};
+  }
+  // The source has only what it copied from here, and has not seen the newest change yet.
+  if (item.taken == item.source) {
+    return {.entry = item.was_copied() ? item.noted : entry_for(item, false)};
+  }
+  if (!passes_on(item)) return judge_conflict(item);
+  if (follows) return {.entry = entry_for(item, true), .replaces = true};
+  // What was removed here must not return later for a change that a former source has now.
+  if (item.here == kNoItem && item.noted) return judge_conflict(item);
+  return {.entry = item.noted};
+}
+
+const AccessSet::Item& item_at(const AccessSet& set [[clang::lifetimebound]], AccessId id) {
+  static const AccessSet::Item kAbsent;
+  const auto found = set.items.find(id);
+  return found == set.items.end() ? kAbsent : found->second;
+}
+
+std::optional<metadata::Acl> acl_in(std::string_view bytes) {
+  std::optional<metadata::AccessItem> item = metadata::decode_item(bytes);
+  if (!item || kind_of(*item) != AccessKind::kAcls) return std::nullopt;
+  return std::get<metadata::Acl>(std::move(*item));
+}
+
+bool is_permission(const std::optional<metadata::Acl>& acl) {
+  return acl && acl->entry.permission == metadata::AclPermission::kAllow;
+}
+
+AccessStage stage_of(const AccessStep& step) {
+  const bool adds = step.before.empty();
+  if (step.kind == AccessKind::kQuotas) return AccessStage::kQuotas;
+  if (step.kind == AccessKind::kUsers) {
+    return adds ? AccessStage::kNewUsers : AccessStage::kOldUsers;
+  }
+  if (is_permission(acl_in(adds ? step.after : step.before))) {
+    return adds ? AccessStage::kNewPermissions : AccessStage::kOldPermissions;
+  }
+  return adds ? AccessStage::kNewDenials : AccessStage::kOldDenials;
+}
+
+bool covers_target(const metadata::AclTarget& wide, const metadata::AclTarget& narrow) {
+  if (wide.pattern == metadata::AclPattern::kPrefixed) return narrow.name.starts_with(wide.name);
+  return wide.name == narrow.name || wide.name == metadata::kAclWildcard;
+}
+
+// It looks at neither hosts nor operations: a denial that stays in vain harms less.
+bool may_overlap(const metadata::Acl& a, const metadata::Acl& b) {
+  return a.target.type == b.target.type &&
+         (covers_target(a.target, b.target) || covers_target(b.target, a.target)) &&
+         (a.entry.principal == b.entry.principal || a.entry.principal == metadata::kAclEveryone ||
+          b.entry.principal == metadata::kAclEveryone);
+}
+
+void add_conflict(AccessPlan& plan, std::string_view bytes, std::string_view conflict) {
+  if (++plan.conflict_count > kConflictsNamedMax) return;
+  const std::optional<metadata::AccessItem> item = metadata::decode_item(bytes);
+  plan.conflicts.push_back((item ? metadata::item_text(*item) : "an item") + " " +
+                           std::string(conflict));
+}
+
+// `kept`: the permissions that the source has revoked, and that stay here.
+void keep_denials(AccessPlan& plan, const std::vector<metadata::Acl>& kept) {
+  std::erase_if(plan.steps, [&](const AccessStep& step) {
+    if (step.stage != AccessStage::kOldDenials) return false;
+    const std::optional<metadata::Acl> denial = acl_in(step.before);
+    const auto limits = [&](const metadata::Acl& acl) { return may_overlap(acl, *denial); };
+    if (!denial || std::ranges::none_of(kept, limits)) return false;
+    add_conflict(plan, step.before,
+                 "is gone at the source, and stays while it limits a permission that stays");
+    return true;
+  });
+}
+
+Versions versions_of(const AccessSituation& situation, AccessId id) {
+  Versions item{.source = item_at(*situation.source, id).print,
+                .here = item_at(*situation.here, id).print,
+                .reserved = situation.reserved.contains(id)};
+  if (const auto at = situation.ledger.find(id); at != situation.ledger.end()) {
+    item.noted = at->second;
+  }
+  if (const auto at = situation.taken.find(id); at != situation.taken.end()) {
+    item.taken = at->second.print;
+  }
+  return item;
+}
+
+void expect_setting(Change& change, std::string_view name, std::string_view value) {
+  change.expected.emplace_back().name = name;
+  change.expected.back().value = std::string(value);
+}
+
+}  // namespace
+
+bool waits_for(AccessStage stage, AccessStage failed) {
+  const bool protects =
+      failed == AccessStage::kNewDenials || failed == AccessStage::kOldPermissions;
+  const bool grants = stage == AccessStage::kNewPermissions || stage == AccessStage::kOldDenials ||
+                      stage == AccessStage::kNewUsers;
+  return protects && grants && stage > failed;
+}
+
+AccessPlan plan_access(const AccessSituation& situation) {
+  std::set<AccessId> ids;
+  for (const auto& [id, item] : situation.source->items) ids.insert(id);
+  for (const auto& [id, entry] : situation.ledger) ids.insert(id);
+  for (const auto& [id, entry] : situation.taken) ids.insert(id);
+  AccessPlan plan;
+  std::vector<metadata::Acl> kept;
+  for (const AccessId id : ids) {
+    const Versions item = versions_of(situation, id);
+    const Verdict verdict = judge_item(item, situation.follows);
+    const std::string& theirs = item_at(*situation.source, id).bytes;
+    const std::string& ours = item_at(*situation.here, id).bytes;
+    if (!verdict.conflict.empty()) {
+      add_conflict(plan, ours.empty() ? theirs : ours, verdict.conflict);
+      if (const auto acl = acl_in(ours); acl && is_permission(acl)) kept.push_back(*acl);
+    } else if (verdict.entry && verdict.entry->copied) {
+      ++plan.copied;
+    }
+    if (!verdict.replaces && verdict.entry == item.noted) continue;
+    AccessStep& step = plan.steps.emplace_back(
+        AccessStep{.kind = situation.kind, .id = id, .entry = verdict.entry});
+    if (!verdict.replaces) continue;
+    step.before = ours;
+    step.after = theirs;
+    step.stage = stage_of(step);
+  }
+  keep_denials(plan, kept);
+  return plan;
+}
+
+Change access_change(const LinkSpec& link, const config::Values& ledger,
+                     std::string_view source_cluster_id, std::span<const AccessStep> steps) {
+  namespace names = wire::link_setting;
+  Change change;
+  change.of_link = true;
+  change.name = link.name;
+  expect_setting(change, names::kCopiesAccess, "true");
+  for (const std::string_view key : {names::kId, names::kSource, names::kCopy, names::kPaused}) {
+    expect_setting(change, key, link.get(key));
+  }
+  if (config::text_at(ledger, kLedgerSourceSetting) != source_cluster_id) {
+    set(change, kLedgerSourceSetting, source_cluster_id);
+  }
+  std::map<std::string, Ledger> pages;
+  for (const AccessStep& step : steps) {
+    const auto [page, is_new] = pages.try_emplace(ledger_page(step.kind, step.id));
+    if (is_new) page->second = page_entries(config::text_at(ledger, page->first));
+    page->second.erase(step.id);
+    if (step.entry) page->second.emplace(step.id, *step.entry);
+    if (step.stage == AccessStage::kLedger) continue;
+    change.access.push_back({.before = base::SharedBytes::copy_of(step.before),
+                             .after = base::SharedBytes::copy_of(step.after)});
+  }
+  for (const auto& [name, entries] : pages) {
+    expect_setting(change, name, config::text_at(ledger, name));
+    set(change, name, entries.empty() ? std::nullopt : std::optional(page_value(entries)));
+  }
+  return change;
+}
+
+}  // namespace moldau::links
