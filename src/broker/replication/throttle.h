@@ -1,6 +1,6 @@
 // ReplicationThrottle limits the bytes a second that a node sends to, or takes as, replicas that
-// are out of sync and marked as throttled (KIP-73). All loops share one for each direction. Any
-// loop.
+// are out of sync and marked as throttled (KIP-73). All loops share one for each direction. Links
+// between clusters pace themselves with it too. Any loop.
 #pragma once
 
 #include <algorithm>
@@ -22,6 +22,8 @@ class ReplicationThrottle {
     if (rate_.exchange(bytes_a_second, std::memory_order_relaxed) == bytes_a_second) return;
     free_at_.store(0, std::memory_order_relaxed);
   }
+
+  [[nodiscard]] std::int64_t rate() const { return rate_.load(std::memory_order_relaxed); }
 
   // No throttled bytes may move before this instant.
   [[nodiscard]] base::Instant free_at() const {

@@ -14,8 +14,10 @@ namespace {
 constexpr base::Duration kRoundPeriod = std::chrono::seconds(1);
 constexpr base::Duration kBusyRoundPeriod = std::chrono::milliseconds(50);
 constexpr base::Duration kRoundPeriodMax = std::chrono::seconds(30);
-// A source lists all its partitions for each round, so a large one is asked less often.
+// Both sides look at all partitions for each round, so a large source is asked less often.
 constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
+// Nobody can write while a switchover waits for the next round.
+constexpr base::Duration kDrainingPeriodPerPartition = std::chrono::microseconds(20);
 // Offsets that do not change at the source expire here all the same, and are then copied again.
 constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
 constexpr std::uint32_t kManagerLinesMax = 50;
@@ -70,15 +72,17 @@ rt::Task<> LinkManager::stop() {
 rt::Task<> LinkManager::run() {
   while (!scope_.stop_requested()) {
     hurried_ = false;
-    Round round{.image = home_->broker().image()};
+    Round round{.image = home_->broker().image(), .began = loop_->now()};
     std::optional<links::LinkSpec> now = links::find_link(*round.image, link_.name);
     if (now && serves(*now)) {
       link_ = std::move(*now);
       std::string problem = co_await take_round(&round);
+      take_fetched_ends(round);
       if (!scope_.stop_requested()) keep_notes(round, std::move(problem));
     }
     if (hurried_) continue;
-    const auto of_size = kPeriodPerPartition * static_cast<std::int64_t>(round.source_partitions);
+    const auto of_size = (round.draining ? kDrainingPeriodPerPartition : kPeriodPerPartition) *
+                         static_cast<std::int64_t>(round.source_partitions);
     const base::Duration period = round.changed || round.draining ? kBusyRoundPeriod : kRoundPeriod;
     co_await pause_.wait(
         loop_->now() + std::clamp<base::Duration>(of_size, period, kRoundPeriodMax),

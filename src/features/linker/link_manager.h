@@ -13,6 +13,8 @@
 #include "linker/access_copier.h"
 #include "linker/group_copier.h"
 #include "linker/home.h"
+#include "links/survey.h"
+#include "replication/throttle.h"
 #include "rt/sync.h"
 #include "server/paced_log.h"
 
@@ -40,6 +42,11 @@ class LinkManager {
     base::Instant learned;
     config::Values values;
   };
+  struct ListedTopic {
+    links::SourceTopic topic;
+    bool internal = false;
+    wire::ErrorCode error = wire::ErrorCode::kNone;
+  };
   struct HeardEnds {
     links::Offsets ends;
     base::Instant at;
@@ -61,6 +68,18 @@ class LinkManager {
   rt::Task<std::string> visit(Round* round);
   rt::Task<> learn_ends(Round* round);
 
+  // link_manager_pace.cc
+  // Brings `listed_` up to date.
+  rt::Task<client::ClientResult<void>> list_topics(Round* round);
+  rt::Task<client::ClientResult<void>> list_by_metadata(Round* round, bool is_moldau);
+  // Sends only the topics whose answers are not known, and responds for all.
+  rt::Task<client::ClientResult<wire::VisitSourceResponse>> visit_changed(
+      Round* round, wire::VisitSourceRequest request);
+  // Of these topics, the ones whose ends the source is asked for now. It knows their leaders then.
+  rt::Task<std::vector<base::TopicName>> choose_for_ends(Round* round,
+                                                         std::vector<base::TopicName> names);
+  void take_fetched_ends(const Round& round);
+
   Home* home_;
   MergeMemories* memories_;
   rt::Loop* loop_;
@@ -68,7 +87,13 @@ class LinkManager {
   config::LinkCaller caller_;
   broker::PacedLog log_;
   std::map<base::TopicName, KnownSettings> settings_;
+  std::vector<ListedTopic> listed_;
+  base::Instant list_again_at_;  // of Apache Kafka
+  links::Survey survey_;
+  links::VisitMemory visits_;
   std::map<base::TopicName, HeardEnds> ends_;
+  std::set<base::TopicName> fetching_;  // their leaders here have just heard of their ends
+  broker::ReplicationThrottle ends_pace_;
   std::set<base::TopicId> announced_;  // the source has heard that their copying begins
   AccessCopier access_{*home_};
   GroupCopier copier_;
@@ -83,11 +108,14 @@ class LinkManager {
 // What one round has found. All of it is judged by one image.
 struct LinkManager::Round {
   broker::ImagePtr image;
+  base::Instant began;
   std::size_t source_partitions = 0;  // of all its topics
   std::vector<links::SourceTopic> topics;
   // For each topic of the source; one that has a plan before it is planned goes no further.
   std::map<base::TopicName, links::Plan> plans;
   links::Reports reports;
+  bool surveyed = false;       // the source has told its changes
+  bool knows_leaders = false;  // it has responded to Metadata
   bool draining = false;
   bool changed = false;
 };

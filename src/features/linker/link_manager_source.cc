@@ -13,9 +13,14 @@
 namespace moldau::linker {
 namespace {
 
-constexpr base::Duration kSettingsAgeMax = std::chrono::seconds(3);
+// DescribeConfigs takes about 1.5 KB a topic, which this age holds to 32 KB a second.
+constexpr base::Duration kSettingsAgePerTopic = std::chrono::milliseconds(45);
+constexpr base::Duration kSettingsAgeMin = std::chrono::seconds(3);
+constexpr base::Duration kSettingsAgeMax = std::chrono::seconds(60);
 constexpr std::size_t kTopicsInRequestMax = 500;
 constexpr std::int8_t kDefaultConfigSource = 5;
+constexpr const char* kMayNotDescribeConfigs =
+    "The link's principal lacks DescribeConfigs on the topic at the source.";
 
 links::Plan refused_plan(std::string problem) {
   return {.state = wire::link_word::kRefused, .problem = std::move(problem)};
@@ -37,6 +42,18 @@ config::Values mirrored_settings(const wire::DescribeConfigsResponse::DescribeCo
   return values;
 }
 
+void take_surveyed_settings(const links::Survey& survey, std::vector<links::SourceTopic>& topics,
+                            std::map<base::TopicName, links::Plan>& plans) {
+  for (links::SourceTopic& topic : topics) {
+    const links::Surveyed& told = survey.topics().at(topic.name);
+    if (told.may_describe_configs) {
+      topic.settings = survey.settings_of(told);
+    } else {
+      plans[topic.name] = refused_plan(kMayNotDescribeConfigs);
+    }
+  }
+}
+
 void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
                 const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
                 bool merges) {
@@ -48,35 +65,29 @@ void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& tol
 }  // namespace
 
 rt::Task<std::string> LinkManager::find_topics(Round* round) {
-  const auto told =
-      co_await source_->refresh(std::vector<base::TopicName>(), source_->default_deadline());
-  if (!told) co_return "The source does not respond: " + told.error().message;
-  std::vector<std::string_view> names;
-  for (const auto& topic : told->topics) names.push_back(topic.name ? topic.name->view() : "");
-  const std::vector<bool> chosen = co_await chosen_by(
-      loop_, std::string(link_.get(wire::link_setting::kTopics)), std::move(names));
   std::set<base::TopicName> missing;
   for (const links::LocalTopic& topic : links::topics_of_link(*round->image, link_.name)) {
     round->draining = round->draining || topic.state() == config::LinkState::kDraining;
     if (config::is_copying(topic.state()) || topic.merged()) missing.insert(topic.topic().name);
   }
+  const auto told = co_await list_topics(round);
+  if (!told) co_return "The source does not respond: " + told.error().message;
+  std::vector<std::string_view> names;
+  names.reserve(listed_.size());
+  for (const ListedTopic& listed : listed_) names.push_back(listed.topic.name.view());
+  const std::vector<bool> chosen = co_await chosen_by(
+      loop_, std::string(link_.get(wire::link_setting::kTopics)), std::move(names));
   for (std::size_t i = 0; i < chosen.size(); ++i) {
-    const auto& topic = told->topics[i];
-    round->source_partitions += topic.partitions.size();
-    if (!topic.name) continue;
-    const base::TopicName& name = *topic.name;
-    const bool is_ours = missing.erase(name) > 0;
-    const bool internal = topic.is_internal || name.view().starts_with("__");
-    if (!is_ours && (internal || !chosen[i])) continue;
-    if (topic.error_code != wire::ErrorCode::kNone || topic.partitions.empty()) {
-      round->plans[name] =
-          postponed_plan("The source responds with " + wire::to_string(topic.error_code) + ".");
+    const auto& [topic, internal, error] = listed_[i];
+    round->source_partitions += topic.partitions;
+    const bool is_ours = missing.erase(topic.name) > 0;
+    if (!is_ours && (internal || topic.name.view().starts_with("__") || !chosen[i])) continue;
+    if (error != wire::ErrorCode::kNone || topic.partitions == 0) {
+      round->plans[topic.name] =
+          postponed_plan("The source responds with " + wire::to_string(error) + ".");
       continue;
     }
-    round->topics.push_back({.name = name,
-                             .id = topic.topic_id,
-                             .partitions = topic.partitions.size(),
-                             .replicas = topic.partitions.front().replica_nodes.size()});
+    round->topics.push_back(topic);
   }
   for (const base::TopicName& name : missing) {
     round->plans[name] = {.state = wire::link_word::kStopped,
@@ -89,12 +100,18 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
 
 rt::Task<std::string> LinkManager::learn_settings(Round* round) {
   std::map<base::TopicName, KnownSettings> before = std::exchange(settings_, {});
+  if (round->surveyed) {
+    take_surveyed_settings(survey_, round->topics, round->plans);
+    co_return "";
+  }
+  const base::Duration age_max = std::clamp(kSettingsAgePerTopic * std::ssize(round->topics),
+                                            kSettingsAgeMin, kSettingsAgeMax);
   std::vector<wire::DescribeConfigsRequest> requests;
   std::map<std::string, base::TopicId> ids;
   for (const links::SourceTopic& topic : round->topics) {
     const auto known = before.find(topic.name);
     if (known != before.end() && known->second.id == topic.id && !round->draining &&
-        loop_->now() - known->second.learned < kSettingsAgeMax) {
+        loop_->now() - known->second.learned < age_max) {
       settings_.insert(before.extract(known));
       continue;
     }
@@ -115,8 +132,7 @@ rt::Task<std::string> LinkManager::learn_settings(Round* round) {
       if (result.error_code == wire::ErrorCode::kNone) {
         settings_[name] = {ids[result.resource_name], loop_->now(), mirrored_settings(result)};
       } else if (result.error_code == wire::ErrorCode::kTopicAuthorizationFailed) {
-        round->plans[name] =
-            refused_plan("The link's principal lacks DescribeConfigs on the topic at the source.");
+        round->plans[name] = refused_plan(kMayNotDescribeConfigs);
       }
     }
   }
@@ -159,8 +175,7 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
       asked.unknown_tags.push_back({.tag = wire::kCopyingBeginsTag, .bytes = {}});
     }
   }
-  auto told =
-      co_await source_->call_any<wire::VisitSourceResponse>(request, source_->default_deadline());
+  auto told = co_await visit_changed(round, request);
   if (!told && told.error().kind == client::ClientErrorKind::kUnsupported) {
     co_return link_.merges() ? "The source is not Moldau, and only Moldau can be merged with. "
                                "Delete the link, and create one with --mode mirror."
@@ -192,6 +207,7 @@ rt::Task<> LinkManager::learn_ends(Round* round) {
   for (const links::LocalTopic& topic : links::topics_of_link(*round->image, link_.name)) {
     if (config::is_copying(topic.state()) || topic.merged()) names.push_back(topic.topic().name);
   }
+  names = co_await choose_for_ends(round, std::move(names));
   links::EndsByTopic ends = co_await offsets_at(source_.get(), std::move(names),
                                                 link_.merges() ? Edge::kStableEnd : Edge::kEnd);
   std::erase_if(ends, [](const auto& topic) {

@@ -114,8 +114,9 @@ rt::Task<> LinkNode::follow() {
   while (!scope_.stop_requested()) {
     changed_ = false;
     const broker::ImagePtr image = home_.broker().image();
+    update_rates(rates_, *image, home_.broker().node_id());
     for (const std::unique_ptr<LoopLinks>& one : loops_) {
-      co_await rt::call(loop, one->loop(), one->follow(image));
+      co_await rt::call(loop, one->loop(), one->follow(image, rates_));
     }
     if (scope_.stop_requested()) break;
     keep_managers(*image);

@@ -61,6 +61,7 @@ class LinkNode final : public broker::Feature {
   bool watching_fillings_ = false;
   rt::Signal pause_{home_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
+  LinkRates rates_;
   MergeMemories memories_;
   std::map<std::string, std::unique_ptr<LinkManager>> managers_;  // by link
   // Of each link, what commands change: a manager is told when that is different.

@@ -12,6 +12,7 @@
 #include "apis/security/residency_gate.h"
 #include "linker/access_export.h"
 #include "linker/link_node.h"
+#include "linker/surveyor.h"
 #include "rt/call.h"
 #include "wire/link_commands.h"
 
@@ -145,6 +146,7 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
   BrokerServices& broker = shard->broker();
   auto response = co_await rt::call(shard->loop(), broker.loop0(), links->visit(std::move(visit)));
   for (auto& topic : refused) response.topics.push_back(std::move(topic));
+  add_survey(*shard, context, request.digests, response);
   co_return response;
 }
 

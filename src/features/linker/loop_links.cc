@@ -49,6 +49,7 @@ struct LoopLinks::Wanted {
 
   const metadata::Image* image = nullptr;
   std::vector<links::LinkSpec> specs;
+  LinkRates rates;
   std::map<std::string, std::string> regions;
   std::map<std::string, std::string> connections;
   std::map<PullerKey, Work> by_key;
@@ -64,9 +65,9 @@ LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id,
       own_(replicas),
       scope_(replicas.loop()) {}
 
-rt::Task<> LoopLinks::follow(broker::ImagePtr image) {
+rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
   if (scope_.stop_requested()) co_return;
-  Wanted wanted{.image = image.get(), .specs = links::links_in(*image)};
+  Wanted wanted{.image = image.get(), .specs = links::links_in(*image), .rates = std::move(rates)};
   wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
     if (links::is_in_transition(topic.state())) take_step(topic);
@@ -150,6 +151,7 @@ void LoopLinks::keep_pullers(Wanted& wanted) {
                                         std::get<2>(key));
     }
     puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key));
+    puller->limit_rate(wanted.rates[work.link.name]);
     puller->follow(std::move(work.link), std::move(work.targets));
   }
 }

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <vector>
 
+#include "linker/link_rates.h"
 #include "linker/puller.h"
 
 namespace moldau::linker {
@@ -25,7 +26,7 @@ class LoopLinks {
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
-  rt::Task<> follow(broker::ImagePtr image);
+  rt::Task<> follow(broker::ImagePtr image, LinkRates rates);
   // Of all linked topics when none is named.
   rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics);
   rt::Task<> stop();

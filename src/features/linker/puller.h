@@ -16,7 +16,9 @@
 #include "base/backoff.h"
 #include "linker/source.h"
 #include "links/linked_topic.h"
+#include "links/pull_session.h"
 #include "links/versions.h"
+#include "replication/throttle.h"
 #include "rt/sync.h"
 #include "server/paced_log.h"
 #include "wire/fetch_request.h"
@@ -68,6 +70,8 @@ class Puller {
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
   // Of each fetch, where the memory is short of the usual size.
   void limit_fetches(std::int64_t bytes) { fetch_bytes_max_ = bytes; }
+  // Null: no limit.
+  void limit_rate(std::shared_ptr<broker::ReplicationThrottle> rate) { rate_ = std::move(rate); }
   // Nothing when it does not pull that partition.
   [[nodiscard]] std::optional<links::PullReport> report(const broker::Partition& partition);
   rt::Task<> stop();
@@ -110,6 +114,11 @@ class Puller {
     bool stopped = false;  // the problem will not pass by itself
   };
   using PullRef = std::shared_ptr<Pull>;
+  // It outlives its lane, so that a partition that keeps trying leaves no sessions behind.
+  struct Session {
+    links::PullSession state;
+    base::Instant next_look;  // at the partitions without news
+  };
 
   // puller.cc
   rt::Task<> run();
@@ -133,8 +142,10 @@ class Puller {
   // puller_fetch.cc
   rt::Task<> run_lane(base::BrokerId leader);
   [[nodiscard]] wire::FetchRequest request_for(const std::vector<PullRef>& pulls,
+                                               const client::Channel& channel,
                                                std::int16_t version) const;
   rt::Task<> fetch(base::BrokerId leader, std::vector<PullRef> pulls);
+  rt::Task<> take_all(Session* session, std::vector<PullRef> pulls, wire::FetchResponse response);
 
   // puller_mirror.cc
   rt::Task<bool> prepare_mirror(PullRef pull, broker::Partition* partition);
@@ -169,6 +180,8 @@ class Puller {
   broker::PacedLog log_;
   std::map<base::TopicIdPartition, PullRef> pulls_;
   std::set<base::BrokerId> lanes_;  // the source's leaders that have a task
+  std::map<base::BrokerId, Session> sessions_;
+  std::shared_ptr<broker::ReplicationThrottle> rate_;
   bool changed_ = false;
   rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;

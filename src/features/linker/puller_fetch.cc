@@ -1,5 +1,7 @@
 // The lanes of a Puller: the fetches from one leader of the source.
 #include <algorithm>
+#include <bit>
+#include <chrono>
 #include <utility>
 
 #include "linker/puller.h"
@@ -11,11 +13,16 @@ namespace {
 constexpr base::Milliseconds32 kPullWait{500};
 constexpr std::int32_t kPullBytesMin = 256 << 10;
 constexpr std::int32_t kPullBytesMax = 16 << 20;
-constexpr std::int32_t kPullPartitionBytesMax = 4 << 20;
+constexpr std::int32_t kNearPullPartitionBytes = 4 << 20;
+// Under a limit a fetch asks for the bytes of half a second. A first batch comes in any case.
+constexpr std::int64_t kFetchesInLimitedSecond = 2;
+// So soon a lane that waits for its limit notices a new one, or a pause.
+constexpr base::Duration kLimitLook = std::chrono::milliseconds(200);
+// A busy partition must not make each fetch cost a look at all idle ones.
+constexpr base::Duration kIdlePullsLook = std::chrono::milliseconds(250);
 // Local writes wait while so much is judged.
 constexpr std::int32_t kTablePartitionBytesMax = 512 << 10;
 constexpr std::int16_t kFetchEpochVersion = 12;
-constexpr std::int16_t kFetchByIdVersion = 13;
 
 }  // namespace
 
@@ -28,7 +35,13 @@ rt::Task<> Puller::run_lane(base::BrokerId leader) {
       if (!link_.paused()) pulls.push_back(pull);
     }
     if (pulls.empty()) break;
-    // The source fills its response in the order of the request, so each comes first in turn.
+    if (rate_ != nullptr && rate_->free_at() > loop_->now()) {
+      co_await rt::sleep_until(*loop_, std::min(rate_->free_at(), loop_->now() + kLimitLook),
+                               scope_.token());
+      continue;
+    }
+    // Without a session the source fills its response in the order of the request, so each comes
+    // first in turn.
     std::ranges::rotate(pulls, pulls.begin() + static_cast<std::ptrdiff_t>(round % pulls.size()));
     co_await fetch(leader, std::move(pulls));
   }
@@ -36,12 +49,19 @@ rt::Task<> Puller::run_lane(base::BrokerId leader) {
 }
 
 wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
-                                       std::int16_t version) const {
+                                       const client::Channel& channel, std::int16_t version) const {
   wire::FetchRequest request;
   request.max_wait_ms = kPullWait;
   request.min_bytes = 1;
   request.max_bytes = static_cast<std::int32_t>(
       std::clamp<std::int64_t>(fetch_bytes_max_, kPullBytesMin, kPullBytesMax));
+  if (rate_ != nullptr) {
+    request.max_bytes = static_cast<std::int32_t>(
+        std::clamp<std::int64_t>(rate_->rate() / kFetchesInLimitedSecond, 1, request.max_bytes));
+  }
+  // A power of two changes seldom, and each change is sent for all partitions.
+  const auto partition_bytes = static_cast<std::int32_t>(
+      std::bit_ceil(static_cast<std::uint32_t>(channel.fetch_bytes(kNearPullPartitionBytes))));
   request.isolation_level = kind_ == PullKind::kMirror ? 0 : 1;
   for (const PullRef& pull : pulls) {
     if (request.topics.empty() || request.topics.back().topic != pull->target.source_name) {
@@ -54,7 +74,7 @@ wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
     asked.fetch_offset = pull->cursor;
     if (version >= kFetchEpochVersion) asked.last_fetched_epoch = pull->fetched_epoch;
     asked.partition_max_bytes =
-        kind_ == PullKind::kTable ? kTablePartitionBytesMax : kPullPartitionBytesMax;
+        kind_ == PullKind::kTable ? kTablePartitionBytesMax : partition_bytes;
   }
   return request;
 }
@@ -72,28 +92,48 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
       (*channel)
           ->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
           .value_or(newest);
-  auto response =
-      co_await (*channel)->call<wire::FetchResponse>(request_for(pulls, version), version);
-  if (!response) co_return retry_all(response.error().message);
-  if (response->error_code != wire::ErrorCode::kNone) {
+  Session& session = sessions_[leader];
+  wire::FetchRequest request = request_for(pulls, **channel, version);
+  session.state.shorten(request, version);
+  const base::Instant asked = loop_->now();
+  auto response = co_await (*channel)->call<wire::FetchResponse>(std::move(request), version);
+  if (!response) {
+    session.state.lose();
+    co_return retry_all(response.error().message);
+  }
+  const bool kept = session.state.take(*response);
+  if (kept && response->error_code != wire::ErrorCode::kNone) {
     co_return retry_all("The source responds with " + wire::to_string(response->error_code) + ".");
   }
-  const bool by_id = version >= kFetchByIdVersion;
-  std::map<std::tuple<base::TopicId, std::string_view, base::PartitionIndex>, FetchedData*> fetched;
-  for (auto& topic : response->responses) {
+  const base::Duration throttled = response->throttle_time_ms;
+  // A source that does not wait must not make the lane spin.
+  const bool in_vain = response->responses.empty() && loop_->now() - asked < kPullWait / 2;
+  co_await take_all(&session, std::move(pulls), std::move(*response));
+  if (throttled.count() > 0 || in_vain) {
+    co_await rt::sleep_for(*loop_, std::max(throttled, kPullBackoffMin), scope_.token());
+  }
+}
+
+rt::Task<> Puller::take_all(Session* session, std::vector<PullRef> pulls,
+                            wire::FetchResponse response) {
+  const links::PullSession& state = session->state;
+  std::map<links::PullSession::Place, FetchedData*> fetched;
+  for (auto& topic : response.responses) {
     for (FetchedData& data : topic.partitions) {
-      fetched[{topic.topic_id, topic.topic.view(), data.partition_index}] = &data;
+      fetched[state.place_of(topic.topic_id, topic.topic, data.partition_index)] = &data;
+      if (rate_ != nullptr && data.records) rate_->charge(data.records->size(), loop_->now());
     }
   }
+  const bool looks_at_idle = loop_->now() >= session->next_look;
+  if (looks_at_idle) session->next_look = loop_->now() + kIdlePullsLook;
   for (const PullRef& pull : pulls) {
     const PullTarget& target = pull->target;
-    const auto data = fetched.find({by_id ? target.source_id : base::TopicId(),
-                                    by_id ? "" : target.source_name.view(), target.id.partition});
-    if (data != fetched.end()) co_await take(pull, std::move(*data->second));
-  }
-  if (response->throttle_time_ms.count() > 0 || fetched.empty()) {
-    const auto pause = std::max<base::Duration>(response->throttle_time_ms, kPullBackoffMin);
-    co_await rt::sleep_for(*loop_, pause, scope_.token());
+    const auto place = state.place_of(target.source_id, target.source_name, target.id.partition);
+    if (const auto data = fetched.find(place); data != fetched.end()) {
+      co_await take(pull, std::move(*data->second));
+    } else if (auto same = looks_at_idle ? state.unchanged(place) : std::nullopt) {
+      co_await take(pull, std::move(*same));
+    }
   }
 }
 

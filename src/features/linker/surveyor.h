@@ -1,0 +1,19 @@
+// A source's side of links/survey.h: the topics as one request of a link may see them. On the loop
+// of that request, and without a wait.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/request_context.h"
+#include "wire/visit_source_response.h"
+
+namespace moldau::broker {
+
+class ApiContext;
+
+// Stamps the answers of the visit, and adds the survey if there are digests.
+void add_survey(const ApiContext& shard, const RequestContext& context,
+                const std::vector<std::int64_t>& digests, wire::VisitSourceResponse& response);
+
+}  // namespace moldau::broker
