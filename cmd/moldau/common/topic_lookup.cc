@@ -7,6 +7,7 @@
 #include "client/admin.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/common/output.h"
+#include "config/residency.h"
 
 namespace moldau::cmd {
 namespace {
@@ -53,6 +54,32 @@ rt::Task<bool> creates_topics(client::Cluster* cluster) {
   co_return false;
 }
 
+// Through Metadata and not CreateTopics, so that the cluster applies its rules for new topics.
+rt::Task<ClientResult<TopicInfo>> auto_create(client::Cluster* cluster, base::TopicName name) {
+  client::ClusterOptions options = cluster->options();
+  options.create_topics = true;
+  client::Cluster creating(cluster->loop(), std::move(options));
+  ClientResult<TopicInfo> topic = co_await creating.topic(name);
+  co_await creating.close();
+  co_return topic;
+}
+
+// Metadata carries no settings, and a rule that came afterwards would find the replicas placed.
+rt::Task<ClientResult<TopicInfo>> create_with_rule(client::Cluster* cluster, base::TopicName name,
+                                                   std::string residency) {
+  client::Admin admin(*cluster);
+  std::vector<client::NewTopic> topics(1, {.name = name});
+  topics[0].configs.emplace_back(config::kResidencyKey, std::move(residency));
+  const auto outcomes = CO_TRY(co_await admin.create_topics(std::move(topics)));
+  for (const client::TopicOutcome& outcome : outcomes) {
+    if (outcome.result || outcome.result.error().code == wire::ErrorCode::kTopicAlreadyExists) {
+      continue;
+    }
+    co_return std::unexpected(outcome.result.error());
+  }
+  co_return co_await cluster->topic(name);
+}
+
 }  // namespace
 
 rt::Task<client::ClientError> with_similar_topic(client::Cluster* cluster, base::TopicName name,
@@ -71,19 +98,19 @@ rt::Task<ClientResult<TopicInfo>> find_topic(client::Cluster* cluster, base::Top
 }
 
 rt::Task<ClientResult<TopicInfo>> find_or_create_topic(client::Cluster* cluster,
-                                                       base::TopicName name) {
+                                                       base::TopicName name,
+                                                       std::string residency) {
   ClientResult<TopicInfo> topic = CO_TRY(co_await describe_once(cluster, name));
   if (topic) co_return topic;
   if (!is_unknown_topic(topic.error()) || !co_await creates_topics(cluster)) {
     co_return co_await find_topic(cluster, name);
   }
   const std::string hint = co_await similar_topic_hint(cluster, name);
-  // Through Metadata and not CreateTopics, so that the cluster applies its rules for new topics.
-  client::ClusterOptions options = cluster->options();
-  options.create_topics = true;
-  client::Cluster creating(cluster->loop(), std::move(options));
-  topic = co_await creating.topic(name);
-  co_await creating.close();
+  if (residency.empty()) {
+    topic = co_await auto_create(cluster, name);
+  } else {
+    topic = co_await create_with_rule(cluster, name, std::move(residency));
+  }
   if (!topic) co_return topic;
   print_error("created the topic " + name.value() + ", which did not exist" + hint);
   client::Admin admin(*cluster);

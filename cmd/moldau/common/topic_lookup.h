@@ -1,6 +1,8 @@
 // What commands do about a topic that the cluster does not have.
 #pragma once
 
+#include <string>
+
 #include "client/cluster.h"
 
 namespace moldau::cmd {
@@ -17,7 +19,8 @@ namespace moldau::cmd {
                                                                            base::TopicName name);
 
 // The same, but creates the topic where auto.create.topics.enable allows it, and says so.
+// `residency`: the regions of a topic that it creates; empty for the cluster's default.
 [[nodiscard]] rt::Task<client::ClientResult<client::TopicInfo>> find_or_create_topic(
-    client::Cluster* cluster, base::TopicName name);
+    client::Cluster* cluster, base::TopicName name, std::string residency = {});
 
 }  // namespace moldau::cmd

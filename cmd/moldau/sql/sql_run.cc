@@ -16,6 +16,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "sql/cluster_source.h"
+#include "sql/inherited_rule.h"
 
 namespace moldau::cmd {
 namespace {
@@ -148,9 +149,11 @@ sql::Result<void> write_into_topic(sql::BlockingClient& client, sql::Source& sou
                                    SqlScreen& screen, sql::Query& query,
                                    const sql::EnrichmentOptions& options, bool quiet) {
   TRY(sql::check_enrichment(query, options));
-  TRY(client.call(find_or_create_topic(client.cluster(), options.into)));
+  const std::string rule =
+      TRY(client.call(sql::strictest_rule(client.cluster(), query.topics()))).list();
+  TRY(client.call(find_or_create_topic(client.cluster(), options.into, rule)));
   if (options.dead_letter) {
-    TRY(client.call(find_or_create_topic(client.cluster(), *options.dead_letter)));
+    TRY(client.call(find_or_create_topic(client.cluster(), *options.dead_letter, rule)));
   }
   sql::Result<void> done = sql::enrich(client, source, screen, query, options, screen.committed);
   if (!quiet && (done || screen.committed.read > 0)) screen.notice(screen.summary());

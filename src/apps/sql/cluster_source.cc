@@ -10,6 +10,7 @@
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/settings_admin.h"
+#include "sql/internal/log_watch.h"
 
 namespace moldau::sql {
 namespace {
@@ -62,10 +63,9 @@ class ClusterSource::RangeReader final : public Reader {
     source_->client_->run(close());
     if (!std::exchange(out_of_range_, false)) return chunk;
     if (TRY(pass_deleted())) return Chunk{.rest = ranges_};
-    return fail(
-        ErrorKind::kFailed,
-        chunk.error().message +
-            ": the partition ends before that; `moldau group reset` moves a group's offsets");
+    return fail(ErrorKind::kFailed, chunk.error().message +
+                                        ": the partition ends, or was cut, before that; `moldau "
+                                        "group reset` moves a group's offsets");
   }
 
  private:
@@ -198,6 +198,11 @@ class ClusterSource::RangeReader final : public Reader {
   bool out_of_range_ = false;
 };
 
+ClusterSource::ClusterSource(BlockingClient& client, Observer& observer)
+    : client_(&client), observer_(&observer) {}
+
+ClusterSource::~ClusterSource() = default;
+
 rt::Task<ClientResult<client::TopicInfo>> ClusterSource::same_topic(base::TopicName topic) {
   client::TopicInfo info = CO_TRY(co_await client_->cluster()->topic(topic));
   if (ids_.try_emplace(topic, info.id).first->second == info.id) co_return info;
@@ -216,6 +221,26 @@ rt::Task<ClientResult<Offsets>> ClusterSource::list_offsets(base::TopicName topi
   co_return offsets;
 }
 
+rt::Task<ClientResult<Extent>> ClusterSource::watch(base::TopicName topic) {
+  client::Cluster* cluster = client_->cluster();
+  std::unique_ptr<internal::LogWatch>& log = watches_[topic];
+  if (log == nullptr) log = std::make_unique<internal::LogWatch>(*cluster);
+  const base::Instant deadline = cluster->loop().now() + cluster->options().patience;
+  for (client::Backoff delays = cluster->backoff();;) {
+    client::TopicInfo info = CO_TRY(co_await same_topic(topic));
+    ClientResult<Extent> extent = co_await log->look(std::move(info));
+    if (extent) {
+      CO_TRY(co_await same_topic(topic));
+      co_return extent;
+    }
+    cluster->mark_stale(topic);
+    if (!client::Cluster::worth_retrying(extent.error()) || client_->cancel_requested() ||
+        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
+      co_return extent;
+    }
+  }
+}
+
 Result<std::vector<base::TopicName>> ClusterSource::topics() {
   client::Admin admin(*client_->cluster());
   std::vector<base::TopicName> names;
@@ -231,6 +256,12 @@ Result<Offsets> ClusterSource::starts(const base::TopicName& topic) {
 
 Result<Offsets> ClusterSource::ends(const base::TopicName& topic) {
   return client_->call(list_offsets(topic, kAskEnd));
+}
+
+Result<Extent> ClusterSource::extent(const base::TopicName& topic) {
+  Result<Extent> extent = client_->call(watch(topic));
+  if (!extent && client_->cancel_requested()) return cancelled();
+  return extent;
 }
 
 Result<Offsets> ClusterSource::high_watermarks(const base::TopicName& topic) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 
 #include "client/key_lookup.h"
 #include "sql/blocking_client.h"
@@ -9,15 +10,20 @@
 
 namespace moldau::sql {
 
+namespace internal {
+class LogWatch;
+}  // namespace internal
+
 class ClusterSource final : public Source {
  public:
   // Both outlive it, and it outlives its readers.
-  ClusterSource(BlockingClient& client, Observer& observer)
-      : client_(&client), observer_(&observer) {}
+  ClusterSource(BlockingClient& client, Observer& observer);
+  ~ClusterSource() override;
 
   Result<std::vector<base::TopicName>> topics() override;
   Result<Offsets> starts(const base::TopicName& topic) override;
   Result<Offsets> ends(const base::TopicName& topic) override;
+  Result<Extent> extent(const base::TopicName& topic) override;
   Result<Offsets> high_watermarks(const base::TopicName& topic) override;
   Result<Offsets> offsets_at(const base::TopicName& topic, base::Timestamp time) override;
   std::unique_ptr<Reader> read(const base::TopicName& topic, std::vector<Range> ranges) override;
@@ -32,6 +38,7 @@ class ClusterSource final : public Source {
   rt::Task<client::ClientResult<client::TopicInfo>> same_topic(base::TopicName topic);
   rt::Task<client::ClientResult<Offsets>> list_offsets(base::TopicName topic, base::Timestamp time,
                                                        bool committed = true);
+  rt::Task<client::ClientResult<Extent>> watch(base::TopicName topic);
   rt::Task<bool> may_have_index(base::TopicName topic);
   rt::Task<client::ClientResult<std::optional<std::vector<Versions>>>> ask_index(
       client::KeyQuery query);
@@ -40,6 +47,7 @@ class ClusterSource final : public Source {
   Observer* observer_;
   std::map<base::TopicName, base::TopicId> ids_;
   std::map<base::TopicName, bool> indexed_;
+  std::map<base::TopicName, std::unique_ptr<internal::LogWatch>> watches_;
 };
 
 }  // namespace moldau::sql

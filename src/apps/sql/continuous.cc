@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/inherited_rule.h"
 #include "sql/internal/transactor.h"
 
 namespace moldau::sql {
@@ -19,6 +20,8 @@ constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
 // While the stream is quiet, tables are brought up to date after so many empty chunks.
 constexpr int kQuietChunks = 100;
 constexpr base::Duration kRetryPause = std::chrono::milliseconds(500);
+// A rule that is set while the query runs is noticed after so many ticks, as a link notices it.
+constexpr std::uint64_t kRuleCheckTicks = 10;
 
 Result<Offsets> offsets_of(Source& source, const base::TopicName& topic, client::StartAt from) {
   Offsets offsets = TRY(source.starts(topic));
@@ -45,6 +48,17 @@ Result<void> prepare_if_due(Query& query, const Chunk& chunk, int& quiet) {
   return query.prepare_for(chunk);
 }
 
+// A table that is not whole, or has no leader, holds the chunk up. Each attempt waits by itself.
+Result<void> prepare_patiently(Query& query, Observer& observer, const Chunk& chunk, int& quiet) {
+  Result<void> prepared = prepare_if_due(query, chunk, quiet);
+  for (std::string said; !prepared && prepared.error().kind == ErrorKind::kTransient;) {
+    const std::string why = prepared.error().message;
+    if (std::exchange(said, why) != why) observer.notice(why + "; waiting");
+    prepared = query.prepare_for(chunk);
+  }
+  return prepared;
+}
+
 class Enrichment {
  public:
   Enrichment(BlockingClient& client, Source& source, Observer& observer, Query& query,
@@ -60,6 +74,7 @@ class Enrichment {
   ~Enrichment() { client_->run(transactor_.leave()); }
 
   Result<void> run() {
+    TRY(check_rule_if_due());
     const internal::Target target = TRY(client_->call(transactor_.describe(options_->into)));
     internal::Output output = TRY(internal::Output::create(*query_, target));
     output_ = &output;
@@ -92,6 +107,16 @@ class Enrichment {
   }
 
  private:
+  Result<void> check_rule_if_due() {
+    if (client_->ticks() < rule_due_) return {};
+    std::vector<base::TopicName> outputs{options_->into};
+    if (options_->dead_letter) outputs.push_back(*options_->dead_letter);
+    TRY(client_->call(
+        check_inherited_rule(client_->cluster(), query_->topics(), std::move(outputs))));
+    rule_due_ = client_->ticks() + kRuleCheckTicks;
+    return {};
+  }
+
   Result<std::vector<Range>> ranges_from(const Transactor::Positions& committed) {
     std::vector<Range> ranges;
     for (const auto& [partition, offset] : committed) {
@@ -133,6 +158,7 @@ class Enrichment {
       const Chunk chunk =
           reader != nullptr ? TRY(reader->next()) : Chunk{.last = !options_->follow};
       Result<void> prepared = prepare_if_due(*query_, chunk, quiet);
+      if (prepared && !chunk.rows.empty()) prepared = check_rule_if_due();
       if (prepared && !observer_->carry_on(query_->progress())) prepared = cancelled();
       Result<bool> stays = prepared ? process(chunk) : std::unexpected(prepared.error());
       if (!stays && stays.error().kind != ErrorKind::kTransient && !write_failed_) {
@@ -194,6 +220,7 @@ class Enrichment {
   Offsets first_offsets_;
   Offsets ends_;
   std::size_t dead_bytes_max_ = 0;
+  std::uint64_t rule_due_ = 0;  // in ticks
   bool write_failed_ = false;
   bool told_of_dead_ = false;
 };
@@ -210,7 +237,7 @@ Result<void> follow(Source& source, Observer& observer, Query& query, client::St
   std::unique_ptr<Reader> reader = source.read(query.stream(), ranges);
   for (int quiet = 0, chunks = 0; observer.carry_on(query.progress());) {
     const Chunk chunk = TRY(reader->next());
-    TRY(prepare_if_due(query, chunk, quiet));
+    TRY(prepare_patiently(query, observer, chunk, quiet));
     for (const Row& row : chunk.rows) {
       query.begin(row);
       while (TRY(query.step())) on_row();

@@ -92,13 +92,19 @@ Result<void> Query::State::add_table(const base::TopicName& topic, bool latest) 
                            : latest || context.continuous ? Table::Kind::kLatest
                                                           : Table::Kind::kRecords;
   const auto twin = std::ranges::find(tables.tables, topic, &Table::topic);
-  const bool known = twin != tables.tables.end();
-  Offsets starts = known ? (*twin)->starts() : TRY(context.source->starts(topic));
-  Offsets ends = known ? (*twin)->ends() : TRY(context.source->ends(topic));
+  Extent extent;
+  if (twin != tables.tables.end()) {
+    extent = (*twin)->extent();
+  } else if (context.continuous) {
+    // It waits for its tables to be whole before each chunk, and need not fail here.
+    extent.starts = TRY(context.source->starts(topic));
+    extent.ends = TRY(context.source->ends(topic));
+  } else {
+    extent = TRY(context.source->extent(topic));
+  }
   added.insert((latest ? "latest." : "main.") + topic.value());
-  return tables.add(
-      database.get(), latest ? "latest" : "main",
-      std::make_unique<Table>(context, topic, kind, std::move(starts), std::move(ends)));
+  return tables.add(database.get(), latest ? "latest" : "main",
+                    std::make_unique<Table>(context, topic, kind, std::move(extent)));
 }
 
 Result<void> Query::State::add_missing(const std::string& name, std::string_view sql) {
@@ -282,12 +288,24 @@ const std::vector<std::string>& Query::columns() const { return state_->columns;
 
 const Progress& Query::progress() const { return state_->context.progress; }
 
+std::vector<base::TopicName> Query::topics() const {
+  std::vector<base::TopicName> names;
+  for (const std::unique_ptr<Table>& table : state_->tables.tables) {
+    if (std::ranges::count(names, table->topic()) == 0) names.push_back(table->topic());
+  }
+  return names;
+}
+
 Result<bool> Query::step() {
   const int code = sqlite3_step(state_->statement.get());
   if (code == SQLITE_ROW) return true;
   Result<bool> result = false;
   if (code != SQLITE_DONE) result = std::unexpected(state_->explain_failure());
   state_->tables.stopped.clear();
+  if (!result || state_->context.continuous) return result;
+  for (const std::unique_ptr<Table>& table : state_->tables.tables) {
+    TRY(table->check_not_truncated());
+  }
   return result;
 }
 

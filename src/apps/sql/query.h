@@ -40,6 +40,8 @@ class Query {
 
   [[nodiscard]] const std::vector<std::string>& columns() const;
   [[nodiscard]] const Progress& progress() const;
+  // All that it reads, each once.
+  [[nodiscard]] std::vector<base::TopicName> topics() const;
   // False after the last row. The error names the records that the query was at.
   [[nodiscard]] Result<bool> step();
   // Both are valid until the next step(). bytes() gives a number as its digits.

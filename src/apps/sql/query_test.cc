@@ -331,6 +331,76 @@ TEST(ContinuousQuery, JoinsEachRecordWithTheTableAsItIsThen) {
   }
 }
 
+// The stream "s" joined with the table "t", which has the keys a to f with the value "old".
+class TableThatLoses : public ::testing::TestWithParam<bool> {
+ protected:
+  TableThatLoses() : table_(&source_.add_topic("t", 1, GetParam())) {
+    source_.add_topic("s", 1);
+    fill("old");
+    query_ = *Query::prepare(source_, source_, "SELECT t.value FROM s LEFT JOIN t ON t.key = s.key",
+                             Query::Mode::kContinuous);
+  }
+
+  void fill(const char* value) {
+    for (const char* key : {"a", "b", "c", "d", "e", "f"}) source_.add("t", 0, key, value);
+  }
+  // It ends where it did.
+  void replace_all() {
+    table_->partitions[0].clear();
+    ++table_->truncations;
+    fill("new");
+  }
+  std::string joined(const char* key) {
+    const Chunk chunk{.rows = {source_.add("s", 0, key, "v")}};
+    if (const auto prepared = query_->prepare_for(chunk); !prepared)
+      return prepared.error().message;
+    query_->begin(chunk.rows[0]);
+    return rows_of(*query_);
+  }
+
+  MemorySource source_;
+  MemorySource::Topic* table_;
+  std::unique_ptr<Query> query_;
+};
+
+TEST_P(TableThatLoses, ItsTailIsReadAfresh) {
+  EXPECT_EQ(joined("a"), "old");
+  EXPECT_EQ(joined("a"), "old");
+  replace_all();
+  EXPECT_EQ(joined("a"), "new");
+}
+
+TEST_P(TableThatLoses, ItsTailWhileItIsCopiedMixesNoHistories) {
+  source_.after_chunk = [this] { replace_all(); };
+  EXPECT_EQ(joined("a"), GetParam() ? "old" : "new") << "the index needs no copy";
+}
+
+TEST_P(TableThatLoses, ItsStartForgetsThoseKeys) {
+  EXPECT_EQ(joined("b"), "old");
+  EXPECT_EQ(joined("b"), "old");
+  const std::size_t fetched = source_.fetched;
+  table_->starts = {base::Offset(2)};
+  EXPECT_EQ(joined("b"), "NULL");
+  EXPECT_EQ(joined("c"), "old");
+  EXPECT_EQ(source_.fetched, fetched);
+}
+
+TEST_P(TableThatLoses, RecordsIsNotJoinedUntilItIsWhole) {
+  EXPECT_EQ(joined("a"), "old");
+  table_->whole = false;
+  EXPECT_EQ(joined("a"), "it is not whole");
+  EXPECT_FALSE(Query::prepare(source_, source_, "SELECT * FROM latest.t", Query::Mode::kOnce));
+}
+
+TEST_P(TableThatLoses, ItsTailFailsAQueryThatRunsOnce) {
+  const auto once = Query::prepare(source_, source_, "SELECT value FROM t", Query::Mode::kOnce);
+  ASSERT_TRUE(once);
+  source_.after_chunk = [this] { replace_all(); };
+  EXPECT_SAYS(rows_of(**once), "error: topic t was truncated while it was read");
+}
+
+INSTANTIATE_TEST_SUITE_P(Indexed, TableThatLoses, ::testing::Bool());
+
 TEST(ContinuousQuery, SeesALookupTableChangeBehindAnOpenTransaction) {
   MemorySource source;
   source.add_topic("s", 1);

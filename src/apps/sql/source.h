@@ -24,6 +24,15 @@ struct Range {
   std::optional<base::Offset> end;  // none: on and on
 };
 
+// What a topic holds.
+struct Extent {
+  Offsets starts;
+  Offsets ends;
+  // Grows whenever records below the ends of an earlier extent were cut off. Their offsets may have
+  // other records by now.
+  std::uint64_t truncations = 0;
+};
+
 struct Chunk {
   std::vector<Row> rows;        // none when nothing came for a moment
   std::shared_ptr<void> owner;  // of their bytes
@@ -48,6 +57,8 @@ class Source {
   [[nodiscard]] virtual Result<Offsets> starts(const base::TopicName& topic) = 0;
   // A partition ends where its first open transaction begins.
   [[nodiscard]] virtual Result<Offsets> ends(const base::TopicName& topic) = 0;
+  // Both. It fails with kTransient while the topic is a mirror that is not whole.
+  [[nodiscard]] virtual Result<Extent> extent(const base::TopicName& topic) = 0;
   // These move with each write, also behind an open transaction.
   [[nodiscard]] virtual Result<Offsets> high_watermarks(const base::TopicName& topic) = 0;
   // Of the first record that is not older; kNoOffset where all are.

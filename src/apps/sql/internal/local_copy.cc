@@ -63,6 +63,12 @@ Result<void> LocalCopy::add(const Row& row) {
   return {};
 }
 
+Result<void> LocalCopy::drop_below(std::size_t partition, base::Offset start) {
+  const std::string sql = "DELETE FROM r WHERE p = " + std::to_string(partition) + " AND o < " +
+                          std::to_string(start.value());
+  return execute(database_.get(), sql);
+}
+
 Result<Statement> LocalCopy::statement_for(Access access) {
   if (std::vector<Statement>& idle = idle_[access]; !idle.empty()) {
     Statement statement = std::move(idle.back());

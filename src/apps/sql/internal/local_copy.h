@@ -18,6 +18,8 @@ class LocalCopy {
 
   // Each partition's in the order of their offsets; not while a pass is under way.
   [[nodiscard]] Result<void> add(const Row& row);
+  // Removes the partition's records below that offset; not while a pass is under way.
+  [[nodiscard]] Result<void> drop_below(std::size_t partition, base::Offset start);
   // It outlives the rows.
   [[nodiscard]] Result<std::unique_ptr<Rows>> open(const Filter& filter);
 

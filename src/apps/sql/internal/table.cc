@@ -115,12 +115,13 @@ class Table::Scan final : public Rows {
   std::int64_t left_ = 0;
 };
 
-Table::Table(Context& context, base::TopicName topic, Kind kind, Offsets starts, Offsets ends)
+Table::Table(Context& context, base::TopicName topic, Kind kind, Extent extent)
     : context_(&context),
       topic_(std::move(topic)),
       kind_(kind),
-      starts_(std::move(starts)),
-      ends_(std::move(ends)) {
+      starts_(std::move(extent.starts)),
+      ends_(std::move(extent.ends)),
+      truncations_(extent.truncations) {
   starts_.resize(ends_.size());
 }
 
@@ -209,9 +210,25 @@ Result<Table::Found> Table::scan_latest(const std::string& key) {
   return newest_of(versions);
 }
 
-// After a failure it goes on where it was.
 Result<void> Table::update_copy() {
-  if (copy_complete_) return {};
+  while (!copy_complete_) {
+    const Result<void> copied = copy_to_ends();
+    // A truncation meanwhile fails the reading, or mixes two histories. A query that runs once
+    // looks for that at its end.
+    if (context_->continuous && (copied || copied.error().kind != ErrorKind::kCancelled)) {
+      const Extent now = TRY(context_->source->extent(topic_));
+      const bool truncated = now.truncations != truncations_;
+      TRY(forget_lost(now));
+      if (truncated) continue;
+    }
+    TRY(copied);
+    copy_complete_ = true;
+  }
+  return {};
+}
+
+// After a failure it goes on where it was.
+Result<void> Table::copy_to_ends() {
   if (copy_ == nullptr) {
     copy_ = TRY(LocalCopy::create(kind_ == Kind::kLatest));
     copied_to_ = starts_;
@@ -230,26 +247,52 @@ Result<void> Table::update_copy() {
     copied_to_[index_of(row->partition)] = row->record.offset + 1;
   }
   for (std::size_t i = 0; i < ends_.size(); ++i) copied_to_[i] = std::max(copied_to_[i], ends_[i]);
-  copy_complete_ = true;
   return {};
+}
+
+Result<void> Table::forget_lost(const Extent& now) {
+  if (std::exchange(truncations_, now.truncations) != now.truncations) {
+    if (copy_ != nullptr) {
+      context_->observer->notice("topic " + topic_.value() + " was truncated; it is copied afresh");
+    }
+    copy_.reset();
+    copy_complete_ = false;
+    clear_cache();
+    starts_ = now.starts;
+    ends_ = now.ends;
+  }
+  for (std::size_t i = 0; i < std::min(starts_.size(), now.starts.size()); ++i) {
+    if (now.starts[i] <= starts_[i]) continue;
+    if (copy_ != nullptr) TRY(copy_->drop_below(i, now.starts[i]));
+    if (i < copied_to_.size()) copied_to_[i] = std::max(copied_to_[i], now.starts[i]);
+    starts_[i] = now.starts[i];
+    clear_cache();
+  }
+  return {};
+}
+
+Result<void> Table::check_not_truncated() {
+  if (TRY(context_->source->extent(topic_)).truncations == truncations_) return {};
+  return fail(ErrorKind::kTransient, "topic " + topic_.value() +
+                                         " was truncated while it was read, so the rows may be "
+                                         "wrong; run the query again");
 }
 
 Result<void> Table::refresh() {
   if (kind_ == Kind::kStream) return {};
-  Offsets ends = TRY(context_->source->ends(topic_));
-  if (ends != ends_ && ends.size() >= ends_.size()) {
-    ends_ = std::move(ends);
+  Extent now = TRY(context_->source->extent(topic_));
+  TRY(forget_lost(now));
+  if (now.ends != ends_ && now.ends.size() >= ends_.size()) {
+    ends_ = std::move(now.ends);
     starts_.resize(ends_.size());
-    cache_.clear();
-    cache_bytes_ = 0;
+    clear_cache();
     copy_complete_ = false;
   }
   // The index sees behind an open transaction, where the ends stand still.
   if (!cache_.empty()) {
     const Offsets written = TRY(context_->source->high_watermarks(topic_));
     if (std::exchange(cached_at_, written) != written) {
-      cache_.clear();
-      cache_bytes_ = 0;
+      clear_cache();
     }
   }
   // Now, and not when it is needed: by then compaction may have removed a tombstone.
@@ -322,8 +365,7 @@ Result<void> Table::ask_noted_keys() {
   // In parts, and no more than the cache holds: the rest is asked for when it is needed.
   constexpr std::size_t kKeysAtOnce = 256;
   if (!keys.empty() && cache_bytes_ > kKeyCacheBytesMax / 2) {
-    cache_.clear();
-    cache_bytes_ = 0;
+    clear_cache();
   }
   for (std::size_t at = 0; at < keys.size() && cache_bytes_ < kKeyCacheBytesMax * 3 / 4;
        at += kKeysAtOnce) {
@@ -334,12 +376,16 @@ Result<void> Table::ask_noted_keys() {
   return {};
 }
 
+void Table::clear_cache() {
+  cache_.clear();
+  cache_bytes_ = 0;
+}
+
 void Table::remember(const std::string& key, Found found) {
   std::size_t bytes = kCacheEntryBytes + key.size();
   for (const KeptRow& version : *found) bytes += version.size();
   if (cache_bytes_ + bytes > kKeyCacheBytesMax) {
-    cache_.clear();
-    cache_bytes_ = 0;
+    clear_cache();
   }
   cache_bytes_ += bytes;
   cache_.insert_or_assign(key, std::move(found));

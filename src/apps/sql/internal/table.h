@@ -41,12 +41,12 @@ class Table {
     kStream,   // only the Context's stream_row
   };
 
-  Table(Context& context, base::TopicName topic, Kind kind, Offsets starts, Offsets ends);
+  Table(Context& context, base::TopicName topic, Kind kind, Extent extent);
 
   [[nodiscard]] const base::TopicName& topic() const { return topic_; }
   [[nodiscard]] Kind kind() const { return kind_; }
-  [[nodiscard]] const Offsets& starts() const { return starts_; }
   [[nodiscard]] const Offsets& ends() const { return ends_; }
+  [[nodiscard]] Extent extent() const { return {starts_, ends_, truncations_}; }
   // At least the number of its rows.
   [[nodiscard]] std::int64_t size() const;
   // Whether the brokers have an index of its keys. Asks them once.
@@ -56,8 +56,10 @@ class Table {
   // The last pass again; null if there was none.
   [[nodiscard]] Result<std::unique_ptr<Rows>> reopen();
 
-  // Between passes: moves the ends to where they are now.
+  // Between passes: forgets what has left the topic, and moves the ends to where they are now.
   [[nodiscard]] Result<void> refresh();
+  // After the last pass: an error if some of its rows may have been cut off, or replaced.
+  [[nodiscard]] Result<void> check_not_truncated();
   [[nodiscard]] Result<void> ask_noted_keys();
 
  private:
@@ -67,6 +69,9 @@ class Table {
   [[nodiscard]] Result<std::unique_ptr<Rows>> scan(const Filter& filter);
   [[nodiscard]] Result<Found> scan_latest(const std::string& key);
   [[nodiscard]] Result<void> update_copy();
+  [[nodiscard]] Result<void> copy_to_ends();
+  [[nodiscard]] Result<void> forget_lost(const Extent& now);
+  void clear_cache();
   // Null when the index cannot tell.
   [[nodiscard]] Result<Found> by_index(const std::string& key);
   [[nodiscard]] Result<Found> history_of(const std::string& key);
@@ -79,6 +84,7 @@ class Table {
   Kind kind_;
   Offsets starts_;
   Offsets ends_;
+  std::uint64_t truncations_;
   std::optional<Filter> last_filter_;
   std::int64_t spent_ = 0;      // on scans and lookups, counted in records
   std::int64_t rescanned_ = 0;  // rows of whole passes over the copy

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sql/query.h"
@@ -16,6 +18,9 @@ class MemorySource final : public Source, public Observer {
   struct Topic {
     std::vector<std::vector<KeptRow>> partitions;
     bool indexed = false;
+    Offsets starts;  // empty: 0
+    std::uint64_t truncations = 0;
+    bool whole = true;
   };
 
   Topic& add_topic(const std::string& name, std::size_t partitions, bool indexed = false) {
@@ -44,7 +49,13 @@ class MemorySource final : public Source, public Observer {
     return names;
   }
   Result<Offsets> starts(const base::TopicName& topic) override {
-    return Offsets(topics_.at(topic).partitions.size());
+    Offsets offsets = topics_.at(topic).starts;
+    offsets.resize(topics_.at(topic).partitions.size());
+    return offsets;
+  }
+  Result<Extent> extent(const base::TopicName& topic) override {
+    if (!topics_.at(topic).whole) return fail(ErrorKind::kTransient, "it is not whole");
+    return Extent{*starts(topic), *ends(topic), topics_.at(topic).truncations};
   }
   Result<Offsets> ends(const base::TopicName& topic) override {
     if (held_ends) return *held_ends;
@@ -81,7 +92,7 @@ class MemorySource final : public Source, public Observer {
         const auto found = std::find_if(log.rbegin(), log.rend(), [&](const KeptRow& one) {
           const record::RecordView& record = one.row().record;
           return record.key && base::as_text(*record.key) == key &&
-                 (below.empty() || record.offset < below[i]);
+                 (below.empty() || record.offset < below[i]) && record.offset >= (*starts(name))[i];
         });
         if (found != log.rend()) versions.push_back(*found);
       }
@@ -95,7 +106,8 @@ class MemorySource final : public Source, public Observer {
   std::size_t fetched = 0;  // records
   std::size_t lookups = 0;  // requests
   std::optional<Error> read_failure;
-  std::optional<Offsets> held_ends;  // by an open transaction
+  std::function<void()> after_chunk;  // called once
+  std::optional<Offsets> held_ends;   // by an open transaction
   std::int64_t checks_left = 1'000'000'000;
   std::vector<std::string> notices;
 
@@ -115,6 +127,7 @@ class MemorySource final : public Source, public Observer {
         chunk.rows.push_back(copies->emplace_back(row).row());
       }
       source_->fetched += chunk.rows.size();
+      if (const auto call = std::exchange(source_->after_chunk, nullptr)) call();
       chunk.rest = {range_};
       chunk.last = range_.from >= range_.end;
       return chunk;
