@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "config/guards.h"
 #include "config/replication_floor.h"
@@ -19,6 +20,7 @@ constexpr std::array<std::string_view, 4> kFleetingFolders{"/tmp/", "/var/tmp/",
 constexpr std::int64_t kHourMs = 3'600'000;
 constexpr std::int32_t kLargeMessage = 10 << 20;
 constexpr std::int32_t kSmallSegment = 16 << 20;
+constexpr std::int32_t kSmallSocketBuffer = 1 << 20;
 constexpr std::int32_t kHeartbeatsInASession = 3;
 
 std::string line(std::string_view key, std::int64_t value) {
@@ -335,6 +337,28 @@ void quorum_of_an_even_number(const NodeSettings& node, Findings& found) {
        .fix = "have " + std::to_string(voters + 1) + " voters, or " + std::to_string(voters - 1)});
 }
 
+// Kafka's sample files set the first two to 102400.
+void small_socket_buffers(const NodeSettings& node, Findings& found) {
+  const BrokerConfig& own = node.config;
+  const bool far = own.layers.get("broker.rack").value_or("").contains('/') ||
+                   std::ranges::any_of(own.network.broker_listeners, [](const auto& listener) {
+                     return !listener.relay.edges.empty();
+                   });
+  const std::array<std::pair<std::string_view, std::int32_t>, 3> buffers{
+      {{"socket.send.buffer.bytes", own.network.send_buffer_bytes},
+       {"socket.receive.buffer.bytes", own.network.receive_buffer_bytes},
+       {"replica.socket.receive.buffer.bytes", own.replication.receive_buffer_bytes}}};
+  for (const auto& [key, bytes] : buffers) {
+    if (bytes <= 0 || bytes >= kSmallSocketBuffer) continue;
+    found.push_back({.gravity = far ? Gravity::kWarning : Gravity::kNote,
+                     .rule = "small-socket-buffer",
+                     .what = line(key, bytes) + " slows connections over a long distance",
+                     .why = "A connection moves about one buffer in each round trip. Without the "
+                            "setting the system lets the buffer grow with the distance.",
+                     .fix = setting_fix(node, line(key, -1))});
+  }
+}
+
 void disabled_cleaner(const NodeSettings& node, Findings& found) {
   if (node.config.log.cleaner_enabled) return;
   found.push_back(
@@ -415,6 +439,7 @@ constexpr SettingsRule kSettingsRules[] = {data_in_a_fleeting_folder,
                                            odd_retention,
                                            large_messages,
                                            quorum_of_an_even_number,
+                                           small_socket_buffers,
                                            disabled_cleaner,
                                            hasty_sessions,
                                            unsynced_single_copy,
