@@ -10,6 +10,7 @@
 #include "linker/alter_link.h"
 #include "linker/key_file.h"
 #include "links/deletions.h"
+#include "links/stops.h"
 #include "metadata/moldau_version.h"
 #include "rt/sleep.h"
 #include "wire/link_commands.h"
@@ -191,6 +192,21 @@ Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageL
   return intent;
 }
 
+Planned<Intent> plan_end_of_stops(const metadata::Image& image,
+                                  const wire::ManageLinkRequest& request) {
+  const links::LinkSpec link = TRY(existing_link(image, request.name));
+  const bool rejoins = static_cast<LinkCommand>(request.command) == LinkCommand::kRejoin;
+  auto changes = links::plan_end_of_stops(image, link.name, request.topics, rejoins);
+  if (!changes) return refuse_command(std::move(changes.error()));
+  Intent intent{.changes = std::move(*changes)};
+  for (const links::Change& change : intent.changes) intent.topics.emplace_back(change.name);
+  if (!rejoins && link.paused()) {
+    intent.changes.push_back(change_of_link(link.name, link.get(links::kLinkIdSetting)));
+    links::set(intent.changes.back(), links::kPausedSetting, std::nullopt);
+  }
+  return intent;
+}
+
 Planned<Intent> plan_forgetting_all(const metadata::Image& image,
                                     const wire::ManageLinkRequest& request) {
   Intent intent;
@@ -322,7 +338,7 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
       break;
     case LinkCommand::kSkipGap:
     case LinkCommand::kRejoin:
-      break;
+      return plan_end_of_stops(image, request);
   }
   return refuse_command("This version does not know that command.");
 }

@@ -103,8 +103,9 @@ void LinkNode::make_loops() {
       config::limit_for(broker.config().layers, config::MemoryUse::kMergedKeys,
                         static_cast<std::int64_t>(kWindowKeysMax * key_bytes)));
   for (std::size_t i = loops_.size(); i < broker.shard_count(); ++i) {
-    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), broker.cluster_id(),
-                                                 fetch_bytes, window_bytes / key_bytes));
+    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), home_,
+                                                 broker.cluster_id(), fetch_bytes,
+                                                 window_bytes / key_bytes));
   }
 }
 

@@ -27,6 +27,12 @@ std::size_t index_of(const PullTarget& target) {
   return static_cast<std::size_t>(target.id.partition.value());
 }
 
+void give_note(PullTarget& target, const links::LocalTopic& topic) {
+  target.stored = links::note_of(topic, target.source_id, index_of(target));
+  target.change = topic.change();
+  target.partitions = static_cast<std::int64_t>(topic.partitions());
+}
+
 }  // namespace
 
 struct LoopLinks::Wanted {
@@ -56,9 +62,10 @@ struct LoopLinks::Wanted {
   Tables tables;
 };
 
-LoopLinks::LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id,
+LoopLinks::LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string cluster_id,
                      std::int64_t fetch_bytes_max, std::size_t window_keys_max)
     : replicas_(&replicas),
+      home_(&home),
       cluster_id_(std::move(cluster_id)),
       fetch_bytes_max_(fetch_bytes_max),
       window_keys_max_(window_keys_max),
@@ -105,12 +112,14 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
       target.source_name = base::TopicName(tail_of.substr(0, tail_of.find(';')));
       target.from = links::offset_at(boundary, index_of(target));
     }
+    give_note(target, topic);
     wanted.add(topic.link(), PullKind::kMirror, std::move(target));
   }
 }
 
 void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
   const std::vector<links::Peer> peers = links::peers_of(topic.settings());
+  std::map<std::string_view, std::vector<links::Checkpoint>> checkpoints;
   for (PullTarget& led : led_of(topic)) {
     const broker::Partition* partition = replicas_->partitions().find(led.id);
     if (partition == nullptr || peers.empty()) continue;
@@ -120,7 +129,10 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     for (const links::Peer& peer : peers) {
       PullTarget target = led;
       target.source_id = peer.topic_id;
-      target.from = links::offset_at(peer.checkpoint, index_of(target));
+      std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
+      if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
+      target.checkpoint = of_peer[index_of(target)];
+      give_note(target, topic);
       target.peer_cluster_id = peer.cluster_id;
       wanted.add(peer.link, compacted ? PullKind::kTable : PullKind::kUnion, std::move(target));
     }
@@ -147,8 +159,8 @@ void LoopLinks::keep_pullers(Wanted& wanted) {
   for (auto& [key, work] : wanted.by_key) {
     std::unique_ptr<Puller>& puller = pullers_[key];
     if (puller == nullptr) {
-      puller = std::make_unique<Puller>(*replicas_, own_, work.link, std::get<PullKind>(key),
-                                        std::get<2>(key));
+      puller = std::make_unique<Puller>(*replicas_, *home_, own_, work.link,
+                                        std::get<PullKind>(key), std::get<2>(key));
     }
     puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key));
     puller->limit_rate(wanted.rates[work.link.name]);

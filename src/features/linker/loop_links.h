@@ -21,8 +21,8 @@ inline constexpr std::size_t kWindowKeyBytes = 60;
 class LoopLinks {
  public:
   // `fetch_bytes_max` is for one fetch of each puller together.
-  LoopLinks(broker::ReplicaManager& replicas, std::string cluster_id, std::int64_t fetch_bytes_max,
-            std::size_t window_keys_max);
+  LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string cluster_id,
+            std::int64_t fetch_bytes_max, std::size_t window_keys_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
@@ -52,6 +52,7 @@ class LoopLinks {
   rt::Task<> rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end);
 
   broker::ReplicaManager* replicas_;
+  Home* home_;  // of loop 0
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
   std::size_t window_keys_max_;

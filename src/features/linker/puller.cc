@@ -23,10 +23,11 @@ std::int64_t milliseconds_in(base::Duration duration) {
 
 }  // namespace
 
-Puller::Puller(broker::ReplicaManager& replicas, OwnCluster& own, links::LinkSpec link,
+Puller::Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
                PullKind kind, std::string region)
     : replicas_(&replicas),
       loop_(&replicas.loop()),
+      home_(&home),
       own_(&own),
       link_(std::move(link)),
       kind_(kind),
@@ -45,8 +46,10 @@ void Puller::follow(links::LinkSpec link, std::vector<PullTarget> targets) {
     PullRef& pull = pulls_[target.id];
     const auto known = before.find(target.id);
     if (known != before.end() && known->second->target.epoch == target.epoch &&
-        known->second->target.source_id == target.source_id) {
+        known->second->target.source_id == target.source_id &&
+        known->second->target.stored.note.rejoined == target.stored.note.rejoined) {
       pull = std::move(before.extract(known).mapped());
+      take_note(*pull, target.stored);
     } else {
       pull = std::make_shared<Pull>();
       pull->caught_up_at = loop_->now();
@@ -69,21 +72,27 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   told.source_id = pull.target.source_id;
   if (kind_ == PullKind::kMirror) {
     told.position = partition.log()->high_watermark();
-  } else {
-    if (pull.prepared && writable(pull) != nullptr) note_committed(pull, *partition.log());
-    told.position = std::max(pull.committed, pull.target.from);
+  } else if (pull.prepared) {
+    if (writable(pull) != nullptr) note_committed(pull, *partition.log());
+    told.position = pull.committed.last.end;
+    told.checkpoint = pull.committed.text();
   }
+  const std::optional<links::Stop>& stop = pull.target.stored.note.stop;
+  const bool fetches = pull.leader != base::kNoBroker && !pull.proving;
+  told.unproved = !pull.prepared || stop || (!fetches && pull.last.end > base::Offset(0));
   told.source_end = pull.source_end;
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
   told.behind_ms = milliseconds_in(loop_->now() - pull.caught_up_at);
-  told.stopped = pull.stopped;
-  told.problem = pull.problem;
+  told.stopped = pull.stopped || stop;
+  told.problem =
+      stop ? links::stop_text(*stop, link_.name, kind_ != PullKind::kMirror) : pull.problem;
   return told;
 }
 
 rt::Task<> Puller::stop() {
   scope_.stop();
   if (source_ != nullptr) co_await source_->close();
+  if (examiner_ != nullptr) co_await examiner_->close();
   co_await scope_.join();
 }
 
@@ -92,14 +101,14 @@ rt::Task<> Puller::run() {
     changed_ = false;
     std::vector<PullRef> fresh;
     for (const auto& [id, pull] : pulls_) {
-      if (!pull->prepared && pull->retry_at <= loop_->now()) fresh.push_back(pull);
+      if (!pull->prepared && !pull->doubt && pull->retry_at <= loop_->now()) fresh.push_back(pull);
     }
     for (const PullRef& pull : fresh) co_await prepare(pull);
     if (!link_.paused()) co_await find_leaders();
     base::Instant next = base::kNever;
     for (const auto& [id, pull] : pulls_) {
       const bool waits = !pull->prepared || (pull->leader == base::kNoBroker && !link_.paused());
-      if (waits) next = std::min(next, pull->retry_at);
+      if (waits && !pull->doubt) next = std::min(next, pull->retry_at);
     }
     if (changed_) continue;
     co_await pause_.wait(next, scope_.token());
@@ -118,6 +127,7 @@ rt::Task<> Puller::connect() {
   if (!options) {
     for (const auto& [id, pull] : pulls_) retry(*pull, options.error());
   } else if (!scope_.stop_requested()) {
+    examiner_ = std::make_unique<client::Cluster>(*loop_, *options);
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
   }
 }
@@ -134,7 +144,6 @@ rt::Task<> Puller::prepare(PullRef pull) {
   if (writable(*pull) != partition || partition->log()->failure() != nullptr)
     co_return retry(*pull);
   pull->leader = base::kNoBroker;
-  pull->fetched_epoch = base::kNoLeaderEpoch;
   if (kind_ == PullKind::kMirror) {
     if (!co_await prepare_mirror(pull, partition)) co_return retry(*pull);
   } else {
@@ -147,8 +156,10 @@ rt::Task<> Puller::find_leaders() {
   std::vector<PullRef> lost;
   std::set<base::TopicName> names;
   for (const auto& [id, pull] : pulls_) {
-    if (!pull->prepared || pull->leader != base::kNoBroker || pull->retry_at > loop_->now())
+    if (!pull->prepared || pull->leader != base::kNoBroker || pull->doubt ||
+        pull->retry_at > loop_->now()) {
       continue;
+    }
     lost.push_back(pull);
     names.insert(pull->target.source_name);
   }
@@ -167,35 +178,43 @@ rt::Task<> Puller::find_leaders() {
     } else if (info->id != pull->target.source_id) {
       retry(*pull, "The source's topic of that name is another one now.");
     } else if (index >= info->partitions.size()) {
-      // The partition exists only here; its mirror is complete.
+      // The partition exists only here; its mirror is complete. One with records was lost there.
+      if (pull->last.end > base::Offset(0) && !link_.settings.empty()) {
+        halt(*pull,
+             "The source has no such partition any more, as after a restore. Give its "
+             "topic as many partitions as this one has.");
+        continue;
+      }
       pull->source_end = base::Offset(0);
       pull->heard_at = pull->caught_up_at = loop_->now();
       pull->retry_at = loop_->now() + kPullBackoffMax;
     } else if (info->partitions[index].leader == base::kNoBroker) {
       retry(*pull, "It has no leader at the source.");
     } else {
-      pull->leader = info->partitions[index].leader;
       pull->leader_epoch = info->partitions[index].leader_epoch;
-      if (lanes_.insert(pull->leader).second) scope_.spawn(run_lane(pull->leader));
+      begin_proof(*pull);
+      join_lane(*pull, info->partitions[index].leader);
     }
   }
+}
+
+void Puller::join_lane(Pull& pull, base::BrokerId leader) {
+  pull.leader = leader;
+  if (lanes_.insert(leader).second) scope_.spawn(run_lane(leader));
 }
 
 rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   if (pull->dropped || link_.paused() || scope_.stop_requested()) co_return;
   if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
-    co_return co_await return_into_range(pull);
+    co_return pull->proving ? doubt(*pull, std::nullopt) : retry(*pull);
   }
   if (data.error_code != wire::ErrorCode::kNone) co_return take_error(*pull, data.error_code);
-  if (data.diverging_epoch.end_offset != base::kNoOffset) {
-    co_return halt(*pull, "The source has lost the records from offset " +
-                              std::to_string(data.diverging_epoch.end_offset.value()) +
-                              " on, which were copied already, as after an unclean election.");
-  }
+  if (data.diverging_epoch.end_offset != base::kNoOffset) co_return retry(*pull);
   pull->source_end = kind_ == PullKind::kMirror ? data.high_watermark : data.last_stable_offset;
   pull->heard_at = loop_->now();
   auto batches = links::whole_batches(data.records.value_or(base::ByteChain()));
   if (!batches) co_return halt(*pull, batches.error());
+  if (pull->proving && !take_proof(*pull, *batches)) co_return;
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;
   if (!batches->empty() && !co_await wait_for_room(pull)) co_return retry(*pull);
@@ -219,6 +238,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   if (pull->cursor >= pull->source_end) {
     pull->caught_up_at = pull->heard_at;
     pull->complete_at = loop_->wall_now();
+    pull->takes_own = false;
   }
 }
 
@@ -230,53 +250,6 @@ void Puller::take_error(Pull& pull, wire::ErrorCode error) {
   } else {
     retry(pull, "The source responds with " + wire::to_string(error) + ".");
   }
-}
-
-rt::Task<> Puller::return_into_range(PullRef pull) {
-  const std::vector<base::TopicName> names{pull->target.source_name};
-  const auto index = static_cast<std::size_t>(pull->target.id.partition.value());
-  const auto of_pull = [&](links::EndsByTopic all) {
-    const links::Offsets& offsets = all[names.front()];
-    return index < offsets.size() ? offsets[index] : base::kNoOffset;
-  };
-  const base::Offset start = of_pull(co_await offsets_at(source_.get(), names, Edge::kStart));
-  if (start < base::Offset(0)) co_return retry(*pull);
-  const base::Offset needed = pull->unverified ? pull->cursor + 1 : pull->cursor;
-  const std::string at = std::to_string(needed.value());
-  if (start > pull->cursor) {
-    const broker::Partition* partition = writable(*pull);
-    const bool has_nothing = kind_ == PullKind::kMirror && partition != nullptr
-                                 ? partition->log()->end_offset() == base::Offset(0)
-                                 : pull->fetched_epoch == base::kNoLeaderEpoch &&
-                                       pull->target.from == base::Offset(0) &&
-                                       pull->pending.cursor < base::Offset(0);
-    if (start > needed && !has_nothing && !skips_lost()) {
-      co_return halt(*pull, "The source has deleted the records from offset " + at + " to " +
-                                std::to_string(start.value() - 1) +
-                                " before they were copied. To go on without them: moldau link "
-                                "resume " +
-                                link_.name + " --skip-lost");
-    }
-    if (start > needed && !has_nothing && !link_.settings.empty()) {
-      // --skip-lost stays in force, so nothing else would tell of a later gap.
-      log_.write(base::LogLevel::kWarn,
-                 "link {link} passes over deleted records of {topic}-{partition} from {offset} on",
-                 {link_.name, pull->target.source_name, pull->target.id.partition, at});
-    }
-    pull->cursor = start;
-    pull->unverified.reset();
-    pull->fetched_epoch = base::kNoLeaderEpoch;
-    co_return;
-  }
-  const base::Offset end = of_pull(co_await offsets_at(source_.get(), names, Edge::kEnd));
-  if (end >= base::Offset(0) && end < needed) {
-    co_return halt(*pull, "The source ends at offset " + std::to_string(end.value()) +
-                              ", and was copied up to " + at + ": it has lost records.");
-  }
-  // It does not know the epoch of the last batch any more. A mirror compares that batch instead.
-  pull->fetched_epoch = base::kNoLeaderEpoch;
-  if (kind_ == PullKind::kMirror) pull->prepared = false;
-  retry(*pull);
 }
 
 rt::Task<bool> Puller::wait_for_room(PullRef pull) {
@@ -359,10 +332,6 @@ void Puller::halt(Pull& pull, std::string problem) {
   pull.problem = std::move(problem);
   retry(pull);
   pull.retry_at = loop_->now() + kHaltedLook;
-}
-
-bool Puller::skips_lost() const {
-  return link_.settings.empty() || link_.is_on(wire::link_setting::kSkipLost);
 }
 
 }  // namespace moldau::linker

@@ -1,8 +1,8 @@
 // Puller copies the partitions that one loop leads from the source of one link: one fetch at a time
-// from each of the source's leaders, appended here without being unpacked. It stores nothing of its
-// own. A mirror goes on at the end of its log, and a merged topic at its checkpoint, so a new
-// leader needs nothing of the old one. A partition that must stop keeps trying, and so finds its
-// reason again after a restart. One loop; stop() is awaited before its end.
+// from each of the source's leaders, appended here without being unpacked. A mirror goes on at the
+// end of its log, and a merged topic at its checkpoint, so a new leader needs nothing of the old
+// one. Whenever it resumes, the source has to show what was last copied (links/continuity.h). One
+// loop; stop() is awaited before its end.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,10 @@
 
 #include "base/backoff.h"
 #include "linker/source.h"
+#include "links/checkpoints.h"
 #include "links/linked_topic.h"
 #include "links/pull_session.h"
+#include "links/stops.h"
 #include "links/versions.h"
 #include "replication/throttle.h"
 #include "rt/sync.h"
@@ -25,6 +27,8 @@
 #include "wire/fetch_response.h"
 
 namespace moldau::linker {
+
+class Home;
 
 inline constexpr base::Duration kPullBackoffMin = std::chrono::milliseconds(10);
 inline constexpr base::Duration kPullBackoffMax = std::chrono::seconds(1);
@@ -53,7 +57,11 @@ struct PullTarget {
   base::LeaderEpoch epoch;
   base::TopicName source_name;
   base::TopicId source_id;
-  base::Offset from{0};  // a side topic's boundary; a merged topic's checkpoint
+  base::Offset from{0};          // a side topic's boundary
+  links::Checkpoint checkpoint;  // of a merged topic
+  links::StoredNote stored;
+  links::Change change;         // of nothing yet, in the topic's present step
+  std::int64_t partitions = 0;  // of its topic
   base::Timestamp synced{0};
   std::string peer_cluster_id;
   base::ProducerId own_origin;
@@ -63,8 +71,8 @@ struct PullTarget {
 class Puller {
  public:
   // A link without settings is the own cluster.
-  Puller(broker::ReplicaManager& replicas, OwnCluster& own, links::LinkSpec link, PullKind kind,
-         std::string region);
+  Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
+         PullKind kind, std::string region);
 
   // The link has the same connection() as before.
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
@@ -79,10 +87,10 @@ class Puller {
  private:
   using FetchedData = wire::FetchResponse::PartitionData;
 
-  // Everything below `cursor` is committed here once the high watermark has reached `end`.
-  struct Progress {
-    base::Offset cursor{-1};
-    base::Offset end{-1};
+  // The first fetch has not proved that the partition may go on.
+  struct Doubt {
+    base::BrokerId leader{-1};
+    links::Shown shown;
   };
 
   struct Pull {
@@ -96,14 +104,19 @@ class Puller {
     base::Instant retry_at;
     base::Backoff backoff{kPullBackoffMin, kPullBackoffMax};
 
-    base::Offset cursor{0};               // what to fetch next
-    base::LeaderEpoch fetched_epoch{-1};  // of the last batch, for the source to check
-    // A mirror's last batch, until the source has shown that it has the same.
-    std::optional<record::BatchHeader> unverified;
-    base::Offset new_start{-1};      // of a mirror that has begun above offset 0
+    base::Offset cursor{0};                  // what to fetch next
+    base::LeaderEpoch fetched_epoch{-1};     // of the last batch, for the source to check
+    links::Mark last;                        // how far the source is copied
+    bool proving = true;                     // the source has yet to show `last`
+    std::weak_ptr<client::Channel> channel;  // a proof holds only for its connection
+    std::optional<Doubt> doubt;              // meanwhile it is in no lane
+    std::optional<links::CopyNote> wanted;   // in the place of the stored one
+    std::optional<links::CopyNote> sent;     // to the controller
+    bool takes_own = false;      // a table takes back its own writes, until it has all of its peer
+    base::Offset new_start{-1};  // of a mirror that has begun above offset 0
     base::Timestamp complete_at{0};  // when a mirror last had all of its source
-    Progress pending;
-    base::Offset committed{-1};
+    links::Checkpoint pending;       // committed once the high watermark has reached its own_end
+    links::Checkpoint committed;
     base::Offset flow_mark{0};  // replicas have to reach it before much more is appended
     std::size_t bytes_since_mark = 0;
 
@@ -125,9 +138,9 @@ class Puller {
   rt::Task<> connect();
   rt::Task<> prepare(PullRef pull);
   rt::Task<> find_leaders();
+  void join_lane(Pull& pull, base::BrokerId leader);
   rt::Task<> take(PullRef pull, FetchedData data);
   void take_error(Pull& pull, wire::ErrorCode error);
-  rt::Task<> return_into_range(PullRef pull);
   // False when the partition's replicas are too far behind.
   rt::Task<bool> wait_for_room(PullRef pull);
   // Null unless this node leads the partition, and may append to it for this link.
@@ -137,7 +150,34 @@ class Puller {
                             std::vector<record::StoredBatch> batches);
   void retry(Pull& pull, std::string problem = {});
   void halt(Pull& pull, std::string problem);
-  [[nodiscard]] bool skips_lost() const;
+
+  // puller_proof.cc
+  static void advance(Pull& pull, const links::Mark& last);
+  static void begin_proof(Pull& pull);
+  // Before each fetch.
+  static void fetches_over(Pull& pull, const std::shared_ptr<client::Channel>& channel);
+  // False when it must not go on yet. Else only new batches are left.
+  [[nodiscard]] bool take_proof(Pull& pull, links::Batches& batches);
+  void doubt(Pull& pull, std::optional<record::BatchHeader> batch);
+  rt::Task<> examine();
+  rt::Task<std::vector<Doubt>> ask_about(const std::vector<PullRef>* pulls);
+  // False when the source has lost records, and the doubt remains until it is known which.
+  [[nodiscard]] bool settle(Pull& pull, const Doubt& asked);
+  rt::Task<bool> stop_for_loss(PullRef pull, links::Shown shown);
+  rt::Task<std::optional<links::Mark>> find_divergence(PullRef pull, broker::Partition* partition,
+                                                       links::Shown shown);
+
+  // puller_notes.cc
+  [[nodiscard]] static const links::CopyNote& intended(const Pull& pull [[clang::lifetimebound]]);
+  void want(Pull& pull, links::CopyNote note);
+  rt::Task<> store_notes();
+  void take_note(Pull& pull, const links::StoredNote& stored);
+  // Ends the proof, unless a stop holds.
+  [[nodiscard]] bool go_on(Pull& pull, links::Continuity found);
+  void meet_gap(Pull& pull, base::Offset start);
+  void stop_at(Pull& pull, const links::Stop& stop);
+  void halt_as_stored(Pull& pull);
+  void note_epochs(Pull& pull, const links::Batches& batches);
 
   // puller_fetch.cc
   rt::Task<> run_lane(base::BrokerId leader);
@@ -149,14 +189,13 @@ class Puller {
 
   // puller_mirror.cc
   rt::Task<bool> prepare_mirror(PullRef pull, broker::Partition* partition);
-  [[nodiscard]] bool verify(Pull& pull, links::Batches& batches);
   [[nodiscard]] bool may_have_missed_tombstones(Pull& pull, const broker::Partition& partition,
                                                 const links::Batches& batches) const;
   [[nodiscard]] bool take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end);
   rt::Task<> move_start(PullRef pull);
 
   // puller_merge.cc
-  void prepare_merge(Pull& pull, const broker::Partition& partition) const;
+  void prepare_merge(Pull& pull, const broker::Partition& partition);
   [[nodiscard]] links::ImportTerms terms_for(const Pull& pull,
                                              const broker::Partition& partition) const;
   rt::Task<bool> take_merged(PullRef pull, links::Batches batches,
@@ -172,6 +211,7 @@ class Puller {
 
   broker::ReplicaManager* replicas_;
   rt::Loop* loop_;
+  Home* home_;  // of loop 0
   OwnCluster* own_;
   links::LinkSpec link_;
   PullKind kind_;
@@ -183,8 +223,12 @@ class Puller {
   std::map<base::BrokerId, Session> sessions_;
   std::shared_ptr<broker::ReplicationThrottle> rate_;
   bool changed_ = false;
+  bool examining_ = false;
+  bool storing_ = false;
   rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
+  // The source again, for requests that shall not wait behind a fetch.
+  std::unique_ptr<client::Cluster> examiner_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 

@@ -22,14 +22,26 @@ constexpr std::int64_t kWindowGapMax = 10'000;
 constexpr std::int16_t kProduceByNameVersion = 12;
 constexpr std::string_view kLeaderChanged = "Its leader here has changed.";
 
-// How far the log has the records of that origin.
-base::Offset imported_of(const storage::Log& log, base::ProducerId origin) {
+// How far the log has the records of that origin, since it last rejoined.
+links::Mark imported_of(const storage::Log& log, base::ProducerId origin,
+                        const links::CopyNote& note) {
   const logstate::ProducerEntry* entry = log.producers().find(origin);
   if (entry == nullptr || entry->last_batch() == nullptr ||
+      entry->last_batch()->last_offset < note.rejoined.own_end ||
       base::planted(base::PlantedBug::kImportedTwice)) {
-    return base::Offset(0);
+    return {};
   }
-  return record::Origin::of(origin, entry->epoch, entry->last_batch()->first_sequence()).end;
+  const logstate::BatchMetadata& batch = *entry->last_batch();
+  const base::Offset end = record::Origin::of(origin, entry->epoch, batch.first_sequence()).end;
+  const std::int64_t span = std::int64_t{batch.offset_delta} + 1;
+  // An import that lacks the beginning of its batch may have another time.
+  const bool whole = end - span >= note.owed_from;
+  return links::Mark::of_import(end, span, whole ? batch.timestamp : base::kNoTimestamp);
+}
+
+base::Offset end_of_epoch(const storage::Log& log, base::LeaderEpoch epoch) {
+  const base::Offset end = log.end_offset_for_epoch(epoch).end_offset;
+  return end == base::kNoOffset ? log.end_offset() : end;
 }
 
 template <class Work>
@@ -61,15 +73,37 @@ rt::Task<std::string> open_window(Table* table, storage::Log* log, base::Timesta
 
 }  // namespace
 
-void Puller::prepare_merge(Pull& pull, const broker::Partition& partition) const {
-  pull.cursor = std::max(pull.target.from, pull.committed);
-  if (kind_ == PullKind::kTable) pull.target.table->stale = true;
-  pull.pending = {};
-  // A table's log also has what others have passed on, which says nothing about this peer's log.
-  if (kind_ != PullKind::kUnion) return;
-  const base::ProducerId origin = terms_for(pull, partition).peer_origin;
-  pull.cursor = std::max(pull.cursor, imported_of(*partition.log(), origin));
-  if (pull.cursor > base::Offset(0)) note_committed(pull, *partition.log());
+void Puller::prepare_merge(Pull& pull, const broker::Partition& partition) {
+  const storage::Log& log = *partition.log();
+  const links::CopyNote& note = pull.target.stored.note;
+  const links::Checkpoint& stored = pull.target.checkpoint;
+  const base::Offset own_end = end_of_epoch(log, stored.own_epoch);
+  if (own_end < stored.own_end) {
+    loop_->mark("imports lost here");
+    log_.write(base::LogLevel::kWarn,
+               "link {link} reads {topic}-{partition} again, since the log here has lost records",
+               {link_.name, pull.target.source_name, pull.target.id.partition});
+  }
+  const links::Checkpoint from = links::resume_from(stored, note, own_end);
+  if (from.last.end >= pull.committed.last.end) pull.committed = from;
+  pull.pending = pull.committed;
+  advance(pull, pull.committed.last);
+  if (kind_ == PullKind::kTable) {
+    pull.target.table->stale = true;
+    pull.takes_own = true;
+  } else {
+    // A table's log also has what others have passed on, which says nothing about this peer's log.
+    const links::Mark imported = imported_of(log, terms_for(pull, partition).peer_origin, note);
+    if (imported.end > pull.last.end ||
+        (imported.end == pull.last.end && !pull.last.identifies())) {
+      advance(pull, imported);
+    }
+  }
+  // All up to a stop is committed here, and the checkpoint may be older.
+  if (const std::optional<links::Stop>& stop = note.stop; stop && own_end >= stored.own_end) {
+    if (links::is_loss(stop->kind) && stop->to.end >= pull.last.end) advance(pull, stop->to);
+  }
+  note_committed(pull, log);
 }
 
 links::ImportTerms Puller::terms_for(const Pull& pull, const broker::Partition& partition) const {
@@ -85,10 +119,14 @@ links::ImportTerms Puller::terms_for(const Pull& pull, const broker::Partition& 
 }
 
 void Puller::note_committed(Pull& pull, const storage::Log& log) {
-  if (log.high_watermark() < pull.pending.end) return;
-  pull.committed = std::max(pull.committed, pull.pending.cursor);
-  if (pull.cursor > base::Offset(0)) pull.pending = {pull.cursor, log.end_offset()};
-  if (log.high_watermark() >= pull.pending.end) pull.committed = pull.cursor;
+  if (log.high_watermark() < pull.pending.own_end) return;
+  pull.committed = pull.pending;
+  if (pull.last == pull.committed.last) return;
+  pull.pending.last = pull.last;
+  pull.pending.own_end = log.end_offset();
+  pull.pending.own_epoch =
+      log.epoch_for_offset(log.end_offset() - 1).value_or(base::kNoLeaderEpoch);
+  if (log.high_watermark() >= pull.pending.own_end) pull.committed = pull.pending;
 }
 
 rt::Task<bool> Puller::take_merged(PullRef pull, links::Batches batches,
@@ -99,17 +137,20 @@ rt::Task<bool> Puller::take_merged(PullRef pull, links::Batches batches,
     co_return false;
   }
   if (batches.empty()) co_return true;
-  const base::Offset next = batches.back().header().next_offset();
+  const links::Mark last = links::Mark::of(batches.back().header());
   links::keep_committed(batches, std::move(aborted));
   std::erase_if(batches, [&](const record::BatchView& batch) {
-    return batch.header().producer_id == pull->target.own_origin;
+    if (batch.header().producer_id != pull->target.own_origin) return false;
+    // The log here may have lost a write that the peer has, and the tables would never agree.
+    const record::Origin origin = links::origin_of(batch.header(), pull->target.own_origin);
+    return !pull->takes_own || origin.end <= partition->log()->log_start_offset();
   });
   if (kind_ == PullKind::kUnion) {
     if (!import_all(*pull, batches)) co_return false;
   } else if (!batches.empty() && !co_await import_winners(pull, std::move(batches))) {
     co_return false;
   }
-  pull->cursor = next;
+  advance(*pull, last);
   partition = writable(*pull);
   if (partition != nullptr) note_committed(*pull, *partition->log());
   co_return true;
@@ -119,8 +160,9 @@ bool Puller::import_all(Pull& pull, const links::Batches& batches) {
   ASSERT(kind_ == PullKind::kUnion);
   broker::Partition& partition = *writable(pull);
   const links::ImportTerms terms = terms_for(pull, partition);
-  auto judged = links::take_all(batches, terms, imported_of(*partition.log(), terms.peer_origin),
-                                replicas_->codec_contexts());
+  const links::Mark imported =
+      imported_of(*partition.log(), terms.peer_origin, pull.target.stored.note);
+  auto judged = links::take_all(batches, terms, imported.end, replicas_->codec_contexts());
   if (!judged) halt(pull, judged.error());
   return judged && append(pull, partition, std::move(judged->winners));
 }
@@ -196,6 +238,7 @@ rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
                                           const links::Batches* imports) {
   const std::shared_ptr<links::VersionWindow> window = pull->target.table->window;
   const base::Offset end = log->end_offset();
+  const std::uint64_t past = log->past_changes();
   while (window->scanned_to() < end) {
     if (writable(*pull) == nullptr || scope_.stop_requested())
       co_return std::string(kLeaderChanged);
@@ -203,6 +246,11 @@ rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
     const auto read =
         co_await log->read_committed({.from = from, .upto = end, .bytes_max = kScanBytes});
     if (!read) co_return read.error().message;
+    // Only in a sound log does an empty read mean that compaction has taken the rest.
+    if (log->failure() != nullptr) co_return log->failure()->message;
+    if (log->past_changes() != past || log->end_offset() < end) {
+      co_return "Its log here has changed while it was read.";
+    }
     auto batches = links::whole_batches(read->batches);
     if (!batches) co_return "Its log here cannot be read.";
     std::vector<links::AbortedFrom> aborted;

@@ -9,45 +9,25 @@
 
 namespace moldau::linker {
 
-// Batches here carry this cluster's leader epochs, so the source cannot check the last one by its
-// epoch. It is fetched once more instead, and compared.
+// Batches here carry this cluster's leader epochs. The source's are in the note.
 rt::Task<bool> Puller::prepare_mirror(PullRef pull, broker::Partition* partition) {
   storage::Log* log = partition->log();
   const base::Offset end = log->end_offset();
-  pull->unverified.reset();
-  pull->cursor = std::max(end, pull->target.from);
-  if (end == log->log_start_offset()) co_return true;
-  if (base::planted(base::PlantedBug::kMirrorSkipsBatch)) {
-    pull->cursor = end + 1;
-    co_return true;
-  }
-  const auto read = co_await log->read({.from = end - 1, .upto = end, .bytes_max = 1});
-  if (!read || writable(*pull) != partition || log->end_offset() != end) co_return false;
-  if (const auto last = record::BatchView::parse(read->batches.flatten())) {
-    pull->unverified = last->header();
-    pull->cursor = end - 1;
-  }
-  co_return true;
-}
-
-bool Puller::verify(Pull& pull, links::Batches& batches) {
-  if (!pull.unverified || batches.empty()) return true;
-  const record::BatchHeader own = *pull.unverified;
-  // Else compaction has taken the batch at the source.
-  if (batches.front().header().base_offset < own.next_offset()) {
-    if (!links::is_same_batch(own, batches.front().header())) {
-      halt(pull, "The source has other records at offset " +
-                     std::to_string(own.base_offset.value()) +
-                     " than the mirror. Delete the mirror to copy it afresh, or keep it with "
-                     "moldau link failover.");
-      return false;
+  links::Mark last{.end = std::max(end, pull->target.from)};
+  if (end > log->log_start_offset()) {
+    if (base::planted(base::PlantedBug::kMirrorSkipsBatch)) {
+      advance(*pull, {.end = end + 1});
+      co_return true;
     }
-    loop_->mark("mirror verified");
-    batches.erase(batches.begin());
+    const auto read = co_await log->read({.from = end - 1, .upto = end, .bytes_max = 1});
+    if (!read || writable(*pull) != partition || log->end_offset() != end) co_return false;
+    const auto batch = record::BatchView::parse(read->batches.flatten());
+    if (batch && batch->header().next_offset() == end) last = links::Mark::of(batch->header());
   }
-  pull.unverified.reset();
-  pull.cursor = own.next_offset();
-  return true;
+  const links::CopyNote& note = pull->target.stored.note;
+  last.epoch = last.end > note.owed_from ? note.epoch_at(last.end - 1) : base::kNoLeaderEpoch;
+  advance(*pull, last);
+  co_return true;
 }
 
 // A tombstone stays for delete.retention.ms. If the mirror has been behind for longer, a hole may
@@ -58,9 +38,16 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
   const storage::Log& log = *partition.log();
   if (log.end_offset() == log.log_start_offset()) pull.complete_at = now;
   const auto window = std::max(partition.config().delete_retention, links::kTombstoneWindowMin);
-  return partition.config().cleanup_compact && !skips_lost() &&
-         now - std::max(pull.complete_at, pull.target.synced) > window.count() &&
-         links::has_holes(batches, pull.cursor);
+  const links::Skip accepted = pull.target.stored.note.compaction_accepted();
+  const base::Timestamp complete_at =
+      std::max({pull.complete_at, pull.target.synced, accepted.time});
+  if (!partition.config().cleanup_compact || link_.settings.empty() ||
+      now - complete_at <= window.count()) {
+    return false;
+  }
+  links::Batches later = batches;
+  std::erase_if(later, [&](const auto& one) { return one.header().next_offset() <= accepted.to; });
+  return links::has_holes(later, std::max(pull.cursor, accepted.to));
 }
 
 bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end) {
@@ -70,14 +57,18 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
     retry(pull);
     return false;
   }
-  if (!verify(pull, batches)) return false;
-  if (pull.unverified) return true;
   if (may_have_missed_tombstones(pull, *partition, batches)) {
-    halt(pull,
-         "The mirror was behind for longer than delete.retention.ms, and the source has compacted "
-         "meanwhile: deleted keys could stay here. Delete the mirror to copy it afresh, or accept "
-         "that with: moldau link resume " +
-             link_.name + " --skip-lost");
+    stop_at(pull, {.kind = links::StopKind::kCompacted,
+                   .from = {.end = pull.cursor},
+                   .to = {.end = source_end},
+                   .time = loop_->wall_now()});
+    return false;
+  }
+  if (!batches.empty()) note_epochs(pull, batches);
+  // Compaction may soon leave only the epoch to go by, so that is stored before the batch.
+  if (partition->config().cleanup_compact && !batches.empty() &&
+      intended(pull).epochs != pull.target.stored.note.epochs) {
+    retry(pull);
     return false;
   }
   const base::Offset end = partition->log()->end_offset();
@@ -95,11 +86,10 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
     stored.push_back(links::reset_batch(pull.cursor - 1, loop_->wall_now()));
   }
   if (stored.empty()) return true;
-  const base::Offset next = stored.back().header.next_offset();
   if (!append(pull, *partition, std::move(stored))) return false;
   partition->log()->bound_fetched_gaps(source_end);
   if (end == base::Offset(0) && pull.cursor > end) pull.new_start = pull.cursor;
-  pull.cursor = next;
+  if (!batches.empty()) advance(pull, links::Mark::of(batches.back().header()));
   return true;
 }
 

@@ -7,6 +7,7 @@
 #include "config/residency.h"
 #include "links/link_keys.h"
 #include "links/plan.h"
+#include "links/stops.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -83,6 +84,7 @@ class LinkTeller {
         told.problem = "Partition " + std::to_string(i) + ": " + pull->problem;
       }
     }
+    tell_stops(told, topic, link_->name);
     if (told.state == word::kPromoted) tell_boundary(told, topic);
     const auto side = side_topics_.find(tail_mark(topic));
     if (side != side_topics_.end()) told.side_topic = side->second;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/residency.h"
+#include "links/stops.h"
 
 namespace moldau::links {
 
@@ -90,6 +91,7 @@ Change LocalTopic::step_to(config::LinkState state) const {
   set(next, config::kLinkStepKey, std::to_string(step() + 1));
   set(next, config::kLinkStateKey,
       state == config::LinkState::kOpen ? std::nullopt : std::optional(to_string(state)));
+  carry_notes(next, *this, state);
   return next;
 }
 

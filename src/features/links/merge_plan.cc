@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "links/checkpoints.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
 #include "wire/link_commands.h"
@@ -56,18 +57,6 @@ std::optional<Change> keep_conflict_topic(const metadata::Image& image, const Lo
   return change;
 }
 
-Offsets positions_of(const Reports& reports, const LocalTopic& local, const Peer& peer) {
-  Offsets positions;
-  for (std::size_t i = 0; i < local.partitions(); ++i) {
-    positions.push_back(offset_at(peer.checkpoint, i));
-    const PullReport* pull = pull_of(reports.of(local, i), peer.link);
-    if (pull != nullptr && pull->source_id == peer.topic_id) {
-      positions.back() = std::max(positions.back(), pull->position);
-    }
-  }
-  return positions;
-}
-
 void hear_peer(Settlement& settlement, const LocalTopic& local, const SourceTopic& source) {
   if (source.ends.size() != local.partitions()) return;
   for (const Peer& theirs : peers_of(source.linked)) {
@@ -110,7 +99,7 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
     return {.state = wire::link_word::kMerging};
   }
   Change change = local.change();
-  peer.checkpoint = positions_of(*situation.reports, local, peer);
+  peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
   if (peer.value() != local.get(peer.key())) set(change, peer.key(), peer.value());
   const std::string settled = config::offsets_text(settled_with_all(local, memory)).value_or("");
   if (!settled.empty() && settled != local.get(config::kLinkSettledKey)) {

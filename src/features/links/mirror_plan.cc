@@ -167,6 +167,11 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
     if (i >= reports.size() || reports[i]->high_watermark != source.ends[i]) {
       return mirror_ends_in(wire::link_word::kDraining);
     }
+    // A source that has lost records may have grown to the same end.
+    const PullReport* pull = pull_of(reports[i], local.link());
+    if (pull != nullptr && (pull->stopped || pull->unproved)) {
+      return mirror_ends_in(wire::link_word::kDraining);
+    }
   }
   return {.state = wire::link_word::kDraining,
           .changes = {local.step_to(LinkState::kSealing)},

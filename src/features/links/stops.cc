@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/result.h"
 #include "wire/link_commands.h"
 #include "wire/link_stops.h"
 
@@ -114,6 +115,44 @@ void begin_cutting(Change& change, const LocalTopic& topic, const Offsets& bound
   set(change, config::kLinkEndsKey, config::offsets_text(boundary));
 }
 
+Change skip_gaps(const LocalTopic& topic, std::string_view link) {
+  Change change = topic.change();
+  for (const StoredNote& stored : notes_of(topic, link)) {
+    const std::optional<Stop>& stop = stored.note.stop;
+    if (!stop || is_loss(stop->kind)) continue;
+    CopyNote next = stored.note;
+    next.skip(*stop);
+    stored.replace(change, next);
+  }
+  return change;
+}
+
+std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::string_view link) {
+  const bool merges = topic.state() == config::LinkState::kOpen;
+  Change change = topic.change();
+  Offsets boundary;
+  for (const StoredNote& stored : notes_of(topic, link)) {
+    const std::optional<Stop>& stop = stored.note.stop;
+    const bool lost = stop && is_loss(stop->kind);
+    boundary.push_back(lost ? stop->from.end : kBeyondAnyLog);
+    if (!lost) continue;
+    CopyNote next = stored.note;
+    next.stop.reset();
+    next.owed_from = std::min(next.owed_from, stop->from.end);
+    std::erase_if(next.epochs, [&](const auto& one) { return one.from >= stop->from.end; });
+    if (merges) next.rejoined = {next.rejoined.count + 1, stop->from, stop->own_end};
+    stored.replace(change, next);
+  }
+  if (merges || change.settings.empty()) return change;
+  if (!config::offsets_text(boundary)) {
+    return std::unexpected("The mirror " + topic.name() +
+                           " has too many partitions to note where they are cut. Delete it to "
+                           "copy it afresh, or keep it with moldau link failover.");
+  }
+  begin_cutting(change, topic, boundary);
+  return change;
+}
+
 }  // namespace
 
 base::LeaderEpoch CopyNote::epoch_at(base::Offset offset) const {
@@ -153,12 +192,10 @@ void CopyNote::skip(const Stop& accepted) {
   stop.reset();
 }
 
-base::Timestamp CopyNote::compaction_accepted() const {
-  base::Timestamp time(0);
-  for (const Skip& one : skips) {
-    if (one.compacted) time = std::max(time, one.time);
-  }
-  return time;
+Skip CopyNote::compaction_accepted() const {
+  const auto found =
+      std::find_if(skips.rbegin(), skips.rend(), [](const Skip& one) { return one.compacted; });
+  return found == skips.rend() ? Skip() : *found;
 }
 
 void StoredNote::replace(Change& change, const CopyNote& next) const {
@@ -262,40 +299,27 @@ void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topi
   }
 }
 
-std::optional<Change> plan_skipping(const LocalTopic& topic, std::string_view link) {
-  if (!is_pulled_by(topic, link)) return std::nullopt;
-  Change change = topic.change();
-  for (const StoredNote& stored : notes_of(topic, link)) {
-    const std::optional<Stop>& stop = stored.note.stop;
-    if (!stop || is_loss(stop->kind)) continue;
-    CopyNote next = stored.note;
-    next.skip(*stop);
-    stored.replace(change, next);
+std::expected<std::vector<Change>, std::string> plan_end_of_stops(
+    const metadata::Image& image, std::string_view link, const std::vector<base::TopicName>& named,
+    bool rejoins) {
+  std::vector<Change> changes;
+  for (const LocalTopic& topic : linked_topics(image)) {
+    const bool meant = named.empty() || std::ranges::count(named, topic.topic().name) > 0;
+    if (!meant || !is_pulled_by(topic, link)) continue;
+    Change change = rejoins ? TRY(rejoin_source(topic, link)) : skip_gaps(topic, link);
+    if (!change.settings.empty()) changes.push_back(std::move(change));
   }
-  if (change.settings.empty()) return std::nullopt;
-  return change;
-}
-
-std::optional<Change> plan_rejoining(const LocalTopic& topic, std::string_view link) {
-  if (!is_pulled_by(topic, link)) return std::nullopt;
-  const bool merges = topic.state() == config::LinkState::kOpen;
-  Change change = topic.change();
-  Offsets boundary;
-  for (const StoredNote& stored : notes_of(topic, link)) {
-    const std::optional<Stop>& stop = stored.note.stop;
-    const bool lost = stop && is_loss(stop->kind);
-    boundary.push_back(lost ? stop->from.end : kBeyondAnyLog);
-    if (!lost) continue;
-    CopyNote next = stored.note;
-    next.stop.reset();
-    next.owed_from = std::min(next.owed_from, stop->from.end);
-    std::erase_if(next.epochs, [&](const auto& one) { return one.from >= stop->from.end; });
-    if (merges) next.rejoined = {next.rejoined.count + 1, stop->from, stop->own_end};
-    stored.replace(change, next);
+  const auto refusal = [&](const std::string& what) {
+    return std::unexpected("The link " + std::string(link) + " has not stopped " + what +
+                           (rejoins ? " for records that its source has lost" : " at a gap") +
+                           ", and nothing has changed. moldau link describe " + std::string(link) +
+                           " shows why a topic has stopped.");
+  };
+  for (const base::TopicName& name : named) {
+    if (std::ranges::count(changes, name.value(), &Change::name) == 0) return refusal(name.value());
   }
-  if (change.settings.empty() || (!merges && !config::offsets_text(boundary))) return std::nullopt;
-  if (!merges) begin_cutting(change, topic, boundary);
-  return change;
+  if (changes.empty()) return refusal("any topic");
+  return changes;
 }
 
 void carry_notes(Change& change, const LocalTopic& topic, config::LinkState next) {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -88,8 +89,8 @@ struct CopyNote {
   void learn_epoch(const record::BatchHeader& header);
   // Keeps the range of a stop that is no loss, and ends that stop.
   void skip(const Stop& accepted);
-  // When the newest compacted range was found; no tombstone behind it is older.
-  [[nodiscard]] base::Timestamp compaction_accepted() const;
+  // The newest compacted range. No tombstone behind it is older than its time.
+  [[nodiscard]] Skip compaction_accepted() const;
 
   friend bool operator==(const CopyNote&, const CopyNote&) = default;
 };
@@ -121,9 +122,11 @@ struct StoredNote {
 void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                 std::string_view link);
 
-// The commands. Each yields nothing for a topic without such a stop.
-[[nodiscard]] std::optional<Change> plan_skipping(const LocalTopic& topic, std::string_view link);
-[[nodiscard]] std::optional<Change> plan_rejoining(const LocalTopic& topic, std::string_view link);
+// The changes that skip the gaps which stop the link now, or that rejoin where its source has lost
+// records. They are for the named topics, or for all; the error says that one has no such stop.
+[[nodiscard]] std::expected<std::vector<Change>, std::string> plan_end_of_stops(
+    const metadata::Image& image, std::string_view link, const std::vector<base::TopicName>& named,
+    bool rejoins);
 
 // What the step of a topic into another state means for its notes.
 void carry_notes(Change& change, const LocalTopic& topic, config::LinkState next);

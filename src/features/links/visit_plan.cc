@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "links/plan.h"
+#include "links/stops.h"
 
 namespace moldau::links {
 namespace {
@@ -99,6 +100,7 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer) {
   for (const auto& [key, value] : topic.settings()) {
     if (!config::is_link_key(key) && key != config::kResidencyKey) continue;
+    if (is_continuity_key(key)) continue;
     auto& setting = answer.settings.emplace_back();
     setting.name = key;
     setting.value = value;

@@ -1,0 +1,314 @@
+// The part of Puller that resumes: it has the source show the last batch that was copied, and stops
+// if the source cannot. Mostly the first fetch is the proof; the other cases are examined together.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "linker/puller.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+#include "wire/offset_for_leader_epoch_request.h"
+#include "wire/offset_for_leader_epoch_response.h"
+
+namespace moldau::linker {
+namespace {
+
+using links::Continuity;
+
+constexpr std::size_t kSearchesAtOnceMax = 8;
+constexpr std::size_t kSearchReadBytes = std::size_t{256} << 10;
+constexpr std::int16_t kFetchByNameVersion = 12;
+constexpr base::Duration kCommitLook = std::chrono::milliseconds(20);
+
+using EpochEnds = std::map<std::pair<base::TopicName, base::PartitionIndex>, base::Offset>;
+
+// Null unless the client knows that very topic, and a leader of the partition.
+const client::PartitionInfo* leader_of(client::Cluster& cluster, const PullTarget& target) {
+  const client::TopicInfo* info = cluster.cached_topic(target.source_name);
+  const auto index = static_cast<std::size_t>(target.id.partition.value());
+  if (info == nullptr || info->id != target.source_id || index >= info->partitions.size()) {
+    return nullptr;
+  }
+  return info->partitions[index].leader == base::kNoBroker ? nullptr : &info->partitions[index];
+}
+
+base::Offset offset_of(const links::EndsByTopic& all, const PullTarget& target) {
+  const auto found = all.find(target.source_name);
+  const auto index = static_cast<std::size_t>(target.id.partition.value());
+  return found != all.end() && index < found->second.size() ? found->second[index]
+                                                            : base::kNoOffset;
+}
+
+// A partition is missing when it is worth asking again, and has -1 when the source will never tell.
+rt::Task<EpochEnds> ask_epoch_ends(client::Cluster* cluster, base::BrokerId leader,
+                                   wire::OffsetForLeaderEpochRequest request) {
+  EpochEnds ends;
+  const auto told =
+      co_await cluster->call_broker<wire::OffsetForLeaderEpochResponse>(leader, request);
+  if (told) {
+    for (const auto& topic : told->topics) {
+      for (const auto& one : topic.partitions) {
+        if (one.error_code != wire::ErrorCode::kNone && wire::is_retriable(one.error_code))
+          continue;
+        ends[{topic.topic, one.partition}] =
+            one.error_code == wire::ErrorCode::kNone ? one.end_offset : base::kNoOffset;
+      }
+    }
+  } else if (told.error().kind == client::ClientErrorKind::kUnsupported) {
+    for (const auto& topic : request.topics) {
+      for (const auto& one : topic.partitions) ends[{topic.topic, one.partition}] = base::kNoOffset;
+    }
+  }
+  co_return ends;
+}
+
+// The batch that holds the offset, or the next one. Nothing on any trouble.
+rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cluster,
+                                                             const PullTarget* target,
+                                                             base::Offset offset) {
+  const client::PartitionInfo* info = leader_of(*cluster, *target);
+  if (info == nullptr) co_return std::nullopt;
+  wire::FetchRequest request;
+  request.max_bytes = 1;
+  request.topics.emplace_back().topic = target->source_name;
+  auto& asked = request.topics.back().partitions.emplace_back();
+  asked.partition = target->id.partition;
+  asked.current_leader_epoch = info->leader_epoch;
+  asked.fetch_offset = offset;
+  asked.partition_max_bytes = 1;
+  const auto told = co_await cluster->call_broker<wire::FetchResponse>(
+      info->leader, std::move(request), kFetchByNameVersion);
+  if (!told || told->responses.empty() || told->responses.front().partitions.empty()) {
+    co_return std::nullopt;
+  }
+  const auto batches = links::whole_batches(
+      told->responses.front().partitions.front().records.value_or(base::ByteChain()));
+  if (!batches || batches->empty()) co_return std::nullopt;
+  co_return batches->front().header();
+}
+
+// The first batch in the range; with an origin, the first import from there.
+rt::Task<std::expected<std::optional<record::BatchHeader>, std::string>> own_batch_in(
+    storage::Log* log, base::Offset from, base::Offset upto,
+    std::optional<base::ProducerId> origin) {
+  while ((from = std::max(from, log->log_start_offset())) < upto) {
+    const auto read = co_await log->read(
+        {.from = from, .upto = upto, .bytes_max = origin ? kSearchReadBytes : 1});
+    if (!read) co_return std::unexpected(read.error().message);
+    const auto batches = links::whole_batches(read->batches);
+    if (!batches) co_return std::unexpected("Its log here cannot be read.");
+    for (const record::BatchView& batch : *batches) {
+      if (!origin || batch.header().producer_id == *origin) co_return batch.header();
+    }
+    if (read->next_offset <= from) break;
+    from = read->next_offset;
+  }
+  co_return std::nullopt;
+}
+
+}  // namespace
+
+void Puller::advance(Pull& pull, const links::Mark& last) {
+  pull.last = last;
+  pull.cursor = last.end;
+}
+
+void Puller::begin_proof(Pull& pull) {
+  const base::Offset owed_from = pull.target.stored.note.owed_from;
+  if (owed_from > pull.last.end) pull.last = {.end = owed_from};
+  pull.proving = true;
+  pull.cursor = pull.last.identifies() ? pull.last.end - 1 : pull.last.end;
+  pull.fetched_epoch = base::kNoLeaderEpoch;
+}
+
+// A source may be restored between two fetches, and have the same leader epoch afterwards.
+void Puller::fetches_over(Pull& pull, const std::shared_ptr<client::Channel>& channel) {
+  if (pull.channel.lock() == channel) return;
+  pull.channel = channel;
+  begin_proof(pull);
+}
+
+bool Puller::take_proof(Pull& pull, links::Batches& batches) {
+  if (!pull.last.identifies()) return go_on(pull, Continuity::kUntested);
+  if (batches.empty()) {
+    // Else the response had no room for it.
+    if (pull.source_end < pull.last.end) doubt(pull, std::nullopt);
+    return false;
+  }
+  const record::BatchHeader first = batches.front().header();
+  const Continuity found = links::judge_continuity(pull.last, {.batch = first});
+  if (found == Continuity::kUnknown || found == Continuity::kLost) {
+    doubt(pull, first);
+    return false;
+  }
+  if (!go_on(pull, found)) return false;
+  loop_->mark(kind_ == PullKind::kMirror ? "mirror verified" : "merge verified");
+  if (found == Continuity::kSameBatch) pull.last = links::Mark::of(first);
+  // A mirror that an older release has copied knows no epoch yet.
+  if (kind_ == PullKind::kMirror && batches.size() == 1) note_epochs(pull, batches);
+  if (first.next_offset() == pull.last.end) batches.erase(batches.begin());
+  return true;
+}
+
+void Puller::doubt(Pull& pull, std::optional<record::BatchHeader> batch) {
+  pull.doubt =
+      Doubt{.leader = std::exchange(pull.leader, base::kNoBroker), .shown = {.batch = batch}};
+  if (!std::exchange(examining_, true)) scope_.spawn(examine());
+}
+
+rt::Task<> Puller::examine() {
+  // The other partitions of the response come first.
+  while (co_await rt::sleep_for(*loop_, kPullBackoffMin, scope_.token())) {
+    std::vector<PullRef> doubted;
+    for (const auto& [id, pull] : pulls_) {
+      if (pull->doubt) doubted.push_back(pull);
+    }
+    if (doubted.empty()) break;
+    const std::vector<Doubt> doubts = co_await ask_about(&doubted);
+    std::vector<std::size_t> lost;
+    for (std::size_t i = 0; i < doubted.size(); ++i) {
+      if (!settle(*doubted[i], doubts[i])) lost.push_back(i);
+    }
+    for (std::size_t first = 0; first < lost.size(); first += kSearchesAtOnceMax) {
+      rt::CallAll<bool> searches(*loop_);
+      for (std::size_t i = first; i < std::min(first + kSearchesAtOnceMax, lost.size()); ++i) {
+        searches.add(*loop_, stop_for_loss(doubted[lost[i]], doubts[lost[i]].shown));
+      }
+      static_cast<void>(co_await searches);
+    }
+  }
+  examining_ = false;
+}
+
+rt::Task<std::vector<Puller::Doubt>> Puller::ask_about(const std::vector<PullRef>* pulls) {
+  std::vector<Doubt> doubts;
+  std::vector<base::TopicName> names;
+  for (const PullRef& pull : *pulls) {
+    doubts.push_back(pull->doubt.value_or(Doubt()));
+    const base::TopicName& name = pull->target.source_name;
+    if (names.empty() || names.back() != name) names.push_back(name);
+  }
+  client::Cluster* source = examiner_.get();
+  if (!co_await source->refresh(names, source->default_deadline())) co_return doubts;
+  const links::EndsByTopic starts = co_await offsets_at(source, names, Edge::kStart);
+  const links::EndsByTopic ends = co_await offsets_at(source, names, Edge::kEnd);
+  std::map<base::BrokerId, wire::OffsetForLeaderEpochRequest> requests;
+  for (const PullRef& pull : *pulls) {
+    const client::PartitionInfo* info = leader_of(*source, pull->target);
+    if (info == nullptr || pull->last.epoch == base::kNoLeaderEpoch) continue;
+    auto& topics = requests[info->leader].topics;
+    if (topics.empty() || topics.back().topic != pull->target.source_name) {
+      topics.emplace_back().topic = pull->target.source_name;
+    }
+    topics.back().partitions.push_back({.partition = pull->target.id.partition,
+                                        .current_leader_epoch = info->leader_epoch,
+                                        .leader_epoch = pull->last.epoch});
+  }
+  rt::CallAll<EpochEnds> calls(*loop_);
+  for (auto& [leader, request] : requests) {
+    request.replica_id = base::kNoBroker;
+    calls.add(*loop_, ask_epoch_ends(source, leader, std::move(request)));
+  }
+  EpochEnds epoch_ends;
+  for (EpochEnds& some : co_await calls) epoch_ends.merge(some);
+  for (std::size_t i = 0; i < doubts.size(); ++i) {
+    const Pull& pull = *(*pulls)[i];
+    const client::PartitionInfo* info = leader_of(*source, pull.target);
+    const auto epoch_end = epoch_ends.find({pull.target.source_name, pull.target.id.partition});
+    const bool told = pull.last.epoch == base::kNoLeaderEpoch || epoch_end != epoch_ends.end();
+    // All that is shown has to come from the leader that has responded to the fetch.
+    if (info == nullptr || info->leader_epoch != pull.leader_epoch || !told) continue;
+    links::Shown& shown = doubts[i].shown;
+    shown.start = offset_of(starts, pull.target);
+    shown.end = offset_of(ends, pull.target);
+    shown.leader_epoch = info->leader_epoch;
+    if (epoch_end != epoch_ends.end()) shown.epoch_end = epoch_end->second;
+  }
+  co_return doubts;
+}
+
+bool Puller::settle(Pull& pull, const Doubt& asked) {
+  const links::Shown& shown = asked.shown;
+  const links::CopyNote& note = pull.target.stored.note;
+  const Continuity found = links::judge_continuity(pull.last, shown);
+  const bool told = shown.start >= base::Offset(0) && shown.end >= base::Offset(0);
+  const bool has_loss = note.stop && links::is_loss(note.stop->kind);
+  // What a leader of an older epoch has shown is searched again at a newer one.
+  const bool loss_stands =
+      note.stop && has_loss &&
+      (note.stop->kind == links::StopKind::kLost || shown.leader_epoch < pull.last.epoch);
+  const bool skipped = note.owed_from > pull.last.end;
+  if (found == Continuity::kLost && told && !skipped && !loss_stands && !pull.dropped) return false;
+  pull.doubt.reset();
+  if (pull.dropped || skipped || scope_.stop_requested()) {
+    retry(pull);
+  } else if (!told || found == Continuity::kUnknown) {
+    retry(pull, "The source has yet to show that it still has what was copied.");
+  } else if (has_loss && (found == Continuity::kLost || found == Continuity::kGap)) {
+    halt_as_stored(pull);
+  } else if (found == Continuity::kGap) {
+    meet_gap(pull, shown.start);
+  } else if (go_on(pull, found)) {
+    loop_->mark("continuity shown without the last batch");
+    join_lane(pull, asked.leader);
+  }
+  return true;
+}
+
+rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {
+  std::optional<links::Stop> stop;
+  if (broker::Partition* partition = writable(*pull)) {
+    const broker::Partition::Use use(*partition);
+    const base::Offset own_end = partition->log()->end_offset();
+    const std::optional<links::Mark> from = co_await find_divergence(pull, partition, shown);
+    // The stop speaks of the log here, which no election may change afterwards.
+    const base::Instant deadline = loop_->now() + kPullBackoffMax;
+    while (from && partition->log()->high_watermark() < own_end && loop_->now() < deadline) {
+      if (!co_await rt::sleep_for(*loop_, kCommitLook, scope_.token())) break;
+    }
+    if (from && writable(*pull) == partition && partition->log()->high_watermark() >= own_end) {
+      stop = {.kind = shown.leader_epoch < pull->last.epoch ? links::StopKind::kLostByOldLeader
+                                                            : links::StopKind::kLost,
+              .from = *from,
+              .to = pull->last,
+              .time = loop_->wall_now(),
+              .own_end = own_end};
+    }
+  }
+  pull->doubt.reset();
+  if (stop) stop_at(*pull, *stop);
+  if (!stop) retry(*pull, "The source has lost records that were copied. The link looks for them.");
+  co_return stop.has_value();
+}
+
+rt::Task<std::optional<links::Mark>> Puller::find_divergence(PullRef pull,
+                                                             broker::Partition* partition,
+                                                             links::Shown shown) {
+  storage::Log* log = partition->log();
+  std::optional<base::ProducerId> origin;
+  if (kind_ != PullKind::kMirror) origin = terms_for(*pull, *partition).peer_origin;
+  links::DivergenceSearch search(log->log_start_offset(), log->end_offset());
+  while (const std::optional<base::Offset> at = search.next()) {
+    if (scope_.stop_requested() || writable(*pull) != partition) co_return std::nullopt;
+    const auto read = co_await own_batch_in(log, *at, search.upto(), origin);
+    if (!read) co_return std::nullopt;
+    const std::optional<record::BatchHeader>& own = *read;
+    links::Mark mark{.end = shown.end + 1};
+    if (own) mark = origin ? links::Mark::of_import(*own) : links::Mark::of(*own);
+    if (!own || mark.end > shown.end) {
+      search.found_other();
+    } else if (mark.end <= shown.start) {
+      search.found_deleted(own->next_offset());
+    } else {
+      mark.epoch = base::kNoLeaderEpoch;
+      const auto there = co_await source_batch_at(examiner_.get(), &pull->target, mark.end - 1);
+      if (!there) co_return std::nullopt;
+      const bool same = links::judge_continuity(mark, {.batch = there}) == Continuity::kSameBatch;
+      if (same) search.found_same(links::Mark::of(*there), own->next_offset());
+      if (!same) search.found_other();
+    }
+  }
+  co_return search.result(pull->last, shown);
+}
+
+}  // namespace moldau::linker
