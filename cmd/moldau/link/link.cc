@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/profiles.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/link/link_stops.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "rt/sleep.h"
 #include "survey/units.h"
@@ -164,6 +165,7 @@ rt::Task<int> pause_link(client::Cluster* cluster, const LinkOptions* options) {
 }
 
 rt::Task<int> resume_link(client::Cluster* cluster, const LinkOptions* options) {
+  if (options->skips_gap) co_return co_await skip_link_gaps(cluster, options);
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kResume);
   if (options->flag) add_link_setting(request, link_setting::kSkipLost, "true");
   co_return co_await change_link(cluster, options, std::move(request), "resumed link", "");
@@ -317,6 +319,32 @@ void add_link_encryption(CLI::App& link, Action& action) {
       .takes_name();
 }
 
+void add_link_resumptions(CLI::App& link, Action& action) {
+  const LinkSubcommand resume =
+      add_link_command<&resume_link>(link, action, "resume", "Go on copying",
+                                     "Examples:\n  moldau link resume from-kafka\n"
+                                     "  moldau link resume from-kafka --skip-gap --topic orders");
+  resume.takes_name();
+  CLI::Option* always = resume.command->add_flag(
+      "--skip-lost", resume.options->flag,
+      "Skip records that the source has deleted, until a resume without this option");
+  CLI::Option* once =
+      resume.command
+          ->add_flag("--skip-gap", resume.options->skips_gap,
+                     "Skip the deleted records at which the link has stopped, and no later ones")
+          ->excludes(always);
+  resume.takes_topics();
+  resume.command->get_option("--topic")->needs(once);
+
+  const LinkSubcommand rejoin = add_link_command<&rejoin_link>(
+      link, action, "rejoin", "Go on after the source has lost records that were copied",
+      "The link copies again from the offset at which the source diverged. A merged topic keeps "
+      "the lost records, and a mirror moves them into TOPIC.diverged-N.\n\n"
+      "Example:\n  moldau link rejoin from-eu --topic orders");
+  rejoin.takes_name();
+  rejoin.takes_topics();
+}
+
 void add_link_promotions(CLI::App& link, Action& action) {
   const LinkSubcommand switchover{
       .command = link.add_subcommand("switchover", "Make mirrors writable, and lose nothing"),
@@ -377,12 +405,7 @@ void add_link(CLI::App& app, Action& action) {
   add_link_command<&pause_link>(link, action, "pause", "Stop copying for now",
                                 "Example:\n  moldau link pause from-kafka")
       .takes_name();
-  const LinkSubcommand resume = add_link_command<&resume_link>(
-      link, action, "resume", "Go on copying", "Example:\n  moldau link resume from-kafka");
-  resume.takes_name();
-  resume.command->add_flag(
-      "--skip-lost", resume.options->flag,
-      "Skip records that the source has deleted, until a resume without this option");
+  add_link_resumptions(link, action);
   add_link_promotions(link, action);
   add_link_encryption(link, action);
   add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",

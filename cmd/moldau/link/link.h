@@ -19,6 +19,7 @@ struct LinkOptions {
   std::string name;
   std::vector<std::string> topics;
   bool flag = false;  // each command has one at most
+  bool skips_gap = false;
   double wait_seconds = 60;
 
   // Of create and alter.

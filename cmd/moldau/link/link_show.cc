@@ -6,6 +6,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
+#include "cmd/moldau/link/link_stops.h"
 
 namespace moldau::cmd {
 namespace {
@@ -88,6 +89,7 @@ boost::json::object link_document(const DescribedLink& link) {
                                                {"problem", text_or_null(topic.problem)},
                                                {"side_topic", text_or_null(topic.side_topic)}},
                                               topic);
+    add_stops_to(entry, topic);
     entry["partitions"] = std::move(partitions);
     topics.push_back(std::move(entry));
   }
@@ -131,8 +133,9 @@ void print_link_topics(const DescribedLink& link) {
   for (const auto& topic : link.topics) {
     const std::string name = escaped(topic.name.value());
     if (!topic.problem.empty()) std::cout << name << ": " << printable(topic.problem) << "\n";
+    print_skipped(topic);
     if (topic.side_topic.empty()) continue;
-    std::cout << name << ": what was written here and never reached the source is in the topic "
+    std::cout << name << ": the records that were here and that the source lacks are in the topic "
               << escaped(topic.side_topic) << ".\n";
   }
 }

@@ -42,18 +42,6 @@ std::expected<Batches, std::string> whole_batches(const base::ByteChain& records
   }
 }
 
-bool is_same_batch(const record::BatchHeader& own, const record::BatchHeader& source) {
-  if (own.base_offset != source.base_offset || own.last_offset_delta != source.last_offset_delta ||
-      own.producer_id != source.producer_id || own.producer_epoch != source.producer_epoch ||
-      own.base_sequence != source.base_sequence) {
-    return false;
-  }
-  const auto rewritten = [](const record::BatchHeader& header) {
-    return is_thinned(header) || header.attributes.delete_horizon();
-  };
-  return own.crc == source.crc || rewritten(own) || rewritten(source);
-}
-
 bool has_holes(const Batches& batches, base::Offset from) {
   for (const record::BatchView& batch : batches) {
     if (batch.header().base_offset > from || is_thinned(batch.header())) return true;

@@ -20,9 +20,6 @@ using Batches = std::vector<record::BatchView>;
 // Apache Kafka may end with a part of a batch, which is left out. The error is a sentence.
 [[nodiscard]] std::expected<Batches, std::string> whole_batches(const base::ByteChain& records);
 
-// Whether both headers can be of one batch. Compaction, on either side, changes the checksum.
-[[nodiscard]] bool is_same_batch(const record::BatchHeader& own, const record::BatchHeader& source);
-
 // Whether compaction has removed a record from offset `from` up to the end of the batches.
 [[nodiscard]] bool has_holes(const Batches& batches, base::Offset from);
 
