@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "coord/internal/memory.h"
+#include "wire/copied_offsets.h"
 
 namespace moldau::coord {
 namespace {
@@ -14,6 +15,7 @@ namespace {
 CommittedOffset offset_of(const wire::OffsetCommitValue& value, std::uint64_t order) {
   return {.offset = value.offset,
           .leader_epoch = value.leader_epoch,
+          .copied = wire::marks_copied_offsets(value.unknown_tags),
           .metadata = value.metadata,
           .commit_timestamp = value.commit_timestamp,
           .expire_timestamp = value.expire_timestamp,
@@ -28,6 +30,7 @@ auto of_producer(base::ProducerId producer_id) {
 void add(base::Fnv64& digest, const CommittedOffset& offset) {
   digest.add(offset.offset.value());
   digest.add(offset.leader_epoch.value());
+  if (offset.copied) digest.add(1);
   digest.add(offset.metadata);
   digest.add(offset.commit_timestamp.value());
   digest.add(offset.expire_timestamp.value());

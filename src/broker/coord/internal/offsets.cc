@@ -14,6 +14,7 @@
 #include "coord/internal/utf16.h"
 #include "coord/offset_fetch_forms.h"
 #include "coord/refusal.h"
+#include "wire/copied_offsets.h"
 
 namespace moldau::coord {
 namespace {
@@ -38,6 +39,18 @@ template <class Request>
 bool names_member(const Request& request) {
   return request.generation_id_or_member_epoch >= 0 || !request.member_id.empty() ||
          request.group_instance_id.has_value();
+}
+
+template <class Request>
+bool is_copy(const Request& request) {
+  return !kInTransaction<Request> && !names_member(request) &&
+         wire::marks_copied_offsets(request.unknown_tags);
+}
+
+// Of other protocols than the consumers' nobody can tell what the members read.
+bool may_read(const GroupStatus& status, const base::TopicName& topic) {
+  if (!status.exists || status.is_empty()) return false;
+  return status.protocol_type != kConsumerProtocolType || status.is_subscribed_to(topic);
 }
 
 template <class Request>
@@ -106,6 +119,7 @@ ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& 
   }
   // Producers before Kafka 2.5 name no member, and are fenced by their transactional id alone.
   if (kInTransaction<Request> && !names_member(request)) return ErrorCode::kNone;
+  if (is_copy(request)) return ErrorCode::kNone;  // each topic is checked by itself
   const GroupStatus status = status_of(shard, request.group_id);
   if (status.consumers != nullptr) return check_consumer(*status.consumers, caller, request);
   if (status.exists) return check_member(status.live, request);
@@ -170,13 +184,19 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
   }
   decltype(refusal(request, caller.version, error)) response;
   const auto metadata_max = static_cast<std::size_t>(shard.settings.offset_metadata_max);
+  const bool copied = is_copy(request);
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
     answers.topic_id = topic.topic_id;
+    const bool read_here = copied && may_read(status_of(shard, request.group_id), topic.name);
     for (const auto& partition : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
+      if (read_here) {
+        answer.error_code = ErrorCode::kGroupSubscribedToTopic;
+        continue;
+      }
       const std::string metadata = partition.committed_metadata.value_or("");
       if (metadata.size() > metadata_max && utf16_length(metadata) > metadata_max) {
         answer.error_code = ErrorCode::kOffsetMetadataTooLarge;
@@ -192,7 +212,7 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
                                            .commit_timestamp = step.moment.wall,
                                            .expire_timestamp = expires,
                                            .topic_id = topic.topic_id,
-                                           .unknown_tags = {}}});
+                                           .unknown_tags = wire::copied_offset_tags(copied)}});
     }
   }
   shard.totals.offset_commits += step.records.size();
@@ -209,7 +229,7 @@ using ResponseTopic = wire::OffsetFetchResponse::OffsetFetchResponseTopics;
 using ResponsePartition = wire::OffsetFetchResponse::OffsetFetchResponsePartitions;
 
 ResponsePartition answer_of(base::PartitionIndex partition, const PartitionOffsets* offsets,
-                            const base::TopicId& topic_id, View view) {
+                            const base::TopicId& topic_id, View view, bool with_origin) {
   if (offsets == nullptr) return no_offset(partition);
   if (view == View::kLatest && !offsets->transactional.empty()) {
     return no_offset(partition, ErrorCode::kUnstableOffsetCommit);
@@ -224,6 +244,10 @@ ResponsePartition answer_of(base::PartitionIndex partition, const PartitionOffse
   response.committed_offset = committed.offset;
   response.committed_leader_epoch = committed.leader_epoch;
   response.metadata = committed.metadata;
+  if (with_origin) {
+    response.unknown_tags.push_back(wire::offset_origin_tag(
+        {.committed_at = committed.commit_timestamp, .copied = committed.copied}));
+  }
   return response;
 }
 
@@ -231,14 +255,15 @@ const PartitionOffsets* at(const Timeline<PartitionOffsets>& timeline, View view
   return view == View::kCommitted ? timeline.committed() : timeline.latest();
 }
 
-void fetch_all(const GroupEntry& entry, View view, OffsetFetchResponseGroup& response) {
+void fetch_all(const GroupEntry& entry, View view, bool with_origins,
+               OffsetFetchResponseGroup& response) {
   for (const auto& [name, partitions] : entry.topics) {
     ResponseTopic topic;
     topic.name = name;
     for (const auto& [partition, timeline] : partitions) {
       const PartitionOffsets* offsets = at(timeline, view);
       if (offsets == nullptr || !offsets->committed) continue;
-      topic.partitions.push_back(answer_of(partition, offsets, {}, view));
+      topic.partitions.push_back(answer_of(partition, offsets, {}, view, with_origins));
     }
     if (!topic.partitions.empty()) response.topics.push_back(std::move(topic));
   }
@@ -314,8 +339,9 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
     const auto* group = view == View::kCommitted ? entry->group.committed() : entry->group.latest();
     if (group == nullptr) entry = nullptr;
   }
+  const bool with_origins = wire::asks_offset_origins(request.unknown_tags);
   if (!request.topics) {
-    if (entry != nullptr) fetch_all(*entry, view, response);
+    if (entry != nullptr) fetch_all(*entry, view, with_origins, response);
     return response;
   }
   for (const auto& topic : *request.topics) {
@@ -334,7 +360,8 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
         const auto found = partitions->find(partition);
         if (found != partitions->end()) offsets = at(found->second, view);
       }
-      answers.partitions.push_back(answer_of(partition, offsets, topic.topic_id, view));
+      answers.partitions.push_back(
+          answer_of(partition, offsets, topic.topic_id, view, with_origins));
     }
   }
   return response;

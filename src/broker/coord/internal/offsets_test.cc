@@ -1,6 +1,7 @@
 #include "coord/internal/coordinator_fixture.h"
 #include "coord/internal/record.h"
 #include "coord/offset_fetch_forms.h"
+#include "wire/copied_offsets.h"
 
 namespace moldau::coord {
 namespace {
@@ -235,6 +236,51 @@ TEST_F(OffsetDelete, WritesTombstonesForWhatIsThere) {
   EXPECT_EQ(log_.size(), 2u);
   EXPECT_EQ(offset(), -1);
   EXPECT_EQ(state(), "Empty");
+}
+
+class CopiedOffsets : public Offsets {
+ protected:
+  ErrorCode copy(const char* topic, std::int64_t offset) {
+    wire::OffsetCommitRequest request;
+    request.group_id = GroupId("g");
+    request.topics.emplace_back().name = base::TopicName(topic);
+    request.topics.back().partitions.emplace_back().committed_offset = Offset(offset);
+    request.unknown_tags = wire::copied_offset_tags(true);
+    return committed(send(request, 9));
+  }
+  std::optional<wire::OffsetOrigin> origin(bool asks = true) {
+    OffsetFetchRequestGroup request;
+    request.group_id = GroupId("g");
+    request.topics.reset();
+    if (asks) request.unknown_tags.push_back({.tag = wire::kOffsetOriginTag, .bytes = {}});
+    const auto response = coordinator_->committed_offsets(request);
+    return wire::offset_origin_in(response.topics.at(0).partitions.at(0).unknown_tags);
+  }
+};
+
+TEST_F(CopiedOffsets, AreTakenForTheTopicsThatNoMemberReads) {
+  JoinOptions options{.protocols = {{"range", std::string(subscription({"t"}).text())}}};
+  const auto ids = stable_group(1, options);
+  commit_offset(ids[0], 1, 5, "t");
+  EXPECT_EQ(copy("t", 9), ErrorCode::kGroupSubscribedToTopic);
+  EXPECT_EQ(copy("other", 9), ErrorCode::kNone);
+  EXPECT_EQ(offset("t"), 5);
+  EXPECT_EQ(offset("other"), 9);
+}
+
+TEST_F(CopiedOffsets, AreRefusedWhileMembersOfAnotherProtocolRun) {
+  join_new({.protocol_type = "connect"});
+  EXPECT_EQ(copy("t", 9), ErrorCode::kGroupSubscribedToTopic);
+  advance(seconds(3));
+}
+
+TEST_F(CopiedOffsets, KeepTheirMarkUntilAConsumerCommits) {
+  EXPECT_EQ(copy("t", 9), ErrorCode::kNone);
+  fail_over();
+  EXPECT_TRUE(origin().value_or(wire::OffsetOrigin()).copied);
+  EXPECT_FALSE(origin(false).has_value());
+  commit_offset("", -1, 9, "t");
+  EXPECT_FALSE(origin().value_or(wire::OffsetOrigin{.copied = true}).copied);
 }
 
 TEST_F(OffsetDelete, KeepsThoseOfSubscribedTopics) {
