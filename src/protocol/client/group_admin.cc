@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/internal/refusal.h"
+#include "rt/call_all.h"
 #include "wire/consumer_group_describe_request.h"
 #include "wire/consumer_group_describe_response.h"
 #include "wire/consumer_protocol_assignment.h"
@@ -174,10 +175,17 @@ rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list() {
 
 rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list_once() {
   CO_TRY(co_await cluster_->refresh(std::nullopt, cluster_->default_deadline()));
+  const std::vector<BrokerInfo> brokers = cluster_->brokers();
+  rt::CallAll<ClientResult<wire::ListGroupsResponse>> calls(cluster_->loop());
+  for (const BrokerInfo& broker : brokers) {
+    calls.add(cluster_->loop(), cluster_->call_broker<wire::ListGroupsResponse>(
+                                    broker.id, wire::ListGroupsRequest()));
+  }
+  auto responses = co_await calls;
   std::vector<ListedGroup> groups;
-  for (const BrokerInfo& broker : cluster_->brokers()) {
-    auto answer = CO_TRY(co_await cluster_->call_broker<wire::ListGroupsResponse>(
-        broker.id, wire::ListGroupsRequest()));
+  for (std::size_t i = 0; i < brokers.size(); ++i) {
+    const BrokerInfo& broker = brokers[i];
+    auto answer = CO_TRY(std::move(responses[i]));
     if (answer.error_code != ErrorCode::kNone) {
       co_return std::unexpected(internal::refusal(
           "the groups of broker " + std::to_string(broker.id.value()), answer.error_code));
