@@ -123,7 +123,7 @@ def test_a_promotion_names_what_a_full_cluster_has_refused(folder):
                     lambda link=command: "refuses it" in us.run("link", "describe", link,
                                                                 status=None).stdout)
             said = us.run("link", command, command).stderr
-            expect(f"records of topic {topic} that are neither here nor counted" in said, said)
+            expect(f"topic {topic} " in said and "This cluster refuses it" in said, said)
 
 
 def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):

@@ -353,8 +353,13 @@ void add_link_promotions(CLI::App& link, Action& action) {
   switchover.takes_name();
   switchover.takes_topics();
   switchover.takes_wait("Seconds after which the switchover is cancelled");
-  switchover.command->add_flag("--cancel", switchover.options->flag,
-                               "Cancel a running switchover, and let the source write again");
+  CLI::Option* cancel =
+      switchover.command->add_flag("--cancel", switchover.options->flag,
+                                   "Cancel a running switchover, and let the source write again");
+  switchover.command
+      ->add_flag("--dry-run", switchover.options->dry_run,
+                 "Only look: what stands against it, and what it would leave out")
+      ->excludes(cancel);
   switchover.command->footer(
       "Moldau as a source is fenced. Stop the producers of Apache Kafka first.\n\n"
       "Example:\n  moldau link switchover from-kafka --topic orders");

@@ -20,6 +20,7 @@ struct LinkOptions {
   std::vector<std::string> topics;
   bool flag = false;  // each command has one at most
   bool skips_gap = false;
+  bool dry_run = false;
   double wait_seconds = 60;
 
   // Of create and alter.

@@ -1,4 +1,6 @@
-// moldau link switchover|failover. The brokers do the work; the command waits and reports.
+// moldau link switchover|failover: prints what client/link_promotion.h claims, and no more.
+#include "client/link_promotion.h"
+
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -7,62 +9,76 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
-#include "rt/sleep.h"
 
 namespace moldau::cmd {
 namespace {
 
-using LinkTopic = wire::DescribeLinksResponse::Topic;
-using TopicNames = std::vector<base::TopicName>;
+using client::PromotionOutcome;
+using TopicRemarks = std::vector<client::TopicRemark>;
+using GroupRemarks = std::vector<client::GroupRemark>;
 
-constexpr base::Duration kPromotionLook = std::chrono::milliseconds(100);
-// Looks for which a state has to last: a broker may not have heard of the command yet.
-constexpr int kLooksUntilBelieved = 15;
+constexpr std::size_t kFencedTopicsNamedMax = 20;
 
-struct Awaited {
-  DescribedLink link;   // only with the topics of the command
-  std::string trouble;  // empty: all are promoted
-};
-
-std::string trouble_with(const DescribedLink& link, const LinkTopic& topic) {
-  std::string text = "topic " + topic.name.value() + " is " + topic.state;
-  if (topic.lag_records > 0) {
-    text += ", " + human_count(static_cast<std::uint64_t>(topic.lag_records)) + " records behind";
-  }
-  const std::string& problem = topic.problem.empty() ? link.problem : topic.problem;
-  if (problem.empty() && topic.state == wire::link_word::kMirroring) {
-    return text + " again: it has grown at the source, or somebody has cancelled.";
-  }
-  return text + (problem.empty() ? "." : ". " + problem);
+client::PromotionOrder order_of(const LinkOptions& options) {
+  client::PromotionOrder order{.link = options.name,
+                               .wait = std::chrono::duration_cast<base::Duration>(
+                                   std::chrono::duration<double>(options.wait_seconds))};
+  for (const std::string& topic : options.topics) order.topics.emplace_back(topic);
+  return order;
 }
 
-rt::Task<client::ClientResult<Awaited>> await_promotion(client::Cluster* cluster,
-                                                        const LinkOptions* options,
-                                                        TopicNames topics, rt::StopToken token) {
-  const base::Instant deadline =
-      cluster->loop().now() + std::chrono::duration_cast<base::Duration>(
-                                  std::chrono::duration<double>(options->wait_seconds));
-  namespace word = wire::link_word;
-  for (int stuck = 0;;) {
-    DescribedLink link = CO_TRY(co_await describe_one_link(cluster, options->name, false));
-    std::erase_if(link.topics, [&](const LinkTopic& topic) {
-      return std::ranges::count(topics, topic.name) == 0;
-    });
-    const auto waiting = std::ranges::find_if(
-        link.topics, [](const LinkTopic& topic) { return topic.state != word::kPromoted; });
-    if (waiting == link.topics.end()) co_return Awaited{.link = std::move(link)};
-    const auto halted = std::ranges::find_if(link.topics, [](const LinkTopic& topic) {
-      return topic.state == word::kStopped || topic.state == word::kRefused ||
-             topic.state == word::kMirroring;
-    });
-    stuck = halted == link.topics.end() ? 0 : stuck + 1;
-    if (stuck < kLooksUntilBelieved && cluster->loop().now() < deadline &&
-        co_await rt::sleep_for(cluster->loop(), kPromotionLook, token)) {
-      continue;
-    }
-    std::string trouble = trouble_with(link, stuck > 0 ? *halted : *waiting);
-    co_return Awaited{.link = std::move(link), .trouble = std::move(trouble)};
+boost::json::array names_document(const std::vector<base::TopicName>& topics) {
+  boost::json::array names;
+  for (const base::TopicName& name : topics) names.emplace_back(name.value());
+  return names;
+}
+
+boost::json::array remarks_document(const TopicRemarks& remarks) {
+  boost::json::array entries;
+  for (const client::TopicRemark& one : remarks) {
+    entries.push_back(boost::json::object{{"topic", one.topic.value()}, {"reason", one.reason}});
   }
+  return entries;
+}
+
+boost::json::array remarks_document(const GroupRemarks& remarks) {
+  boost::json::array entries;
+  for (const client::GroupRemark& one : remarks) {
+    boost::json::object entry{
+        {"group", nullptr}, {"topic", one.topic.value()}, {"reason", one.reason}};
+    if (one.group) entry["group"] = one.group->value();
+    entries.push_back(std::move(entry));
+  }
+  return entries;
+}
+
+template <class Claims>
+boost::json::object with_remarks(boost::json::object document, const Claims& claims) {
+  document["topics_left_out"] = remarks_document(claims.topics_left_out);
+  document["groups_left_out"] = remarks_document(claims.groups_left_out);
+  document["doubts"] = remarks_document(claims.doubts);
+  return document;
+}
+
+// On stderr, also with --json: a script that reads only the fields of 0.3.0 must not hide them.
+template <class Claims>
+void warn_of_remarks(const Claims& claims) {
+  for (const client::TopicRemark& one : claims.topics_left_out) {
+    print_error("topic " + one.topic.value() + " is left out. " + one.reason);
+  }
+  for (const client::TopicRemark& one : claims.doubts) {
+    print_error("topic " + one.topic.value() + " may lack records of the source. " + one.reason);
+  }
+  for (const client::GroupRemark& one : claims.groups_left_out) {
+    print_error(one.group ? "group " + one.group->value() + " keeps its own offsets of topic " +
+                                one.topic.value() + ". " + one.reason
+                          : "topic " + one.topic.value() + ": " + one.reason);
+  }
+}
+
+boost::json::value seconds_or_null(std::optional<base::Milliseconds64> time) {
+  if (!time) return nullptr;
+  return static_cast<double>(time->count()) / 1000;
 }
 
 int promotion_goes_on(const LinkOptions& options, const std::string& trouble) {
@@ -71,141 +87,184 @@ int promotion_goes_on(const LinkOptions& options, const std::string& trouble) {
   return kExitFailed;
 }
 
-// Topics and partitions that this cluster has not created are in no count.
-void warn_of_refused(const DescribedLink& before) {
-  for (const LinkTopic& topic : before.topics) {
-    if (!topic.problem.starts_with("This cluster refuses it:")) continue;
-    print_error("the source may have records of topic " + topic.name.value() +
-                " that are neither here nor counted. " + topic.problem);
+std::string fence_may_stand(const client::CancelClaims& claims) {
+  const std::vector<base::TopicName>& topics = claims.unconfirmed;
+  std::string text = "the source has not confirmed it, and may still refuse writes to " +
+                     std::to_string(topics.size()) +
+                     " topic(s). The link lifts the fence when it reaches the source. To lift it "
+                     "now, run at a source of Moldau: moldau link forget " +
+                     claims.cluster_id;
+  if (topics.size() > kFencedTopicsNamedMax) {
+    return text + " --topic NAME, for each topic that is a mirror here";
   }
+  for (const base::TopicName& topic : topics) text += " --topic " + topic.value();
+  return text;
 }
 
-void print_switched(const LinkOptions& options, const DescribedLink& link) {
+rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* options) {
+  const auto look = co_await client::look_at_switchover(cluster, order_of(*options));
+  if (!look) co_return failed(look.error());
+  const bool possible = look->obstacles.empty();
+  if (options->client.json) {
+    boost::json::object document{{"link", options->name},
+                                 {"possible", possible},
+                                 {"topics", names_document(look->topics)},
+                                 {"lag_records", nullptr},
+                                 {"obstacles", remarks_document(look->obstacles)}};
+    if (look->lag_records) document["lag_records"] = *look->lag_records;
+    print_json(with_remarks(std::move(document), *look));
+    co_return possible ? kExitDone : kExitFailed;
+  }
+  std::cout << "A switchover of " << look->topics.size() << " topic(s) would "
+            << (possible ? "begin" : "be refused") << ". The lag is "
+            << (look->lag_records
+                    ? human_count(static_cast<std::uint64_t>(*look->lag_records)) + " record(s)"
+                    : "not known")
+            << ". Nothing has changed.\n";
+  for (const client::TopicRemark& one : look->obstacles) {
+    print_error("topic " + one.topic.value() + " cannot go. " + one.reason);
+  }
+  warn_of_remarks(*look);
+  co_return possible ? kExitDone : kExitFailed;
+}
+
+rt::Task<int> cancel_running_switchover(client::Cluster* cluster, const LinkOptions* options) {
+  const auto claims = co_await client::cancel_switchover(cluster, order_of(*options));
+  if (!claims) co_return failed(claims.error());
+  if (options->client.json) {
+    print_json(boost::json::object{{"cancelled", claims->topics.size()},
+                                   {"unconfirmed", names_document(claims->unconfirmed)}});
+  } else {
+    std::cout << claims->topics.size() << " topic(s) are mirrors again"
+              << (claims->source_takes_writes() ? ", and the source takes writes again.\n" : ".\n");
+  }
+  if (!claims->unconfirmed.empty()) print_error(fence_may_stand(*claims));
+  co_return kExitDone;
+}
+
+const char* switched_records_text(const client::SwitchoverClaims& claims) {
+  if (claims.nothing_lost) return "Nothing was lost. ";
+  if (!claims.doubts.empty()) return "";
+  return claims.looked ? "They have all their records, but other topics are left out. "
+                       : "They have all their records; the source was not asked for others. ";
+}
+
+void print_switched(const LinkOptions& options, const client::SwitchoverClaims& claims) {
   boost::json::array topics;
   Table table({"TOPIC", ">PARTITIONS", ">RECORDS"});
-  for (const LinkTopic& topic : link.topics) {
+  for (const client::PromotedTopic& topic : claims.promoted) {
     boost::json::array ends;
     std::uint64_t records = 0;
-    for (const auto& partition : topic.partitions) {
-      ends.push_back(partition.position.value());
-      records += static_cast<std::uint64_t>(std::max<std::int64_t>(partition.position.value(), 0));
+    for (const base::Offset end : topic.ends) {
+      ends.push_back(end.value());
+      records += static_cast<std::uint64_t>(std::max<std::int64_t>(end.value(), 0));
     }
-    table.add({topic.name.value(), std::to_string(topic.partitions.size()), human_count(records)});
+    table.add({topic.name.value(), std::to_string(topic.ends.size()), human_count(records)});
     topics.push_back(boost::json::object{{"name", topic.name.value()}, {"ends", std::move(ends)}});
   }
   if (options.client.json) {
-    return print_json(boost::json::object{{"link", link.name}, {"topics", std::move(topics)}});
+    return print_json(with_remarks({{"link", options.name},
+                                    {"topics", std::move(topics)},
+                                    {"nothing_lost", claims.nothing_lost},
+                                    {"offsets_carried", claims.offsets_carried}},
+                                   claims));
   }
   table.print();
-  std::cout << "Nothing was lost. These topics are written here now: start their producers and "
-               "consumers against this cluster.\n";
-}
-
-// What a partition's source had beyond the mirror, when it was last heard of.
-struct FailoverLoss {
-  std::int64_t records = 0;
-  std::int64_t heard_ms_ago = 0;
-  bool unknown = false;
-  boost::json::array partitions;
-};
-
-FailoverLoss loss_of(const LinkTopic& topic, const DescribedLink& before) {
-  const auto earlier = std::ranges::find(before.topics, topic.name, &LinkTopic::name);
-  FailoverLoss loss;
-  for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-    auto heard = topic.partitions[i];
-    if (earlier != before.topics.end() && i < earlier->partitions.size() &&
-        earlier->partitions[i].source_end >= heard.source_end) {
-      heard = earlier->partitions[i];
-    }
-    const base::Offset end = topic.partitions[i].position;
-    const bool known = heard.source_end >= base::Offset(0) && end >= base::Offset(0);
-    const std::int64_t lost = known ? std::max<std::int64_t>(heard.source_end - end, 0) : 0;
-    loss.records += lost;
-    loss.unknown = loss.unknown || !known;
-    loss.heard_ms_ago = std::max(loss.heard_ms_ago, heard.source_end_age_ms);
-    boost::json::object entry{{"partition", i}, {"end", end.value()}, {"lost_records", nullptr}};
-    if (known) entry["lost_records"] = lost;
-    loss.partitions.push_back(std::move(entry));
+  std::cout << switched_records_text(claims)
+            << "These topics are written here now: start their producers and consumers against "
+               "this cluster.\n";
+  if (claims.copies_no_groups) {
+    std::cout << "The link copies no offsets of groups.\n";
+  } else if (!claims.offsets_carried) {
+    std::cout << "The offsets of their groups were not checked.\n";
+  } else if (claims.groups_left_out.empty()) {
+    std::cout << "The groups that the link copies have the offsets that they had at the source.\n";
   }
-  return loss;
 }
 
-void print_failed_over(const LinkOptions& options, const DescribedLink& link,
-                       const DescribedLink& before) {
+boost::json::object failed_over_document(const client::FailedOverTopic& failed) {
+  boost::json::array partitions;
+  for (std::size_t i = 0; i < failed.lost.size(); ++i) {
+    boost::json::object entry{{"partition", i}, {"end", nullptr}, {"lost_records", nullptr}};
+    if (i < failed.topic.ends.size()) entry["end"] = failed.topic.ends[i].value();
+    if (const std::optional<std::int64_t>& lost = failed.lost[i]) entry["lost_records"] = *lost;
+    partitions.push_back(std::move(entry));
+  }
+  return {{"name", failed.topic.name.value()},
+          {"lost_records", failed.lost_records()},
+          {"source_heard_seconds_ago", seconds_or_null(failed.source_heard_ago)},
+          {"offsets_age_seconds", seconds_or_null(failed.offsets_age)},
+          {"aborted_transactions", failed.aborted_transactions},
+          {"partitions", std::move(partitions)}};
+}
+
+void print_failed_over(const LinkOptions& options, const client::FailoverClaims& claims) {
   boost::json::array topics;
-  Table table({"TOPIC", ">LOST-RECORDS", "SOURCE-LAST-HEARD", ">ABORTED-TRANSACTIONS"});
-  for (const LinkTopic& topic : link.topics) {
-    FailoverLoss loss = loss_of(topic, before);
-    const std::string ago = human_duration(std::chrono::milliseconds(loss.heard_ms_ago)) + " ago";
-    table.add({topic.name.value(), human_count(static_cast<std::uint64_t>(loss.records)),
-               loss.unknown ? "not known" : ago, std::to_string(topic.aborted_transactions)});
-    boost::json::object entry{{"name", topic.name.value()},
-                              {"lost_records", loss.records},
-                              {"source_heard_seconds_ago", nullptr},
-                              {"aborted_transactions", topic.aborted_transactions}};
-    if (!loss.unknown) {
-      entry["source_heard_seconds_ago"] = static_cast<double>(loss.heard_ms_ago) / 1000;
-    }
-    entry["partitions"] = std::move(loss.partitions);
-    topics.push_back(std::move(entry));
+  Table table({"TOPIC", ">LOST-RECORDS", "SOURCE-LAST-HEARD", "GROUP-OFFSETS-AS-OF",
+               ">ABORTED-TRANSACTIONS"});
+  const auto ago = [](std::optional<base::Milliseconds64> time) {
+    return time ? human_duration(*time) + " ago" : "not known";
+  };
+  for (const client::FailedOverTopic& failed : claims.promoted) {
+    const std::int64_t lost = failed.lost_records();
+    table.add({failed.topic.name.value(),
+               lost == 0 && !failed.source_heard_ago
+                   ? "?"
+                   : human_count(static_cast<std::uint64_t>(lost)),
+               ago(failed.source_heard_ago),
+               claims.copies_no_groups ? "not copied" : ago(failed.offsets_age),
+               std::to_string(failed.aborted_transactions)});
+    topics.push_back(failed_over_document(failed));
   }
   if (options.client.json) {
-    return print_json(boost::json::object{{"link", link.name}, {"topics", std::move(topics)}});
+    return print_json(with_remarks({{"link", options.name},
+                                    {"topics", std::move(topics)},
+                                    {"knows_source_topics", claims.knows_source_topics}},
+                                   claims));
   }
   table.print();
   std::cout << "These topics are written here now. Whatever the source has taken since it was last "
                "heard of is lost too,\nand a transaction may have survived in only some of its "
-               "partitions. Start producers and consumers anew.\nA link from this cluster into the "
-               "old one puts the lost records into a side topic there.\n";
+               "partitions. Start producers and consumers anew.\n"
+               "The offsets of groups may be older than the records. A group reads again what it "
+               "has committed since then,\nso exactly-once work of that time may repeat.\n"
+               "A link from this cluster into the old one puts the lost records into a side topic "
+               "there.\n";
+  if (claims.knows_source_topics || !options.topics.empty()) return;
+  std::cout << "The link does not know which other topics the source had.\n";
 }
 
 }  // namespace
 
 rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
                           rt::StopToken interrupted) {
-  const auto cancel = options->request(wire::LinkCommand::kCancelSwitchover);
-  if (options->flag) {
-    const auto cancelled = co_await client::manage_link(cluster, cancel);
-    if (!cancelled) co_return failed(cancelled.error());
-    if (options->client.json) print_json(boost::json::object{{"cancelled", cancelled->size()}});
-    if (!options->client.json) std::cout << cancelled->size() << " topic(s) are mirrors again.\n";
-    co_return kExitDone;
+  if (options->dry_run) co_return co_await show_switchover_look(cluster, options);
+  if (options->flag) co_return co_await cancel_running_switchover(cluster, options);
+  const auto claims = co_await client::switch_over(cluster, order_of(*options), interrupted);
+  if (!claims) co_return failed(claims.error());
+  if (claims->outcome == PromotionOutcome::kUnderWay) {
+    co_return promotion_goes_on(*options, claims->trouble);
   }
-  const auto before = co_await describe_one_link(cluster, options->name, false);
-  if (!before) co_return failed(before.error());
-  const auto topics =
-      co_await client::manage_link(cluster, options->request(wire::LinkCommand::kSwitchover));
-  if (!topics) co_return failed(topics.error());
-  const auto awaited = co_await await_promotion(cluster, options, *topics, interrupted);
-  if (!awaited) co_return failed(awaited.error());
-  if (awaited->trouble.empty()) {
-    print_switched(*options, awaited->link);
-    warn_of_refused(*before);
-    co_return kExitDone;
+  if (claims->outcome == PromotionOutcome::kCancelled) {
+    const bool confirmed = claims->cancelled.source_takes_writes();
+    print_error(std::string("the switchover is cancelled") +
+                (confirmed ? ", and the source takes writes again: " : ": ") + claims->trouble);
+    if (!confirmed) print_error(fence_may_stand(claims->cancelled));
+    co_return kExitFailed;
   }
-  const auto cancelled = co_await client::manage_link(cluster, cancel);
-  if (!cancelled) co_return failed(cancelled.error());
-  const bool reverted =
-      std::ranges::count(awaited->link.topics, wire::link_word::kMirroring, &LinkTopic::state) > 0;
-  if (cancelled->empty() && !reverted) co_return promotion_goes_on(*options, awaited->trouble);
-  print_error("the switchover is cancelled, and the source takes writes again: " +
-              awaited->trouble);
-  co_return kExitFailed;
+  print_switched(*options, *claims);
+  warn_of_remarks(*claims);
+  co_return claims->outcome == PromotionOutcome::kDone ? kExitDone : kExitFailed;
 }
 
 rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
-  // The leaders forget what they have heard of the source when they stop fetching.
-  const auto before = co_await describe_one_link(cluster, options->name, true);
-  if (!before) co_return failed(before.error());
-  const auto topics =
-      co_await client::manage_link(cluster, options->request(wire::LinkCommand::kFailover));
-  if (!topics) co_return failed(topics.error());
-  const auto awaited = co_await await_promotion(cluster, options, *topics, {});
-  if (!awaited) co_return failed(awaited.error());
-  if (!awaited->trouble.empty()) co_return promotion_goes_on(*options, awaited->trouble);
-  print_failed_over(*options, awaited->link, *before);
-  warn_of_refused(*before);
+  const auto claims = co_await client::fail_over(cluster, order_of(*options));
+  if (!claims) co_return failed(claims.error());
+  if (claims->outcome != PromotionOutcome::kDone) {
+    co_return promotion_goes_on(*options, claims->trouble);
+  }
+  print_failed_over(*options, *claims);
+  warn_of_remarks(*claims);
   co_return kExitDone;
 }
 

@@ -321,6 +321,7 @@ rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster,
   // Apache Kafka has neither; whoever may not see them has been told of that above.
   if (auto links = co_await client::describe_links(&cluster, {}, false)) {
     facts.links = std::move(links->links);
+    facts.unlinked_mirrors = std::move(links->unlinked_mirrors);
   }
   if (auto residency = co_await client::describe_residency(&cluster)) {
     facts.residency = std::move(*residency);

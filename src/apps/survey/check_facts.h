@@ -72,6 +72,7 @@ struct CheckFacts {
   std::vector<VoterFacts> voters;
   std::vector<GroupFacts> groups;
   std::vector<wire::DescribeLinksResponse::Link> links;
+  std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors;
   wire::DescribeResidencyResponse residency;
   std::vector<client::OpenTransaction> open_transactions;
   base::Timestamp now{0};             // when they were seen

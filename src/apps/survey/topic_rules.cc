@@ -1,6 +1,7 @@
 // Rules about partitions and topics: who leads them, how many copies there are, what they keep.
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -281,6 +282,22 @@ void links_in_trouble(const CheckFacts& facts, Findings& found) {
   }
 }
 
+void mirrors_without_link(const CheckFacts& facts, Findings& found) {
+  std::map<std::string, std::vector<std::string>> by_link;
+  for (const auto& mirror : facts.unlinked_mirrors) {
+    by_link[mirror.link].push_back(mirror.topic.value());
+  }
+  for (const auto& [link, topics] : by_link) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "mirror-without-link",
+                     .where = some_of(topics),
+                     .what = "no link copies these mirrors, since the link " + link + " is deleted",
+                     .why = "They refuse writes and get no new records. Create the link again, or "
+                            "make them writable.",
+                     .fix = "moldau link failover " + link});
+  }
+}
+
 void residency_in_doubt(const CheckFacts& facts, Findings& found) {
   std::vector<std::string> ruled;
   for (const auto& topic : facts.residency.topics) {
@@ -314,6 +331,7 @@ constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      endless_topics,
                                      leaders_astray,
                                      links_in_trouble,
+                                     mirrors_without_link,
                                      residency_in_doubt};
 
 }  // namespace

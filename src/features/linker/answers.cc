@@ -116,6 +116,7 @@ rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
     }
     if (specs.empty()) specs.push_back({.name = request.name});
   }
+  if (request.name.empty()) response.unlinked_mirrors = links::unlinked_mirrors(*image);
   if (specs.empty()) co_return response;
   // The sources first: a lag of 0 then means that all is here which they had at the request.
   std::vector<links::EndsByTopic> ends(specs.size());

@@ -2,17 +2,17 @@
 #include "linker/commands.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "apis/forward.h"
 #include "base/result.h"
 #include "linker/alter_link.h"
+#include "linker/intent.h"
 #include "linker/key_file.h"
+#include "linker/promotion_commands.h"
 #include "links/deletions.h"
 #include "links/stops.h"
 #include "metadata/moldau_version.h"
-#include "rt/sleep.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -23,33 +23,6 @@ using wire::ErrorCode;
 using wire::LinkCommand;
 
 constexpr int kCommandTriesMax = 5;
-// Apache Kafka's ends have to stand still for so long before a switchover begins.
-constexpr base::Duration kQuietTime = std::chrono::seconds(3);
-constexpr base::Duration kProbeTimeMax = std::chrono::seconds(15);
-
-struct Refusal {
-  ErrorCode code = ErrorCode::kInvalidRequest;
-  std::string message;
-};
-
-struct Intent {
-  std::vector<links::Change> changes;
-  std::vector<base::TopicName> topics;  // that the command concerns
-};
-
-template <class T>
-using Planned = std::expected<T, Refusal>;
-
-std::unexpected<Refusal> refuse_command(std::string message,
-                                        ErrorCode code = ErrorCode::kInvalidRequest) {
-  return std::unexpected(Refusal{.code = code, .message = std::move(message)});
-}
-
-Planned<links::LinkSpec> existing_link(const metadata::Image& image, const std::string& name) {
-  if (std::optional<links::LinkSpec> link = links::find_link(image, name)) return std::move(*link);
-  return refuse_command("There is no link " + name + "; moldau link list shows the links.",
-                        ErrorCode::kResourceNotFound);
-}
 
 // Holds only while the name stands for the link with this id, or for none.
 links::Change change_of_link(const std::string& name, std::string_view id) {
@@ -141,57 +114,6 @@ Planned<Intent> plan_link_change(const metadata::Image& image,
   return intent;
 }
 
-// The mirrors that a switchover or failover is about: those that it names, or all.
-Planned<std::vector<links::LocalTopic>> mirrors_for(const metadata::Image& image,
-                                                    const wire::ManageLinkRequest& request) {
-  std::vector<links::LocalTopic> topics = links::topics_of_link(image, request.name);
-  std::erase_if(topics, [&](const links::LocalTopic& topic) {
-    if (topic.link() != request.name || topic.state() == LinkState::kFenced) return true;
-    return !request.topics.empty() && std::ranges::count(request.topics, topic.topic().name) == 0;
-  });
-  for (const base::TopicName& name : request.topics) {
-    if (std::ranges::count(topics, name.value(), &links::LocalTopic::name) > 0) continue;
-    return refuse_command("The topic " + name.value() + " is no mirror of the link " +
-                          request.name + ".");
-  }
-  for (const links::LocalTopic& topic : topics) {
-    if (topic.state() != LinkState::kSaving && topic.state() != LinkState::kRewinding) continue;
-    return refuse_command("The topic " + topic.name() +
-                          " is giving up its divergent tail; try again when it is mirroring.");
-  }
-  if (topics.empty()) {
-    const links::LinkSpec link = TRY(existing_link(image, request.name));
-    return refuse_command(link.merges() ? "The link " + link.name +
-                                              " merges: its topics are written in every region."
-                                        : "The link " + link.name + " mirrors no topic.");
-  }
-  return topics;
-}
-
-// `quiet`: the ends of a source that cannot be fenced.
-Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageLinkRequest& request,
-                               const links::EndsByTopic& quiet) {
-  const auto command = static_cast<LinkCommand>(request.command);
-  Intent intent;
-  const std::vector<links::LocalTopic> mirrors = TRY(mirrors_for(image, request));
-  for (const links::LocalTopic& topic : mirrors) {
-    const LinkState state = topic.state();
-    if (command == LinkCommand::kCancelSwitchover) {
-      if (state != LinkState::kDraining) continue;
-      intent.changes.push_back(topic.step_to(LinkState::kMirror));
-    } else if (command == LinkCommand::kFailover && config::is_copying(state)) {
-      intent.changes.push_back(topic.step_to(LinkState::kSealing));
-    } else if (command == LinkCommand::kSwitchover && state == LinkState::kMirror) {
-      intent.changes.push_back(topic.step_to(LinkState::kDraining));
-      const auto ends = quiet.find(topic.topic().name);
-      links::set(intent.changes.back(), config::kLinkCutKey,
-                 ends == quiet.end() ? std::nullopt : config::offsets_text(ends->second));
-    }
-    intent.topics.push_back(topic.topic().name);
-  }
-  return intent;
-}
-
 Planned<Intent> plan_end_of_stops(const metadata::Image& image,
                                   const wire::ManageLinkRequest& request) {
   const links::LinkSpec link = TRY(existing_link(image, request.name));
@@ -261,59 +183,8 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(Home* home, std::string n
   co_return std::move(*link);
 }
 
-rt::Task<Planned<links::EndsByTopic>> quiet_ends_at(client::Cluster* source,
-                                                    std::vector<base::TopicName> names) {
-  const auto visited = co_await source->call_any<wire::VisitSourceResponse>(
-      wire::VisitSourceRequest(), source->default_deadline());
-  if (visited) co_return links::EndsByTopic();
-  if (visited.error().kind != client::ClientErrorKind::kUnsupported) {
-    co_return refuse_command("The source does not respond: " + visited.error().message +
-                             ". To go on without it, use moldau link failover.");
-  }
-  static_cast<void>(co_await source->refresh(names, source->default_deadline()));
-  links::EndsByTopic before = co_await offsets_at(source, names, Edge::kStableEnd);
-  co_await rt::sleep_for(source->loop(), kQuietTime, source->token());
-  links::EndsByTopic after = co_await offsets_at(source, names, Edge::kEnd);
-  for (const base::TopicName& name : names) {
-    const links::Offsets& ends = after[name];
-    if (ends.empty() || std::ranges::count(ends, base::kNoOffset) > 0 ||
-        std::ranges::count(before[name], base::kNoOffset) > 0) {
-      co_return refuse_command("The source does not tell where " + name.value() + " ends.");
-    }
-    if (ends != before[name]) {
-      co_return refuse_command("The ends of " + name.value() +
-                               " still move at the source, or a transaction is open there. Apache "
-                               "Kafka cannot be fenced: stop its producers, and try again.");
-    }
-  }
-  co_return after;
-}
-
-// Before anything changes: the source is there and, if it cannot be fenced, nobody writes to it.
-rt::Task<Planned<links::EndsByTopic>> probe_source(Home* home,
-                                                   const wire::ManageLinkRequest* request) {
-  const broker::ImagePtr image = home->broker().image();
-  const links::LinkSpec link = CO_TRY(existing_link(*image, request->name));
-  const std::vector<links::LocalTopic> mirrors = CO_TRY(mirrors_for(*image, *request));
-  std::vector<base::TopicName> names;
-  for (const links::LocalTopic& topic : mirrors) {
-    if (topic.state() == LinkState::kMirror) names.push_back(topic.topic().name);
-  }
-  if (names.empty()) co_return links::EndsByTopic();
-  if (link.paused()) {
-    co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
-                             link.name);
-  }
-  auto options = co_await home->options_for(link);
-  if (!options) co_return refuse_command(options.error());
-  BriefSource source(home->loop(), std::move(*options), kProbeTimeMax);
-  auto ends = co_await quiet_ends_at(source.get(), std::move(names));
-  co_await source.close();
-  co_return ends;
-}
-
 Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLinkRequest& request,
-                             const links::LinkSpec& wanted, const links::EndsByTopic& quiet) {
+                             const links::LinkSpec& wanted, const SwitchoverFindings& findings) {
   switch (static_cast<LinkCommand>(request.command)) {
     case LinkCommand::kCreate:
       return plan_creation(image, wanted);
@@ -324,17 +195,16 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
     case LinkCommand::kPause:
     case LinkCommand::kResume:
       return plan_link_change(image, request);
+    case LinkCommand::kCheckSwitchover:
     case LinkCommand::kSwitchover:
     case LinkCommand::kCancelSwitchover:
     case LinkCommand::kFailover:
-      return plan_promotion(image, request, quiet);
+      return plan_promotion(image, request, findings);
     case LinkCommand::kUndelete:
       return plan_undeletion(image, request);
     case LinkCommand::kForget:
       return plan_forgetting_all(image, request);
     case LinkCommand::kAlter:  // alter_link() plans it
-      break;
-    case LinkCommand::kCheckSwitchover:
       break;
     case LinkCommand::kSkipGap:
     case LinkCommand::kRejoin:
@@ -343,7 +213,17 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
   return refuse_command("This version does not know that command.");
 }
 
-rt::Task<Planned<std::vector<base::TopicName>>> carry_out_command(
+wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings) {
+  wire::ManageLinkResponse response;
+  response.topics = std::move(intent.topics);
+  response.steps = std::move(intent.steps);
+  response.looked = findings.looked;
+  response.obstacles = std::move(findings.obstacles);
+  response.topics_left_out = std::move(findings.left_out);
+  return response;
+}
+
+rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     Home* home, const wire::ManageLinkRequest* request) {
   const auto command = static_cast<LinkCommand>(request->command);
   if (!config::is_plain_name(request->name)) {
@@ -351,20 +231,25 @@ rt::Task<Planned<std::vector<base::TopicName>>> carry_out_command(
   }
   co_await broker::catch_up(&home->broker());
   links::LinkSpec wanted;
-  links::EndsByTopic quiet;
+  SwitchoverFindings findings;
   if (command == LinkCommand::kCreate) wanted = CO_TRY(co_await checked_link(home, request));
   if (command == LinkCommand::kEncrypt || command == LinkCommand::kDecrypt) {
     wanted =
         CO_TRY(co_await with_new_encryption(home, request->name, command == LinkCommand::kEncrypt));
   }
-  if (command == LinkCommand::kSwitchover) quiet = CO_TRY(co_await probe_source(home, request));
+  if (command == LinkCommand::kSwitchover || command == LinkCommand::kCheckSwitchover) {
+    findings = CO_TRY(co_await look_before_switchover(home, request));
+  }
+  if (command == LinkCommand::kSwitchover && !findings.obstacles.empty()) {
+    co_return refuse_command(findings.refusal());
+  }
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = home->broker().image();
-    Intent intent = CO_TRY(plan_command(*image, *request, wanted, quiet));
+    Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings));
     const std::vector<Home::Result> results = co_await home->store(std::move(intent.changes));
     const auto failed = std::ranges::find_if(
         results, [](const Home::Result& result) { return result.error_code != ErrorCode::kNone; });
-    if (failed == results.end()) co_return std::move(intent.topics);
+    if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
     if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
       co_return refuse_command(
@@ -384,13 +269,10 @@ rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkReque
     co_return co_await alter_link(home, std::move(request));
   }
   auto done = co_await carry_out_command(home, &request);
+  if (done) co_return std::move(*done);
   wire::ManageLinkResponse response;
-  if (done) {
-    response.topics = std::move(*done);
-  } else {
-    response.error_code = done.error().code;
-    response.error_message = std::move(done.error().message);
-  }
+  response.error_code = done.error().code;
+  response.error_message = std::move(done.error().message);
   co_return response;
 }
 

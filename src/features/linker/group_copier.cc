@@ -1,256 +1,354 @@
-// Reads the committed offsets of many groups at once, and commits those that have changed.
+// One copy: reads the source's offsets, looks at those here that may differ, and commits.
 #include "linker/group_copier.h"
 
 #include <algorithm>
-#include <span>
+#include <chrono>
 #include <utility>
 #include <vector>
-
-#include "base/result.h"
-#include "client/group_admin.h"
-#include "linker/link_pattern.h"
-#include "wire/find_coordinator_request.h"
-#include "wire/find_coordinator_response.h"
-#include "wire/offset_commit_request.h"
-#include "wire/offset_commit_response.h"
-#include "wire/offset_fetch_request.h"
-#include "wire/offset_fetch_response.h"
 
 namespace moldau::linker {
 namespace {
 
-using client::ClientResult;
-using OffsetsByGroup = std::map<base::GroupId, GroupOffsets>;
-
-constexpr std::int16_t kStableOffsetsVersion = 7;
-constexpr std::int16_t kManyGroupsVersion = 8;
-constexpr std::int16_t kOffsetsByNameVersion = 9;
-constexpr std::size_t kGroupsInRequestMax = 500;
-
-std::unexpected<client::ClientError> group_refusal(const base::GroupId& group,
-                                                   wire::ErrorCode error) {
-  return client::fail(error, "group " + group.value() + ": " + wire::to_string(error));
-}
-
-// Offsets of a transaction that has not ended are an error, and come with a later try.
-template <class Topics>
-ClientResult<void> take_committed(const base::GroupId& group, wire::ErrorCode error,
-                                  const Topics& topics, OffsetsByGroup& found) {
-  if (error == wire::ErrorCode::kGroupIdNotFound) return {};
-  ClientResult<void> outcome;
-  if (error != wire::ErrorCode::kNone) outcome = group_refusal(group, error);
-  for (const auto& topic : topics) {
-    for (const auto& partition : topic.partitions) {
-      if (partition.error_code != wire::ErrorCode::kNone) {
-        outcome = group_refusal(group, partition.error_code);
-      } else if (partition.committed_offset >= base::Offset(0)) {
-        found[group][{.topic = topic.name, .partition = partition.partition_index}] = {
-            .offset = partition.committed_offset,
-            .metadata = partition.metadata.value_or(""),
-            .has_epoch = partition.committed_leader_epoch != base::kNoLeaderEpoch};
-      }
-    }
-  }
-  return outcome;
-}
-
-// What can be had is in `found`, also with an error.
-rt::Task<ClientResult<void>> fetch_committed(client::Cluster* cluster, base::BrokerId coordinator,
-                                             std::vector<base::GroupId> groups,
-                                             OffsetsByGroup* found) {
-  const auto channel = CO_TRY(co_await cluster->channel(coordinator));
-  const std::int16_t version =
-      channel->common_version(wire::ApiKey::kOffsetFetch, 2, kOffsetsByNameVersion)
-          .value_or(kOffsetsByNameVersion);
-  const std::size_t at_once = version >= kManyGroupsVersion ? kGroupsInRequestMax : 1;
-  ClientResult<void> outcome;
-  for (std::size_t from = 0; from < groups.size(); from += at_once) {
-    wire::OffsetFetchRequest request;
-    request.require_stable = version >= kStableOffsetsVersion;
-    if (version < kManyGroupsVersion) {
-      request.group_id = groups[from];
-      request.topics.reset();
-    }
-    for (std::size_t i = from; at_once > 1 && i < std::min(groups.size(), from + at_once); ++i) {
-      request.groups.emplace_back().group_id = groups[i];
-      request.groups.back().topics.reset();
-    }
-    const auto response =
-        CO_TRY(co_await channel->call<wire::OffsetFetchResponse>(std::move(request), version));
-    if (version < kManyGroupsVersion && response.topics.size() + response.groups.size() > 0) {
-      auto taken = take_committed(groups[from], response.error_code, response.topics, *found);
-      if (!taken) outcome = std::move(taken);
-    } else if (response.error_code != wire::ErrorCode::kNone) {
-      outcome = group_refusal(groups[from], response.error_code);
-    }
-    for (const auto& group : response.groups) {
-      auto taken = take_committed(group.group_id, group.error_code, group.topics, *found);
-      if (!taken) outcome = std::move(taken);
-    }
-  }
-  co_return outcome;
-}
-
-// Of all groups when there is no pattern.
-rt::Task<ClientResult<void>> fetch_all_committed(client::Cluster* cluster,
-                                                 const std::string* pattern,
-                                                 OffsetsByGroup* found) {
-  const std::vector<client::ListedGroup> listed =
-      CO_TRY(co_await client::GroupAdmin(*cluster).list());
-  std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
-  std::vector<bool> chosen(listed.size(), true);
-  if (pattern != nullptr) {
-    std::vector<std::string_view> ids;
-    ids.reserve(listed.size());
-    for (const client::ListedGroup& group : listed) ids.push_back(group.id.view());
-    chosen = co_await chosen_by(&cluster->loop(), *pattern, std::move(ids));
-  }
-  for (std::size_t i = 0; i < listed.size(); ++i) {
-    const client::ListedGroup& group = listed[i];
-    const bool consumes = group.protocol_type.empty() || group.protocol_type == "consumer" ||
-                          group.protocol_type == "streams";
-    if (consumes && chosen[i]) {
-      by_coordinator[group.coordinator].push_back(group.id);
-    }
-  }
-  ClientResult<void> outcome;
-  for (auto& [coordinator, groups] : by_coordinator) {
-    auto fetched = co_await fetch_committed(cluster, coordinator, std::move(groups), found);
-    if (!fetched) outcome = std::move(fetched);
-  }
-  co_return outcome;
-}
-
-rt::Task<ClientResult<base::BrokerId>> coordinator_of(client::Cluster* own, base::GroupId group) {
-  wire::FindCoordinatorRequest request;
-  request.coordinator_keys.push_back(group.value());
-  const auto response = CO_TRY(co_await own->call_any<wire::FindCoordinatorResponse>(
-      std::move(request), own->default_deadline()));
-  if (response.coordinators.empty())
-    co_return group_refusal(group, wire::ErrorCode::kNotCoordinator);
-  const auto& told = response.coordinators.front();
-  if (told.error_code != wire::ErrorCode::kNone) co_return group_refusal(group, told.error_code);
-  if (!co_await own->channel(told.node_id)) {
-    CO_TRY(co_await own->refresh(std::nullopt, own->default_deadline()));
-  }
-  co_return told.node_id;
-}
-
-// Without leader epochs, which are another cluster's. False when the group has members.
-rt::Task<ClientResult<bool>> commit_for(client::Cluster* own, base::BrokerId coordinator,
-                                        base::GroupId group, GroupOffsets offsets) {
-  if (offsets.empty()) co_return true;
-  wire::OffsetCommitRequest request;
-  request.group_id = group;
-  for (auto& [id, committed] : offsets) {
-    if (request.topics.empty() || request.topics.back().name != id.topic) {
-      request.topics.emplace_back().name = id.topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
-    partition.partition_index = id.partition;
-    partition.committed_offset = committed.offset;
-    partition.committed_metadata = std::move(committed.metadata);
-  }
-  const auto response = CO_TRY(co_await own->call_broker<wire::OffsetCommitResponse>(
-      coordinator, std::move(request), kOffsetsByNameVersion));
-  for (const auto& topic : response.topics) {
-    for (const auto& partition : topic.partitions) {
-      if (partition.error_code == wire::ErrorCode::kUnknownMemberId) co_return false;
-      if (partition.error_code != wire::ErrorCode::kNone) {
-        co_return group_refusal(group, partition.error_code);
-      }
-    }
-  }
-  co_return true;
-}
-
-// What a consumer has committed here is not taken back: its group has moved here, and has read on.
-// Not every client commits an epoch, so only an offset that is still as `copied` may move back.
-rt::Task<ClientResult<bool>> commit_news(client::Cluster* own, base::GroupId group,
-                                         GroupOffsets news, GroupOffsets copied) {
-  const base::BrokerId coordinator = CO_TRY(co_await coordinator_of(own, group));
-  OffsetsByGroup here;
-  std::vector<base::GroupId> asked{group};
-  CO_TRY(co_await fetch_committed(own, coordinator, std::move(asked), &here));
-  const GroupOffsets& known = here[group];
-  std::erase_if(news, [&](const auto& one) {
-    const auto at = known.find(one.first);
-    if (at == known.end()) return false;
-    const auto last = copied.find(one.first);
-    const bool ours =
-        !at->second.has_epoch && last != copied.end() && last->second.offset == at->second.offset;
-    return at->second == one.second || (!ours && at->second.offset >= one.second.offset);
-  });
-  co_return co_await commit_for(own, coordinator, std::move(group), std::move(news));
-}
+// Offsets that do not change at the source expire here all the same, and are then copied again.
+constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
+constexpr base::Duration kGroupsPauseMin = std::chrono::milliseconds(500);
+constexpr base::Duration kGroupsBusyPause = std::chrono::seconds(3);
+constexpr base::Duration kGroupsPauseMax = std::chrono::seconds(60);
+// An idle link spends about 2 KB/s on its groups.
+constexpr base::Duration kPausePerOffsetByte = std::chrono::microseconds(500);
+constexpr std::size_t kOffsetWireBytes = 24;
+constexpr std::size_t kGroupWireBytes = 40;
+// For each topic; the others are counted.
+constexpr std::size_t kGroupsNamedMax = 100;
 
 // -1 for a partition that is not among them.
-base::Offset end_among(const links::EndsByTopic& ends, const base::TopicPartition& id) {
-  const auto topic = ends.find(id.topic);
-  const auto index = static_cast<std::size_t>(id.partition.value());
-  return topic == ends.end() || index >= topic->second.size() ? base::kNoOffset
-                                                              : topic->second[index];
+base::Offset end_among(const links::Offsets& ends, base::PartitionIndex partition) {
+  const auto index = static_cast<std::size_t>(partition.value());
+  return index < ends.size() ? ends[index] : base::kNoOffset;
+}
+
+bool same_mirror(const MirroredTopics& known, const base::TopicName& name,
+                 const MirroredTopic& topic) {
+  const auto found = known.find(name);
+  return found != known.end() && found->second.id == topic.id && found->second.since == topic.since;
+}
+
+bool reaches_all(const links::Offsets& ends, const links::Offsets& offsets) {
+  for (std::size_t i = 0; i < offsets.size(); ++i) {
+    if (offsets[i] > links::offset_at(ends, i)) return false;
+  }
+  return true;
 }
 
 }  // namespace
 
-rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
-                                        std::string groups, links::EndsByTopic ends) {
-  const bool all = std::exchange(recheck_, false);
-  OffsetsByGroup at_source;
-  const ClientResult<void> fetched = co_await fetch_all_committed(source, &groups, &at_source);
-  std::string problem =
-      fetched ? "" : "The source does not tell committed offsets: " + fetched.error().message;
-  std::erase_if(copied_, [&](const auto& known) { return !at_source.contains(known.first); });
-  for (auto& [group, offsets] : at_source) {
-    GroupOffsets news;
-    const GroupOffsets& before = copied_[group];
-    for (auto& [id, committed] : offsets) {
-      const base::Offset end = end_among(ends, id);
-      const GroupOffset capped{.offset = std::min(committed.offset, end),
-                               .metadata = std::move(committed.metadata)};
-      const auto known = before.find(id);
-      if (end >= base::Offset(0) && (all || known == before.end() || known->second != capped)) {
-        news.emplace(id, capped);
+struct GroupCopier::Pass {
+  // Of one topic. A lasting problem hides one that passes.
+  void hold(const base::TopicName& topic, std::string why, bool lasting) {
+    Standing& standing = standings[topic];
+    standing.complete = false;
+    if (!standing.problem.empty() && (standing.lasting || !lasting)) return;
+    standing.problem = std::move(why);
+    standing.lasting = lasting;
+  }
+  void hold_all(const std::string& why, bool lasting) {
+    if (!problem.empty() && (problem_lasts || !lasting)) return;
+    problem = why;
+    problem_lasts = lasting;
+    for (const auto& [name, topic] : topics) hold(name, why, lasting);
+  }
+  // The topics of which the group has offsets that are not settled.
+  void hold_group(const base::GroupId& group, const std::string& why) {
+    const std::string text = "Offsets cannot be committed here: " + why;
+    if (problem.empty()) problem = text;
+    for (const auto& [id, offset] : offsets[group]) {
+      if (!offset.settled) hold(id.topic, text, false);
+    }
+  }
+  void take_commit(const base::GroupId& group, const TopicErrors& refused);
+
+  MirroredTopics topics;
+  base::Instant began;
+  bool recheck = false;
+  KnownOffsets offsets;
+  std::map<base::TopicName, Standing> standings;
+  std::string problem;
+  bool problem_lasts = false;
+  bool changed = false;
+  std::size_t bytes = 0;
+};
+
+void GroupCopier::Pass::take_commit(const base::GroupId& group, const TopicErrors& refused) {
+  for (auto& [id, offset] : offsets[group]) {
+    if (offset.settled) continue;
+    const auto error = refused.find(id.topic);
+    if (error == refused.end()) {
+      offset.settled = true;
+    } else if (error->second == wire::ErrorCode::kGroupSubscribedToTopic) {
+      offset.left = "Its members read the topic here, and the source has later offsets.";
+    } else if (error->second == wire::ErrorCode::kUnknownMemberId) {
+      hold(id.topic,
+           "The group " + group.value() +
+               " cannot take its offsets: it has members here, and its coordinator runs release "
+               "0.3.0. Stop the members, or upgrade that broker.",
+           true);
+    } else {
+      const std::string text =
+          "Offsets cannot be committed here: " + group_error_text(group, error->second);
+      if (problem.empty()) problem = text;
+      hold(id.topic, text, !wire::is_retriable(error->second));
+    }
+  }
+}
+
+bool GroupCopier::is_due(const std::string& groups, const MirroredTopics& topics, base::Instant now,
+                         bool busy) const {
+  if (std::ranges::any_of(topics, [](const auto& one) { return one.second.last; })) return true;
+  if (busy && now - read_ < kGroupsBusyPause) return false;
+  return now - read_ >= (groups == groups_ && topics == topics_ ? pause_ : kGroupsPauseMin);
+}
+
+const GroupCopier::Known* GroupCopier::known(const base::GroupId& group,
+                                             const base::TopicPartition& id) const {
+  const auto offsets = known_.find(group);
+  if (offsets == known_.end()) return nullptr;
+  const auto found = offsets->second.find(id);
+  return found == offsets->second.end() ? nullptr : &found->second;
+}
+
+void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
+  const std::string silent = "The source does not tell committed offsets: ";
+  if (at_source.failure) pass.hold_all(silent + at_source.failure->message, false);
+  for (const auto& [group, error] : at_source.group_errors) {
+    pass.hold_all(silent + group_error_text(group, error), !wire::is_retriable(error));
+  }
+  for (const auto& [group, errors] : at_source.topic_errors) {
+    for (const auto& [topic, error] : errors) {
+      if (!pass.topics.contains(topic)) continue;
+      pass.hold(topic,
+                error == wire::ErrorCode::kUnstableOffsetCommit
+                    ? "The group " + group.value() + " has offsets in an open transaction."
+                    : silent + group_error_text(group, error),
+                !wire::is_retriable(error));
+    }
+  }
+  for (auto& [group, offsets] : at_source.offsets) {
+    pass.bytes += kGroupWireBytes + 3 * group.view().size();
+    for (auto& [id, told] : offsets) {
+      pass.bytes += kOffsetWireBytes + told.committed.metadata.size();
+      const auto topic = pass.topics.find(id.topic);
+      if (topic == pass.topics.end()) continue;
+      const base::Offset end = end_among(topic->second.ends, id.partition);
+      if (end < base::Offset(0)) {
+        pass.standings[id.topic].complete = false;
+        continue;
+      }
+      base::Offset& furthest =
+          pass.standings[id.topic].read_up_to[static_cast<std::size_t>(id.partition.value())];
+      furthest = std::max(furthest, told.committed.offset);
+      Known& offset = pass.offsets[group][id];
+      offset.wanted = {.offset = std::min(told.committed.offset, end),
+                       .metadata = std::move(told.committed.metadata)};
+      const Known* before = known(group, id);
+      if (before == nullptr || before->wanted != offset.wanted) {
+        pass.changed = true;
+      } else if (before->settled && !pass.recheck && !topic->second.last) {
+        offset = *before;
       }
     }
-    if (news.empty()) continue;
-    const ClientResult<bool> done = co_await commit_news(own, group, news, before);
-    if (!done && problem.empty()) {
-      problem = "Offsets cannot be committed here: " + done.error().message;
-    }
-    if (own->closing()) break;
-    if (!done.value_or(false)) continue;
-    for (auto& [id, committed] : news) copied_[group][id] = std::move(committed);
   }
-  co_return problem;
+}
+
+// Yields what the group has to commit, and settles the rest.
+GroupOffsets GroupCopier::judge(Pass& pass, const base::GroupId& group,
+                                const ReadOffsets& here) const {
+  const auto own = here.offsets.find(group);
+  GroupOffsets news;
+  for (auto& [id, offset] : pass.offsets[group]) {
+    if (offset.settled) continue;
+    const links::OffsetHere* at = nullptr;
+    if (own != here.offsets.end() && own->second.contains(id)) at = &own->second.at(id);
+    const Known* before = known(group, id);
+    const links::OffsetVerdict verdict = links::judge_offset(
+        offset.wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),
+        pass.topics.at(id.topic).since);
+    offset.settled = verdict != links::OffsetVerdict::kCommit;
+    if (!offset.settled) news.emplace(id, offset.wanted);
+    if (verdict != links::OffsetVerdict::kReadFurther || at == nullptr) continue;
+    offset.left = "It has read further here: partition " + std::to_string(id.partition.value()) +
+                  " is at " + std::to_string(at->committed.offset.value()) + ", and at " +
+                  std::to_string(offset.wanted.offset.value()) + " at the source.";
+  }
+  return news;
+}
+
+rt::Task<> GroupCopier::settle(client::Cluster* own, Pass* pass) const {
+  std::vector<base::GroupId> open;
+  for (const auto& [group, offsets] : pass->offsets) {
+    if (std::ranges::any_of(offsets, [](const auto& one) { return !one.second.settled; })) {
+      open.push_back(group);
+    }
+  }
+  if (open.empty()) co_return;
+  const auto coordinators = co_await find_coordinators(own, open);
+  ReadOffsets here;
+  if (coordinators) here = co_await read_offsets(own, *coordinators, OffsetReading::kOrigins);
+  if (!coordinators) here.failure = coordinators.error();
+  std::vector<GroupCommit> commits;
+  std::vector<base::GroupId> committing;
+  for (const base::GroupId& group : open) {
+    if (here.failure) {
+      pass->hold_group(group, here.failure->message);
+    } else if (!coordinators->contains(group)) {
+      pass->hold_group(group, group_error_text(group, wire::ErrorCode::kCoordinatorNotAvailable));
+    } else if (here.group_errors.contains(group)) {
+      pass->hold_group(group, group_error_text(group, here.group_errors.at(group)));
+    } else if (GroupOffsets news = judge(*pass, group, here); !news.empty()) {
+      commits.push_back({.group = group,
+                         .coordinator = coordinators->at(group),
+                         .offsets = std::move(news),
+                         .copied = true});
+      committing.push_back(group);
+    }
+  }
+  const auto results = co_await commit_offsets(own, std::move(commits));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (results[i]) pass->take_commit(committing[i], *results[i]);
+    if (!results[i]) pass->hold_group(committing[i], results[i].error().message);
+  }
+}
+
+void GroupCopier::finish(Pass& pass) {
+  for (const auto& [group, offsets] : pass.offsets) {
+    for (const auto& [id, offset] : offsets) {
+      if (!offset.left.empty()) pass.standings[id.topic].left.try_emplace(group, offset.left);
+    }
+  }
+  bool complete = true;
+  for (auto& [name, next] : pass.standings) {
+    Standing& standing = standings_[name];
+    const links::Offsets& ends = pass.topics.at(name).ends;
+    complete = complete && next.complete;
+    standing.complete = next.complete;
+    standing.problem = std::move(next.problem);
+    standing.lasting = next.lasting;
+    // A copy that failed has not seen every group, and the earlier findings still hold.
+    if (!next.complete) next.left.merge(standing.left);
+    standing.left = std::move(next.left);
+    if (!next.complete) continue;
+    if (standing.read_at && reaches_all(ends, standing.read_up_to)) {
+      standing.as_of = std::exchange(standing.read_at, std::nullopt);
+    }
+    if (reaches_all(ends, next.read_up_to)) {
+      standing.as_of = pass.began;
+      standing.read_at.reset();
+    } else if (!standing.read_at) {
+      standing.read_at = pass.began;
+      standing.read_up_to = std::move(next.read_up_to);
+    }
+  }
+  if (pass.changed || !complete || pass.topics != topics_) changed_ = pass.began;
+  const base::Duration of_size = kPausePerOffsetByte * static_cast<std::int64_t>(pass.bytes);
+  pause_ = std::clamp<base::Duration>(std::min<base::Duration>(of_size, pass.began - changed_),
+                                      kGroupsPauseMin, kGroupsPauseMax);
+  read_ = pass.began;
+  if (pass.recheck) rechecked_ = pass.began;
+  known_ = std::move(pass.offsets);
+  topics_ = std::move(pass.topics);
+}
+
+rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
+                                        std::string groups, MirroredTopics topics) {
+  Pass pass{.topics = std::move(topics), .began = source->loop().now()};
+  pass.recheck = pass.began - rechecked_ > kGroupsRecheck;
+  if (std::exchange(groups_, groups) != groups) standings_.clear();
+  bool last = false;
+  for (const auto& [name, topic] : pass.topics) {
+    pass.standings[name] = {.complete = true,
+                            .read_up_to = links::Offsets(topic.ends.size(), base::Offset(0))};
+    last = last || topic.last;
+    if (same_mirror(topics_, name, topic)) continue;
+    standings_.erase(name);
+    pass.recheck = true;
+  }
+  const auto listed = co_await list_consumer_groups(source, &groups);
+  ReadOffsets at_source;
+  if (listed) {
+    at_source = co_await read_offsets(source, *listed,
+                                      last ? OffsetReading::kStable : OffsetReading::kCommitted);
+  } else {
+    at_source.failure = listed.error();
+  }
+  take_source(pass, std::move(at_source));
+  co_await settle(own, &pass);
+  finish(pass);
+  co_return std::move(pass.problem);
+}
+
+const GroupCopier::Standing* GroupCopier::standing_of(const base::TopicName& topic) const {
+  const auto found = standings_.find(topic);
+  return found == standings_.end() ? nullptr : &found->second;
+}
+
+void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
+  const Standing* standing = standing_of(note.name);
+  if (standing == nullptr) return;
+  if (standing->as_of) {
+    note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
+  }
+  if (standing->lasting) note.groups_problem = standing->problem;
+  note.groups_left_count = static_cast<std::int32_t>(standing->left.size());
+  for (const auto& [group, reason] : standing->left) {
+    if (note.groups_left.size() == kGroupsNamedMax) break;
+    note.groups_left.push_back({.group = group, .reason = reason});
+  }
 }
 
 rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
                                                                    links::EndsByTopic ends) {
-  OffsetsByGroup all;
-  const ClientResult<void> fetched = co_await fetch_all_committed(own, nullptr, &all);
+  const auto listed = co_await list_consumer_groups(own, nullptr);
+  ReadOffsets all;
+  if (listed) all = co_await read_offsets(own, *listed, OffsetReading::kStable);
+  if (!listed) all.failure = listed.error();
   std::map<base::TopicName, std::string> problems;
-  if (!fetched) {
-    for (const auto& [topic, offsets] : ends) problems[topic] = fetched.error().message;
+  if (all.failure || !all.group_errors.empty()) {
+    const auto first = all.group_errors.begin();
+    const std::string why =
+        all.failure ? all.failure->message : group_error_text(first->first, first->second);
+    for (const auto& [topic, offsets] : ends) problems[topic] = why;
     co_return problems;
   }
-  for (auto& [group, offsets] : all) {
-    GroupOffsets capped;
-    for (const auto& [id, committed] : offsets) {
-      const base::Offset end = end_among(ends, id);
-      if (end >= base::Offset(0) && committed.offset > end) capped[id] = {.offset = end};
+  for (const auto& [group, errors] : all.topic_errors) {
+    for (const auto& [topic, error] : errors) {
+      if (ends.contains(topic)) problems.try_emplace(topic, group_error_text(group, error));
     }
-    if (capped.empty()) continue;
-    const auto coordinator = co_await coordinator_of(own, group);
-    ClientResult<bool> done = false;
-    if (coordinator) done = co_await commit_for(own, *coordinator, group, capped);
-    if (!coordinator) done = std::unexpected(coordinator.error());
-    if (done.value_or(false)) continue;
+  }
+  std::vector<GroupCommit> commits;
+  for (const auto& [group, offsets] : all.offsets) {
+    GroupCommit commit{.group = group, .coordinator = listed->at(group)};
+    for (const auto& [id, told] : offsets) {
+      const auto topic = ends.find(id.topic);
+      if (topic == ends.end()) continue;
+      const base::Offset end = end_among(topic->second, id.partition);
+      if (end >= base::Offset(0) && told.committed.offset > end) commit.offsets[id].offset = end;
+    }
+    if (!commit.offsets.empty()) commits.push_back(std::move(commit));
+  }
+  const auto results = co_await commit_offsets(own, commits);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (!results[i]) {
+      for (const auto& [id, offset] : commits[i].offsets) {
+        problems.try_emplace(id.topic, results[i].error().message);
+      }
+      continue;
+    }
     // Its offsets would lie among the new writer's records, and it would pass over those.
-    const std::string why =
-        done ? "the group " + group.value() + " has members; stop them" : done.error().message;
-    for (const auto& [id, offset] : capped) problems.try_emplace(id.topic, why);
+    for (const auto& [topic, error] : *results[i]) {
+      problems.try_emplace(topic,
+                           error == wire::ErrorCode::kUnknownMemberId
+                               ? "the group " + commits[i].group.value() + " has members; stop them"
+                               : group_error_text(commits[i].group, error));
+    }
   }
   co_return problems;
 }

@@ -1,38 +1,85 @@
 // GroupCopier gives the groups of this cluster the offsets that they have committed at the source,
-// no further than the mirror reaches. A group that has members here is left alone. Loop 0.
+// no further than the mirrors reach, and knows for each topic how far it has come with that. What
+// goes wrong with one topic holds up no other. Loop 0.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
-#include "client/cluster.h"
+#include "linker/group_offsets.h"
 #include "links/description.h"
-#include "links/link_spec.h"
 
 namespace moldau::linker {
 
-struct GroupOffset {
-  base::Offset offset;
-  std::string metadata;
-  bool has_epoch = false;  // a consumer has committed it: a link's commits have none
+struct MirroredTopic {
+  base::TopicId id;
+  base::Timestamp since;  // links::kMirrorSinceKey
+  links::Offsets ends;    // -1 for a partition whose leader has not reported
+  bool last = false;      // it is promoted after this copy
 
-  friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
+  friend bool operator==(const MirroredTopic&, const MirroredTopic&) = default;
 };
 
-using GroupOffsets = std::map<base::TopicPartition, GroupOffset>;
+using MirroredTopics = std::map<base::TopicName, MirroredTopic>;
 
 class GroupCopier {
  public:
-  // `groups`: the link's pattern. `ends`: of the mirrors; -1 for a partition that is left out.
-  // Yields what went wrong first, or an empty text when every group has its offsets.
+  // A topic's groups as of the latest copy that had the topic.
+  struct Standing {
+    // Every group has its offsets, or is in `left`.
+    bool complete = false;
+    std::string problem;
+    bool lasting = false;  // the problem will not pass by itself
+    std::map<base::GroupId, std::string> left;
+    // What was committed at the source before this is here.
+    std::optional<base::Instant> as_of;
+    // A later reading, which holds once the mirror reaches its offsets.
+    std::optional<base::Instant> read_at;
+    links::Offsets read_up_to;
+  };
+
+  // A source whose offsets and ends stand still is read less often, the more it has to tell.
+  // `busy`: a switchover waits for the round.
+  [[nodiscard]] bool is_due(const std::string& groups, const MirroredTopics& topics,
+                            base::Instant now, bool busy) const;
+  // `groups`: the link's pattern. Yields what has gone wrong for more than single topics.
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, std::string groups,
-                             links::EndsByTopic ends);
-  // The next copy looks at every offset again, also those that have not changed at the source.
-  void forget() { recheck_ = true; }
+                             MirroredTopics topics);
+  // Null before the topic's first copy.
+  [[nodiscard]] const Standing* standing_of(const base::TopicName& topic) const;
+  void tell(links::TopicNote& note, base::Instant now) const;
+  // Forgets the topics that `keeps` is false for.
+  template <class Keeps>
+  void keep_only(Keeps keeps) {
+    std::erase_if(standings_, [&](const auto& one) { return !keeps(one.first); });
+    std::erase_if(topics_, [&](const auto& one) { return !keeps(one.first); });
+  }
 
  private:
-  std::map<base::GroupId, GroupOffsets> copied_;
-  bool recheck_ = false;
+  struct Known {
+    links::GroupOffset wanted;
+    bool settled = false;  // it need not be looked at again while the source's stays
+    std::string left;      // why the group keeps its own
+  };
+  using KnownOffsets = std::map<base::GroupId, std::map<base::TopicPartition, Known>>;
+  struct Pass;
+
+  void take_source(Pass& pass, ReadOffsets at_source) const;
+  rt::Task<> settle(client::Cluster* own, Pass* pass) const;
+  GroupOffsets judge(Pass& pass, const base::GroupId& group, const ReadOffsets& here) const;
+  [[nodiscard]] const Known* known(const base::GroupId& group,
+                                   const base::TopicPartition& id) const;
+  void finish(Pass& pass);
+
+  std::string groups_;
+  MirroredTopics topics_;
+  KnownOffsets known_;
+  std::map<base::TopicName, Standing> standings_;
+  base::Instant read_;
+  base::Instant changed_;
+  base::Instant rechecked_;
+  base::Duration pause_{0};
 };
 
 // Moves the offsets of the cluster's groups back that lie behind these ends. Yields, for each

@@ -18,8 +18,6 @@ constexpr base::Duration kRoundPeriodMax = std::chrono::seconds(30);
 constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
 // Nobody can write while a switchover waits for the next round.
 constexpr base::Duration kDrainingPeriodPerPartition = std::chrono::microseconds(20);
-// Offsets that do not change at the source expire here all the same, and are then copied again.
-constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
 constexpr std::uint32_t kManagerLinesMax = 50;
 
 bool is_derived(const config::Values& settings) {
@@ -54,6 +52,7 @@ std::optional<links::LinkNote> LinkManager::note() const {
   std::optional<links::LinkNote> told = note_;
   if (!told) return told;
   for (links::TopicNote& topic : told->topics) {
+    copier_.tell(topic, loop_->now());
     const auto heard = ends_.find(topic.name);
     if (heard == ends_.end()) continue;
     topic.source_ends = heard->second.ends;
@@ -121,17 +120,8 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   plan(*round);
   co_await access_.copy(source_.get(), link_, &round->plans);
   problem = co_await copy_groups(round);
-  // The topics of a switchover go together: one that cannot leaves all as they were.
-  const bool all_drained =
-      problem.empty() && std::ranges::all_of(round->plans, [&](const auto& one) {
-        const auto local = links::LocalTopic::find(*round->image, one.first.view());
-        return one.second.drained || !local || local->link() != link_.name ||
-               local->state() != config::LinkState::kDraining;
-      });
-  for (auto& [name, planned] : round->plans) {
-    if (planned.drained && !all_drained) planned.changes.clear();
-  }
   co_await carry_out(round);
+  co_await look_for_late_records(round);
   co_return problem;
 }
 
@@ -150,33 +140,6 @@ void LinkManager::plan(Round& round) {
                                                   (*memories_)[local->id()]);
     }
   }
-}
-
-rt::Task<std::string> LinkManager::copy_groups(Round* round) {
-  if (link_.merges() || link_.get(wire::link_setting::kGroups).empty()) co_return "";
-  links::EndsByTopic ends;
-  bool last = false;
-  for (const links::SourceTopic& source : round->topics) {
-    const auto local = links::LocalTopic::find(*round->image, source.name.view());
-    if (!local || !config::is_copying(local->state()) || local->link() != link_.name ||
-        local->get(config::kLinkSourceKey) != source.id.to_string()) {
-      continue;
-    }
-    last = last || round->plans[source.name].drained;
-    for (std::size_t i = 0; i < local->partitions(); ++i) {
-      const links::PartitionReport* report = round->reports.of(*local, i);
-      ends[source.name].push_back(report == nullptr ? base::kNoOffset : report->high_watermark);
-    }
-  }
-  if (ends.empty()) co_return "";
-  client::Cluster* own = home_->own_cluster().get();
-  if (own == nullptr) co_return "Offsets cannot be committed here: this broker is fenced.";
-  if (last || loop_->now() - groups_forgotten_ > kGroupsRecheck) {
-    copier_.forget();
-    groups_forgotten_ = loop_->now();
-  }
-  co_return co_await copier_.copy(
-      source_.get(), own, std::string(link_.get(wire::link_setting::kGroups)), std::move(ends));
 }
 
 rt::Task<> LinkManager::carry_out(Round* round) {
@@ -232,6 +195,7 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
       if (!states.contains(name)) note.topics.emplace_back().name = name;
     }
   } else {
+    note_sources(round, note);
     std::erase_if(ends_, [&](const auto& heard) { return !round.plans.contains(heard.first); });
   }
   note_ = std::move(note);

@@ -14,6 +14,7 @@
 #include "linker/group_copier.h"
 #include "linker/home.h"
 #include "links/survey.h"
+#include "links/switchover_plan.h"
 #include "replication/throttle.h"
 #include "rt/sync.h"
 #include "server/paced_log.h"
@@ -57,9 +58,17 @@ class LinkManager {
   // Each yields the problem of the link as a whole, if there is one.
   rt::Task<std::string> take_round(Round* round);
   void plan(Round& round);
-  rt::Task<std::string> copy_groups(Round* round);
   rt::Task<> carry_out(Round* round);
   void keep_notes(const Round& round, std::string problem);
+
+  // link_manager_promotion.cc
+  // Leaves the changes that seal topics only in switchovers that have their records and offsets.
+  rt::Task<std::string> copy_groups(Round* round);
+  [[nodiscard]] MirroredTopics mirrored(const Round& round,
+                                        const std::vector<links::Switchover>& drained) const;
+  // Of topics that have left Apache Kafka, which cannot be fenced.
+  rt::Task<> look_for_late_records(Round* round);
+  void note_sources(const Round& round, links::LinkNote& note) const;
 
   // link_manager_source.cc
   rt::Task<std::string> find_topics(Round* round);
@@ -97,7 +106,8 @@ class LinkManager {
   std::set<base::TopicId> announced_;  // the source has heard that their copying begins
   AccessCopier access_{*home_};
   GroupCopier copier_;
-  base::Instant groups_forgotten_;
+  std::string groups_problem_;  // of the copier's latest copy
+  base::Instant next_late_look_;
   std::optional<links::LinkNote> note_;
   bool hurried_ = false;
   rt::Signal pause_{*loop_};

@@ -96,9 +96,11 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
     co_return refused;
   }
   const std::string text = link_change_text(request);
+  const bool only_looks =
+      request.command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
   auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
                                               links->manage(std::move(request)));
-  if (response.error_code != wire::ErrorCode::kNone) co_return response;
+  if (response.error_code != wire::ErrorCode::kNone || only_looks) co_return response;
   AdminChanges changes;
   if (response.topics.empty()) changes.add(text);
   for (const base::TopicName& topic : response.topics) {

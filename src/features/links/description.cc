@@ -2,11 +2,13 @@
 #include "links/description.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "config/residency.h"
 #include "links/link_keys.h"
 #include "links/plan.h"
+#include "links/promotion_record.h"
 #include "links/stops.h"
 #include "wire/link_commands.h"
 
@@ -178,7 +180,7 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   bool stopped = false;
   for (const ToldTopic& topic : told.topics) {
     const bool ends = topic.state == word::kStopped || topic.state == word::kRefused;
-    if (ends && halted == nullptr) halted = &topic;
+    if ((ends || topic.late_records > 0) && halted == nullptr) halted = &topic;
     stopped = stopped || topic.state == word::kStopped;
     if (!ends) ++copied;
     add_lag(told, topic);
@@ -237,7 +239,11 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
   const LinkTeller teller(image, link, reports, fresh);
   for (const LocalTopic& topic : topics_of_link(image, link.name)) {
     const auto noted = notes.extract(topic.topic().name);
-    told.topics.push_back(teller.tell(topic, noted.empty() ? nullptr : noted.mapped()));
+    const TopicNote* of_topic = noted.empty() ? nullptr : noted.mapped();
+    const auto ends = fresh.find(topic.topic().name);
+    told.topics.push_back(teller.tell(topic, of_topic));
+    tell_promotion(told.topics.back(), topic, of_topic,
+                   ends == fresh.end() ? nullptr : &ends->second);
   }
   for (const auto& [name, noted] : notes) {
     ToldTopic& topic = told.topics.emplace_back();
@@ -253,6 +259,18 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
   tell_access(told, link, note);
   sum_up(told, link, note);
   return told;
+}
+
+std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors(
+    const metadata::Image& image) {
+  std::set<std::string, std::less<>> names{std::string(kOwnCluster)};
+  for (const LinkSpec& link : links_in(image)) names.insert(link.name);
+  std::vector<wire::DescribeLinksResponse::UnlinkedMirror> mirrors;
+  for (const LocalTopic& topic : linked_topics(image)) {
+    if (!config::is_copying(topic.state()) || names.contains(topic.link())) continue;
+    mirrors.push_back({.topic = topic.topic().name, .link = std::string(topic.link())});
+  }
+  return mirrors;
 }
 
 std::vector<wire::DescribeResidencyResponse::Topic> describe_copies(const metadata::Image& image,

@@ -26,6 +26,10 @@ using EndsByTopic = std::map<base::TopicName, Offsets>;
                                                               const Reports& reports,
                                                               const EndsByTopic& fresh);
 
+// The mirrors whose link is deleted.
+[[nodiscard]] std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors(
+    const metadata::Image& image);
+
 [[nodiscard]] std::vector<wire::DescribeResidencyResponse::Topic> describe_copies(
     const metadata::Image& image, bool all_topics);
 

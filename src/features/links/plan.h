@@ -131,6 +131,10 @@ struct Visitor {
 [[nodiscard]] std::expected<std::optional<Change>, std::string> plan_visit(
     const LocalTopic& topic, bool compacted, const Visitor& visitor,
     const wire::VisitSourceRequest::Topic& asked);
+// Why a source's topic with these settings cannot be fenced for that copy; empty when it can.
+[[nodiscard]] std::string fence_refusal(const config::Values& settings,
+                                        const std::string& cluster_id, const base::TopicId& copy_id,
+                                        bool may_alter);
 // Whether the answer needs reports of the topic's leaders.
 [[nodiscard]] bool tells_ends(const LocalTopic& topic, bool compacted, bool merges);
 void answer_visit(const LocalTopic& topic, const Reports& reports,

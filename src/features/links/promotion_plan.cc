@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "config/link_filling.h"
+#include "links/group_plan.h"
 #include "links/plan.h"
 
 namespace moldau::links {
@@ -104,6 +105,7 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   Change change = topic.step_to(config::LinkState::kMirror);
   set(change, config::kLinkCutKey, std::nullopt);
   set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
+  set(change, kMirrorSinceKey, std::to_string(situation.now.value()));
   change.new_leader_epochs = true;
   return {std::move(change)};
 }

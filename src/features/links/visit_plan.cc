@@ -58,20 +58,9 @@ VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
     return lift_fence(topic);
   }
   if (own && now.attempt >= asked.fence) return std::nullopt;
-  if (!visitor.may_alter) {
-    return std::unexpected(
-        "The source cannot be fenced: the link's principal lacks AlterConfigs on the topic there.");
-  }
-  if (fenced && !own) {
-    return std::unexpected("The source is fenced for another mirror, of cluster " + now.cluster_id +
-                           ". If that is gone, run there: moldau link forget " + now.cluster_id);
-  }
-  if ((!fenced && topic.state() != config::LinkState::kOpen) ||
-      !peers_of(topic.settings()).empty()) {
-    return std::unexpected(
-        "The source cannot be fenced, because a link writes the topic there. Use moldau link "
-        "failover.");
-  }
+  std::string refusal =
+      fence_refusal(topic.settings(), visitor.reader.cluster_id, asked.copy_id, visitor.may_alter);
+  if (!refusal.empty()) return std::unexpected(std::move(refusal));
   Change change = topic.step_to(config::LinkState::kFenced);
   set(change, config::kLinkFenceKey,
       Fence{visitor.reader.cluster_id, asked.copy_id, asked.fence}.value());
@@ -79,6 +68,26 @@ VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
 }
 
 }  // namespace
+
+std::string fence_refusal(const config::Values& settings, const std::string& cluster_id,
+                          const base::TopicId& copy_id, bool may_alter) {
+  if (!may_alter) {
+    return "The source cannot be fenced: the link's principal lacks AlterConfigs on the topic "
+           "there.";
+  }
+  const Fence now = Fence::of(settings);
+  const config::LinkState state = config::topic_link_of(settings).state;
+  const bool fenced = state == config::LinkState::kFenced;
+  if (fenced && (now.cluster_id != cluster_id || now.copy_id != copy_id)) {
+    return "The source is fenced for another mirror, of cluster " + now.cluster_id +
+           ". If that is gone, run there: moldau link forget " + now.cluster_id;
+  }
+  if ((!fenced && state != config::LinkState::kOpen) || !peers_of(settings).empty()) {
+    return "The source cannot be fenced, because a link writes the topic there. Use moldau link "
+           "failover.";
+  }
+  return {};
+}
 
 VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {

@@ -141,6 +141,10 @@ rt::Task<CancelClaims> await_confirmation(Cluster* cluster, std::string name, St
     }
   }
   for (const auto& [topic, step] : steps) claims.unconfirmed.push_back(topic);
+  if (!steps.empty() && cluster->cluster_id().empty()) {
+    static_cast<void>(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
+  }
+  claims.cluster_id = cluster->cluster_id();
   co_return claims;
 }
 
@@ -210,9 +214,26 @@ std::vector<TopicRemark> noted_as_left_out(const ToldLink& link, const Steps& st
   return remarks;
 }
 
+void add_skipped_ranges(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
+  std::string ranges;
+  for (const auto& range : topic.skipped) {
+    ranges += (ranges.empty() ? "" : ", ") +
+              std::string(range.compacted ? "tombstones among " : "") + "offsets " +
+              std::to_string(range.from_offset.value()) + " to " +
+              std::to_string(range.end_offset.value() - 1) + " of partition " +
+              std::to_string(range.partition.value());
+  }
+  if (topic.earlier_skips > 0) {
+    ranges += ", and " + std::to_string(topic.earlier_skips) + " earlier range(s)";
+  }
+  if (ranges.empty()) return;
+  doubts.push_back({.topic = topic.name, .reason = "The link has skipped " + ranges + "."});
+}
+
 void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverClaims& claims) {
   claims.promoted.push_back(promoted_topic(topic, before));
   add_groups_left(topic, claims.groups_left_out);
+  add_skipped_ranges(topic, claims.doubts);
   const auto doubt = [&](std::string reason) {
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
@@ -265,6 +286,7 @@ FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* befor
 void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, FailoverClaims& claims) {
   claims.promoted.push_back(failed_over_topic(topic, before));
   add_groups_left(topic, claims.groups_left_out);
+  add_skipped_ranges(topic, claims.doubts);
   if (before == nullptr) return;
   const auto doubt = [&](std::string reason) {
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
@@ -309,6 +331,7 @@ rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, Prom
   for (const ToldTopic& topic : link.topics) {
     if (!steps.contains(topic.name) || topic.state == link_word::kPromoted) continue;
     add_groups_left(topic, look.groups_left_out);
+    add_skipped_ranges(topic, look.doubts);
     if (topic.lag_records < 0) look.lag_records.reset();
     if (look.lag_records) *look.lag_records += topic.lag_records;
   }

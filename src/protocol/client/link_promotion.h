@@ -39,6 +39,7 @@ struct SwitchoverLook {
   std::vector<TopicRemark> obstacles;
   std::vector<TopicRemark> topics_left_out;  // as in SwitchoverClaims
   std::vector<GroupRemark> groups_left_out;  // as of the link's last round
+  std::vector<TopicRemark> doubts;           // skipped ranges
   std::optional<std::int64_t> lag_records;
 };
 
@@ -57,6 +58,7 @@ struct CancelClaims {
   // Those of `topics` whose source has not said since that it takes writes. For each of the others
   // its controller holds no fence, and its leaders hear of that as of any other setting.
   std::vector<base::TopicName> unconfirmed;
+  std::string cluster_id;  // with `unconfirmed`: by this the source knows who has fenced it
 
   [[nodiscard]] bool source_takes_writes() const { return !topics.empty() && unconfirmed.empty(); }
 };

@@ -111,6 +111,7 @@ rt::Task<> add_links_and_copies(Call* call, survey::CheckFacts* facts) {
   auto links = co_await client::describe_links(call->cluster, {}, false);
   auto residency = co_await client::describe_residency(call->cluster);
   if (links) facts->links = std::move(links->links);
+  if (links) facts->unlinked_mirrors = std::move(links->unlinked_mirrors);
   if (residency) facts->residency = std::move(*residency);
   if (!links) facts->not_seen.push_back("links: " + links.error().message);
   if (!residency) facts->not_seen.push_back("residency: " + residency.error().message);

@@ -1,0 +1,207 @@
+// FindCoordinator, OffsetFetch and OffsetCommit for many groups.
+#include "linker/group_offsets.h"
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "base/result.h"
+#include "client/group_admin.h"
+#include "linker/link_pattern.h"
+#include "rt/call_all.h"
+#include "wire/find_coordinator_request.h"
+#include "wire/find_coordinator_response.h"
+#include "wire/offset_commit_request.h"
+#include "wire/offset_commit_response.h"
+#include "wire/offset_fetch_request.h"
+#include "wire/offset_fetch_response.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr std::int16_t kStableOffsetsVersion = 7;
+constexpr std::int16_t kManyGroupsVersion = 8;
+constexpr std::int16_t kOffsetsByNameVersion = 9;
+constexpr std::size_t kGroupsInRequestMax = 500;
+// For each coordinator when reading, and in all when committing.
+constexpr std::size_t kGroupRequestsAtOnce = 64;
+
+template <class Topics>
+void take_committed(const base::GroupId& group, wire::ErrorCode error, const Topics& topics,
+                    ReadOffsets& found) {
+  if (error == wire::ErrorCode::kGroupIdNotFound) return;
+  if (error != wire::ErrorCode::kNone) found.group_errors[group] = error;
+  for (const auto& topic : topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != wire::ErrorCode::kNone) {
+        found.topic_errors[group][topic.name] = partition.error_code;
+      } else if (partition.committed_offset >= base::Offset(0)) {
+        found.offsets[group][{.topic = topic.name, .partition = partition.partition_index}] = {
+            .committed = {.offset = partition.committed_offset,
+                          .metadata = partition.metadata.value_or("")},
+            .has_epoch = partition.committed_leader_epoch != base::kNoLeaderEpoch,
+            .origin = wire::offset_origin_in(partition.unknown_tags)};
+      }
+    }
+  }
+}
+
+// One request; before version 8 that has one group.
+rt::Task<client::ClientResult<void>> read_some_offsets(client::Channel* channel,
+                                                       std::int16_t version,
+                                                       std::span<const base::GroupId> groups,
+                                                       OffsetReading reading, ReadOffsets* found) {
+  wire::OffsetFetchRequest request;
+  request.require_stable = reading == OffsetReading::kStable && version >= kStableOffsetsVersion;
+  if (version < kManyGroupsVersion) {
+    request.group_id = groups.front();
+    request.topics.reset();
+  }
+  for (std::size_t i = 0; version >= kManyGroupsVersion && i < groups.size(); ++i) {
+    auto& asked = request.groups.emplace_back();
+    asked.group_id = groups[i];
+    asked.topics.reset();
+    if (reading != OffsetReading::kOrigins) continue;
+    asked.unknown_tags.push_back({.tag = wire::kOffsetOriginTag, .bytes = {}});
+  }
+  const auto response =
+      CO_TRY(co_await channel->call<wire::OffsetFetchResponse>(std::move(request), version));
+  if (version < kManyGroupsVersion) {
+    take_committed(groups.front(), response.error_code, response.topics, *found);
+  }
+  for (const auto& group : response.groups) {
+    take_committed(group.group_id, group.error_code, group.topics, *found);
+  }
+  co_return {};
+}
+
+rt::Task<client::ClientResult<void>> read_offsets_at(client::Cluster* cluster,
+                                                     base::BrokerId coordinator,
+                                                     std::vector<base::GroupId> groups,
+                                                     OffsetReading reading, ReadOffsets* found) {
+  const auto channel = CO_TRY(co_await cluster->channel(coordinator));
+  const std::int16_t version =
+      channel->common_version(wire::ApiKey::kOffsetFetch, 2, kOffsetsByNameVersion)
+          .value_or(kOffsetsByNameVersion);
+  const std::size_t in_request = version >= kManyGroupsVersion ? kGroupsInRequestMax : 1;
+  for (std::span<const base::GroupId> rest = groups; !rest.empty();) {
+    rt::CallAll<client::ClientResult<void>> calls(cluster->loop());
+    for (std::size_t i = 0; i < kGroupRequestsAtOnce && !rest.empty(); ++i) {
+      const std::span<const base::GroupId> some = rest.first(std::min(rest.size(), in_request));
+      calls.add(cluster->loop(), read_some_offsets(channel.get(), version, some, reading, found));
+      rest = rest.subspan(some.size());
+    }
+    for (client::ClientResult<void>& read : co_await calls) CO_TRY(std::move(read));
+  }
+  co_return {};
+}
+
+rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, GroupCommit commit) {
+  wire::OffsetCommitRequest request;
+  request.group_id = std::move(commit.group);
+  request.unknown_tags = wire::copied_offset_tags(commit.copied);
+  for (auto& [id, committed] : commit.offsets) {
+    if (request.topics.empty() || request.topics.back().name != id.topic) {
+      request.topics.emplace_back().name = id.topic;
+    }
+    auto& partition = request.topics.back().partitions.emplace_back();
+    partition.partition_index = id.partition;
+    partition.committed_offset = committed.offset;
+    partition.committed_metadata = std::move(committed.metadata);
+  }
+  const auto response = CO_TRY(co_await own->call_broker<wire::OffsetCommitResponse>(
+      commit.coordinator, std::move(request), kOffsetsByNameVersion));
+  TopicErrors refused;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != wire::ErrorCode::kNone)
+        refused[topic.name] = partition.error_code;
+    }
+  }
+  co_return refused;
+}
+
+}  // namespace
+
+std::string group_error_text(const base::GroupId& group, wire::ErrorCode error) {
+  return "group " + group.value() + ": " + wire::to_string(error);
+}
+
+rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluster* cluster,
+                                                                  const std::string* pattern) {
+  const std::vector<client::ListedGroup> listed =
+      CO_TRY(co_await client::GroupAdmin(*cluster).list());
+  std::vector<bool> chosen(listed.size(), true);
+  if (pattern != nullptr) {
+    std::vector<std::string_view> ids;
+    ids.reserve(listed.size());
+    for (const client::ListedGroup& group : listed) ids.push_back(group.id.view());
+    chosen = co_await chosen_by(&cluster->loop(), *pattern, std::move(ids));
+  }
+  Coordinators groups;
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    const client::ListedGroup& group = listed[i];
+    const bool consumes = group.protocol_type.empty() || group.protocol_type == "consumer" ||
+                          group.protocol_type == "streams";
+    if (consumes && chosen[i]) groups[group.id] = group.coordinator;
+  }
+  co_return groups;
+}
+
+rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* own,
+                                                               std::vector<base::GroupId> groups) {
+  Coordinators found;
+  std::set<base::BrokerId> brokers;
+  for (std::size_t from = 0; from < groups.size(); from += kGroupsInRequestMax) {
+    wire::FindCoordinatorRequest request;
+    for (std::size_t i = from; i < std::min(groups.size(), from + kGroupsInRequestMax); ++i) {
+      request.coordinator_keys.push_back(groups[i].value());
+    }
+    const auto response = CO_TRY(co_await own->call_any<wire::FindCoordinatorResponse>(
+        std::move(request), own->default_deadline()));
+    for (const auto& told : response.coordinators) {
+      if (told.error_code != wire::ErrorCode::kNone) continue;
+      found[base::GroupId(told.key)] = told.node_id;
+      brokers.insert(told.node_id);
+    }
+  }
+  for (const base::BrokerId broker : brokers) {
+    if (co_await own->channel(broker)) continue;
+    CO_TRY(co_await own->refresh(std::nullopt, own->default_deadline()));
+    break;
+  }
+  co_return found;
+}
+
+rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
+                                   OffsetReading reading) {
+  std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
+  for (const auto& [group, coordinator] : groups) by_coordinator[coordinator].push_back(group);
+  ReadOffsets found;
+  rt::CallAll<client::ClientResult<void>> calls(cluster->loop());
+  for (auto& [coordinator, asked] : by_coordinator) {
+    calls.add(cluster->loop(),
+              read_offsets_at(cluster, coordinator, std::move(asked), reading, &found));
+  }
+  for (client::ClientResult<void>& read : co_await calls) {
+    if (!read) found.failure = std::move(read.error());
+  }
+  co_return found;
+}
+
+rt::Task<std::vector<client::ClientResult<TopicErrors>>> commit_offsets(
+    client::Cluster* own, std::vector<GroupCommit> commits) {
+  std::vector<client::ClientResult<TopicErrors>> results;
+  while (results.size() < commits.size()) {
+    rt::CallAll<client::ClientResult<TopicErrors>> calls(own->loop());
+    const std::size_t end = std::min(commits.size(), results.size() + kGroupRequestsAtOnce);
+    for (std::size_t i = results.size(); i < end; ++i) {
+      calls.add(own->loop(), commit_group(own, std::move(commits[i])));
+    }
+    for (auto& result : co_await calls) results.push_back(std::move(result));
+  }
+  co_return results;
+}
+
+}  // namespace moldau::linker

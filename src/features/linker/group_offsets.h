@@ -1,0 +1,56 @@
+// Reads and commits the offsets of many groups at once. No function waits for one broker before it
+// asks the next. Loop 0.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cluster.h"
+#include "links/group_plan.h"
+
+namespace moldau::linker {
+
+using GroupOffsets = std::map<base::TopicPartition, links::GroupOffset>;
+using Coordinators = std::map<base::GroupId, base::BrokerId>;
+using TopicErrors = std::map<base::TopicName, wire::ErrorCode>;
+
+// What could be had, also with an error.
+struct ReadOffsets {
+  std::map<base::GroupId, std::map<base::TopicPartition, links::OffsetHere>> offsets;
+  // Of single partitions, such as those with offsets of an open transaction.
+  std::map<base::GroupId, TopicErrors> topic_errors;
+  std::map<base::GroupId, wire::ErrorCode> group_errors;
+  std::optional<client::ClientError> failure;  // of a whole request
+};
+
+enum class OffsetReading : std::uint8_t {
+  kCommitted,
+  kStable,   // an open transaction's offsets are an error of their partitions
+  kOrigins,  // as kCommitted, with the origin of each
+};
+
+// The groups of consumers; all when `pattern` is null.
+rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluster* cluster,
+                                                                  const std::string* pattern);
+// A group whose coordinator is not known yet is left out.
+rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* own,
+                                                               std::vector<base::GroupId> groups);
+rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
+                                   OffsetReading reading);
+
+struct GroupCommit {
+  base::GroupId group;
+  base::BrokerId coordinator;
+  GroupOffsets offsets;
+  bool copied = false;  // from a source
+};
+
+// For each commit the topics that were refused. Leader epochs are another cluster's, and left out.
+rt::Task<std::vector<client::ClientResult<TopicErrors>>> commit_offsets(
+    client::Cluster* own, std::vector<GroupCommit> commits);
+
+[[nodiscard]] std::string group_error_text(const base::GroupId& group, wire::ErrorCode error);
+
+}  // namespace moldau::linker

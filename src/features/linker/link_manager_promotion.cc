@@ -1,0 +1,130 @@
+// The part of LinkManager that copies the offsets of groups, ends switchovers, and keeps what the
+// commands claim afterwards.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "linker/link_manager.h"
+#include "links/promotion_record.h"
+#include "wire/link_commands.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kLateLookMin = std::chrono::seconds(2);
+// So the look for late records takes about 2 KB/s.
+constexpr base::Duration kLateLookPerPartition = std::chrono::milliseconds(25);
+
+// A source of Moldau that responds for a topic tells its settings of links, or refuses it.
+bool is_apache_kafka(const links::SourceTopic& source, const links::Plan& plan) {
+  return !source.is_moldau && plan.state != wire::link_word::kStarting &&
+         plan.state != wire::link_word::kRefused;
+}
+
+}  // namespace
+
+rt::Task<std::string> LinkManager::copy_groups(Round* round) {
+  const std::vector<links::Switchover> drained = links::drained_switchovers(
+      home_->situation(*round->image, round->reports), link_.name, round->plans);
+  const std::string groups(link_.merges() ? "" : link_.get(wire::link_setting::kGroups));
+  copier_.keep_only(
+      [&](const base::TopicName& name) { return !groups.empty() && round->plans.contains(name); });
+  std::string problem;
+  const MirroredTopics topics = groups.empty() ? MirroredTopics() : mirrored(*round, drained);
+  const bool due = !topics.empty() && copier_.is_due(groups, topics, loop_->now(), round->draining);
+  client::Cluster* own = due ? home_->own_cluster().get() : nullptr;
+  if (own != nullptr) {
+    problem = groups_problem_ = co_await copier_.copy(source_.get(), own, groups, topics);
+  } else if (due) {
+    problem = "Offsets cannot be committed here: this broker is fenced.";
+  } else if (!topics.empty()) {
+    problem = groups_problem_;
+  }
+  for (const links::Switchover& switchover : drained) {
+    // Null where the offsets are not copied.
+    const auto standing = [&](const links::LocalTopic& topic) -> const GroupCopier::Standing* {
+      const base::TopicName& name = topic.topic().name;
+      return own != nullptr && topics.contains(name) ? copier_.standing_of(name) : nullptr;
+    };
+    const bool ends = groups.empty() || std::ranges::all_of(switchover, [&](const auto& topic) {
+                        return standing(topic) != nullptr && standing(topic)->complete;
+                      });
+    for (const links::LocalTopic& topic : switchover) {
+      links::Plan& planned = round->plans[topic.topic().name];
+      const GroupCopier::Standing* of_topic = standing(topic);
+      if (!ends) planned.changes.clear();
+      if (!ends && of_topic != nullptr) planned.problem = of_topic->problem;
+      for (links::Change& change : planned.changes) {
+        links::record_promotion(change, topic, wire::LinkCommand::kSwitchover,
+                                of_topic == nullptr ? 0 : of_topic->left.size());
+      }
+    }
+  }
+  co_return problem;
+}
+
+MirroredTopics LinkManager::mirrored(const Round& round,
+                                     const std::vector<links::Switchover>& drained) const {
+  MirroredTopics topics;
+  for (const links::SourceTopic& source : round.topics) {
+    const auto local = links::LocalTopic::find(*round.image, source.name.view());
+    if (!local || !config::is_copying(local->state()) || local->link() != link_.name ||
+        local->get(config::kLinkSourceKey) != source.id.to_string()) {
+      continue;
+    }
+    MirroredTopic& topic = topics[source.name];
+    topic.id = local->id();
+    topic.since =
+        base::Timestamp(config::whole_number_of(local->get(links::kMirrorSinceKey)).value_or(0));
+    for (std::size_t i = 0; i < local->partitions(); ++i) {
+      const links::PartitionReport* report = round.reports.of(*local, i);
+      topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);
+    }
+  }
+  for (const links::Switchover& switchover : drained) {
+    for (const links::LocalTopic& local : switchover) {
+      const auto topic = topics.find(local.topic().name);
+      if (topic != topics.end()) topic->second.last = true;
+    }
+  }
+  return topics;
+}
+
+rt::Task<> LinkManager::look_for_late_records(Round* round) {
+  if (loop_->now() < next_late_look_) co_return;
+  std::vector<base::TopicName> names;
+  std::int64_t partitions = 0;
+  for (const links::SourceTopic& source : round->topics) {
+    const auto planned = round->plans.find(source.name);
+    if (source.is_moldau || planned == round->plans.end() ||
+        planned->second.state != wire::link_word::kPromoted) {
+      continue;
+    }
+    names.push_back(source.name);
+    partitions += static_cast<std::int64_t>(source.partitions);
+  }
+  if (names.empty()) co_return;
+  next_late_look_ = loop_->now() + std::max(kLateLookMin, kLateLookPerPartition * partitions);
+  for (auto& [name, ends] : co_await offsets_at(source_.get(), std::move(names), Edge::kEnd)) {
+    if (std::ranges::count(ends, base::kNoOffset) > 0) continue;
+    ends_[name] = {.ends = std::move(ends), .at = loop_->now()};
+  }
+}
+
+void LinkManager::note_sources(const Round& round, links::LinkNote& note) const {
+  std::map<base::TopicName, const links::SourceTopic*> sources;
+  for (const links::SourceTopic& source : round.topics) sources[source.name] = &source;
+  for (links::TopicNote& topic : note.topics) {
+    const auto source = sources.find(topic.name);
+    const auto planned = round.plans.find(topic.name);
+    const auto local = links::LocalTopic::find(*round.image, topic.name.view());
+    if (source == sources.end() || planned == round.plans.end() || !local) continue;
+    const config::Values& linked = source->second->linked;
+    topic.source_is_kafka = is_apache_kafka(*source->second, planned->second);
+    const bool open =
+        !linked.empty() && config::topic_link_of(linked).state == config::LinkState::kOpen;
+    if (open || topic.source_is_kafka) topic.open_source_step = local->step();
+  }
+}
+
+}  // namespace moldau::linker

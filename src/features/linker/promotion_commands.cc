@@ -1,0 +1,259 @@
+// Looks at the source of a switchover, and plans the first step of a promotion.
+#include "linker/promotion_commands.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "linker/link_pattern.h"
+#include "links/promotion_record.h"
+#include "links/switchover_plan.h"
+#include "metadata/acl.h"
+#include "rt/call_all.h"
+#include "rt/sleep.h"
+#include "wire/link_commands.h"
+#include "wire/metadata_request.h"
+
+namespace moldau::linker {
+namespace {
+
+using Mirrors = std::vector<links::LocalTopic>;
+
+// Apache Kafka's ends have to stand still for so long before a switchover begins.
+constexpr base::Duration kQuietTime = std::chrono::seconds(3);
+constexpr base::Duration kProbeTimeMax = std::chrono::seconds(15);
+constexpr std::size_t kObstaclesToldMax = 3;
+
+// The mirrors that a command is about: those that it names, or all.
+Planned<Mirrors> mirrors_for(const metadata::Image& image, const std::string& link,
+                             const std::vector<base::TopicName>& names) {
+  std::set<base::TopicName> missing(names.begin(), names.end());
+  Mirrors topics = links::topics_of_link(image, link);
+  std::erase_if(topics, [&](const links::LocalTopic& topic) {
+    if (topic.link() != link || topic.state() == config::LinkState::kFenced) return true;
+    return !names.empty() && missing.erase(topic.topic().name) == 0;
+  });
+  if (!missing.empty()) {
+    return refuse_command("The topic " + missing.begin()->value() + " is no mirror of the link " +
+                          link + ".");
+  }
+  if (!topics.empty()) return topics;
+  const links::LinkSpec spec = TRY(existing_link(image, link));
+  return refuse_command(spec.merges() ? "The link " + link +
+                                            " merges: its topics are written in every region."
+                                      : "The link " + link + " mirrors no topic.");
+}
+
+rt::Task<client::ClientResult<void>> see_topics(rt::Loop* loop, client::Channel* channel,
+                                                std::string pattern, links::SeenSource* seen) {
+  wire::MetadataRequest request;
+  request.topics.reset();
+  request.allow_auto_topic_creation = false;
+  request.include_topic_authorized_operations = seen->is_moldau;
+  const auto told = CO_TRY(co_await channel->call<wire::MetadataResponse>(std::move(request)));
+  std::vector<std::string_view> names;
+  for (const auto& topic : told.topics) names.push_back(topic.name ? topic.name->view() : "");
+  const std::vector<bool> chosen = co_await chosen_by(loop, std::move(pattern), std::move(names));
+  constexpr std::int32_t kAlterConfigsBit =
+      1 << std::to_underlying(metadata::AclOperation::kAlterConfigs);
+  for (std::size_t i = 0; i < told.topics.size(); ++i) {
+    const auto& topic = told.topics[i];
+    if (!topic.name) continue;
+    links::SeenTopic& one = seen->topics[*topic.name];
+    one.id = topic.topic_id;
+    one.partitions = topic.partitions.size();
+    one.matches = chosen[i] && !topic.is_internal && !topic.name->view().starts_with("__");
+    one.may_alter = topic.topic_authorized_operations == std::numeric_limits<std::int32_t>::min() ||
+                    (topic.topic_authorized_operations & kAlterConfigsBit) != 0;
+    if (topic.error_code == wire::ErrorCode::kNone) continue;
+    one.refusal = "The source responds with " + wire::to_string(topic.error_code) + ".";
+  }
+  co_return {};
+}
+
+// A visit that copies nothing changes nothing at the source.
+rt::Task<client::ClientResult<void>> see_link_settings(client::Channel* channel,
+                                                       wire::VisitSourceRequest request,
+                                                       links::SeenSource* seen) {
+  auto told = CO_TRY(co_await channel->call<wire::VisitSourceResponse>(std::move(request)));
+  for (auto& topic : told.topics) {
+    links::SeenTopic& one = seen->topics[topic.name];
+    for (auto& setting : topic.settings) one.linked[setting.name] = std::move(setting.value);
+    if (topic.error_code == wire::ErrorCode::kNone) continue;
+    one.refusal = topic.error_message.empty()
+                      ? "The source responds with " + wire::to_string(topic.error_code) + "."
+                      : std::move(topic.error_message);
+  }
+  co_return {};
+}
+
+// Refuses the topics whose ends move, and yields the ends of the others.
+rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
+                                            std::vector<base::TopicName> names,
+                                            links::SeenSource* seen) {
+  std::erase_if(names, [&](const base::TopicName& name) { return !seen->topics.contains(name); });
+  if (names.empty()) co_return links::EndsByTopic();
+  static_cast<void>(co_await source->refresh(names, source->default_deadline()));
+  links::EndsByTopic before = co_await offsets_at(source, names, Edge::kStableEnd);
+  co_await rt::sleep_for(source->loop(), kQuietTime, source->token());
+  links::EndsByTopic after = co_await offsets_at(source, names, Edge::kEnd);
+  for (const base::TopicName& name : names) {
+    const links::Offsets& ends = after[name];
+    if (ends.empty() || std::ranges::count(ends, base::kNoOffset) > 0 ||
+        std::ranges::count(before[name], base::kNoOffset) > 0) {
+      seen->topics[name].refusal = "The source does not tell where it ends.";
+    } else if (ends != before[name]) {
+      seen->topics[name].refusal =
+          "Its ends still move at the source, or a transaction is open there. Apache Kafka cannot "
+          "be fenced: stop its producers, and try again.";
+    }
+  }
+  co_return after;
+}
+
+struct SourceSight {
+  links::SeenSource source;
+  links::EndsByTopic quiet;
+};
+
+// One exchange with Moldau, since each costs a round trip between regions.
+rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source, std::string pattern,
+                                                       wire::VisitSourceRequest visit) {
+  const auto channel = CO_TRY(co_await source->any_channel());
+  SourceSight sight;
+  sight.source.is_moldau = channel->common_version(wire::ApiKey::kVisitSource, 0, 0).has_value();
+  std::vector<base::TopicName> names;
+  for (const auto& topic : visit.topics) names.push_back(topic.name);
+  rt::Loop& loop = source->loop();
+  rt::CallAll<client::ClientResult<void>> calls(loop);
+  calls.add(loop, see_topics(&loop, channel.get(), std::move(pattern), &sight.source));
+  if (sight.source.is_moldau) {
+    calls.add(loop, see_link_settings(channel.get(), std::move(visit), &sight.source));
+  }
+  for (client::ClientResult<void>& seen : co_await calls) CO_TRY(std::move(seen));
+  if (!sight.source.is_moldau) {
+    sight.quiet = co_await see_quiet_ends(source, std::move(names), &sight.source);
+  }
+  co_return sight;
+}
+
+rt::Task<Planned<SourceSight>> visit_for_a_look(Home* home, links::LinkSpec link,
+                                                const Mirrors* mirrors) {
+  if (link.paused()) {
+    co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
+                             link.name);
+  }
+  wire::VisitSourceRequest visit;
+  visit.cluster_id = home->broker().cluster_id();
+  for (const links::LocalTopic& topic : *mirrors) {
+    if (topic.state() != config::LinkState::kMirror) continue;
+    visit.topics.emplace_back().name = topic.topic().name;
+    visit.topics.back().topic_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
+  }
+  auto options = co_await home->options_for(link);
+  if (!options) co_return refuse_command(options.error());
+  BriefSource source(home->loop(), std::move(*options), kProbeTimeMax);
+  auto sight = co_await see_source(source.get(), std::string(link.get(wire::link_setting::kTopics)),
+                                   std::move(visit));
+  co_await source.close();
+  if (sight) co_return std::move(*sight);
+  co_return refuse_command("The source does not respond: " + sight.error().message +
+                           ". To go on without it, use moldau link failover.");
+}
+
+// Nothing when the topic is where the command wants it.
+std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::LinkCommand command,
+                                        const SwitchoverFindings& findings) {
+  const config::LinkState state = topic.state();
+  if (command == wire::LinkCommand::kCancelSwitchover && state == config::LinkState::kDraining) {
+    return links::end_switchover(topic);
+  }
+  if (command == wire::LinkCommand::kFailover && config::is_copying(state)) {
+    links::Change change = topic.step_to(config::LinkState::kSealing);
+    links::record_promotion(change, topic, command);
+    return change;
+  }
+  if (command != wire::LinkCommand::kSwitchover || state != config::LinkState::kMirror) {
+    return std::nullopt;
+  }
+  links::Change change = links::begin_switchover(topic, findings.id);
+  const auto ends = findings.quiet.find(topic.topic().name);
+  links::set(change, config::kLinkCutKey,
+             ends == findings.quiet.end() ? std::nullopt : config::offsets_text(ends->second));
+  return change;
+}
+
+}  // namespace
+
+std::string SwitchoverFindings::refusal() const {
+  std::string text = "Nothing is fenced, because the switchover could not end.";
+  for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesToldMax); ++i) {
+    text += " Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason;
+  }
+  if (obstacles.size() > kObstaclesToldMax) {
+    text += " " + std::to_string(obstacles.size() - kObstaclesToldMax) +
+            " more topic(s) cannot go; --dry-run lists them.";
+  }
+  return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
+}
+
+rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
+    Home* home, const wire::ManageLinkRequest* request) {
+  const broker::ImagePtr image = home->broker().image();
+  const links::LinkSpec link = CO_TRY(existing_link(*image, request->name));
+  const Mirrors mirrors = CO_TRY(mirrors_for(*image, request->name, request->topics));
+  SwitchoverFindings findings{.id = base::Uuid::random(home->loop().rng()).to_string()};
+  bool fences = false;
+  for (const links::LocalTopic& topic : mirrors) {
+    findings.topics.push_back(topic.topic().name);
+    fences = fences || topic.state() == config::LinkState::kMirror;
+    // The topics of one command go together, so the new ones join those that drain already.
+    if (topic.state() == config::LinkState::kDraining) findings.id = links::switchover_of(topic);
+  }
+  auto sight = co_await visit_for_a_look(home, link, &mirrors);
+  const bool checks = request->command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
+  if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
+  if (!sight) co_return findings;
+  wire::ReportLinksRequest asked;
+  asked.with_notes = true;
+  const links::Reports reports = co_await home->gather(std::move(asked));
+  const auto told = links::describe_link(*image, link, reports, {});
+  findings.looked = true;
+  findings.obstacles = links::switchover_obstacles(
+      mirrors, told, reports.note_of(link.name, link.get(links::kLinkIdSetting)), sight->source,
+      home->broker().cluster_id());
+  if (request->topics.empty()) {
+    findings.left_out = links::topics_left_out(mirrors, told, sight->source);
+  }
+  findings.quiet = std::move(sight->quiet);
+  co_return findings;
+}
+
+Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageLinkRequest& request,
+                               const SwitchoverFindings& findings) {
+  const auto command = static_cast<wire::LinkCommand>(request.command);
+  // A topic that has become a mirror since the look is not fenced unseen.
+  const Mirrors mirrors = TRY(
+      mirrors_for(image, request.name, findings.topics.empty() ? request.topics : findings.topics));
+  const bool promotes =
+      command == wire::LinkCommand::kSwitchover || command == wire::LinkCommand::kFailover;
+  Intent intent;
+  for (const links::LocalTopic& topic : mirrors) {
+    if (promotes && (topic.state() == config::LinkState::kSaving ||
+                     topic.state() == config::LinkState::kRewinding)) {
+      return refuse_command("The topic " + topic.name() +
+                            " is giving up its divergent tail; try again when it is mirroring.");
+    }
+    std::optional<links::Change> change = first_step(topic, command, findings);
+    if (!change && command == wire::LinkCommand::kCancelSwitchover) continue;
+    intent.topics.push_back(topic.topic().name);
+    intent.steps.push_back(topic.step() + (change ? 1 : 0));
+    if (change) intent.changes.push_back(std::move(*change));
+  }
+  return intent;
+}
+
+}  // namespace moldau::linker

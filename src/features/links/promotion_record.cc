@@ -1,0 +1,77 @@
+// Writes and reads moldau.link.promotion, and adds the manager's notes to a topic's description.
+#include "links/promotion_record.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "links/switchover_plan.h"
+
+namespace moldau::links {
+namespace {
+
+using DescribedTopic = wire::DescribeLinksResponse::Topic;
+
+void tell_record(DescribedTopic& told, const LocalTopic& topic) {
+  const std::vector<std::string_view> fields = config::fields_of(topic.get(kPromotionKey), ';');
+  if (fields.size() < 3 || fields[1] != topic.get(config::kLinkParentKey)) return;
+  told.promoted_by = static_cast<std::int8_t>(config::whole_number_of(fields[0]).value_or(0));
+  if (told.promoted_by != std::to_underlying(wire::LinkCommand::kSwitchover)) return;
+  told.groups_left_count =
+      static_cast<std::int32_t>(config::whole_number_of(fields[2]).value_or(0));
+}
+
+// Apache Kafka cannot be fenced, so a producer that was forgotten goes on there unnoticed.
+void tell_late_records(DescribedTopic& told) {
+  for (const auto& partition : told.partitions) {
+    if (partition.position < base::Offset(0)) continue;
+    told.late_records += std::max<std::int64_t>(partition.source_end - partition.position, 0);
+  }
+  for (const base::Offset end : told.missing_ends) {
+    told.late_records += std::max<std::int64_t>(end.value(), 0);
+  }
+  if (told.late_records == 0) return;
+  told.lag_records = told.late_records;
+  told.problem = "The source has " + std::to_string(told.late_records) +
+                 " record(s) that are not here, and the link no longer copies the topic. Stop the "
+                 "producers there, and write those records here.";
+}
+
+}  // namespace
+
+void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
+                      std::size_t groups_left) {
+  set(change, kPromotionKey,
+      std::to_string(std::to_underlying(command)) + ";" + topic.term() + ";" +
+          std::to_string(groups_left));
+  set(change, kSwitchoverKey, std::nullopt);
+}
+
+void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNote* note,
+                    const Offsets* fresh_ends) {
+  told.step = topic.step();
+  const bool promoted = told.state == wire::link_word::kPromoted;
+  const Offsets* ends = fresh_ends == nullptr && note != nullptr ? &note->source_ends : fresh_ends;
+  for (std::size_t i = topic.partitions(); ends != nullptr && i < ends->size(); ++i) {
+    told.missing_ends.push_back((*ends)[i]);
+  }
+  if (note != nullptr) {
+    told.source_takes_writes =
+        topic.state() == config::LinkState::kMirror && note->open_source_step == topic.step();
+    told.offsets_age_ms = note->offsets_age_ms;
+    told.groups_left_count = note->groups_left_count;
+    for (const auto& left : note->groups_left) {
+      told.groups_left.push_back({.group = left.group, .reason = left.reason});
+    }
+    if (config::is_copying(topic.state()) && told.problem.empty()) {
+      told.problem = note->groups_problem;
+    }
+    if (promoted && note->source_is_kafka && note->state == wire::link_word::kPromoted) {
+      tell_late_records(told);
+    }
+  }
+  if (promoted) tell_record(told, topic);
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,86 @@
+// Groups the draining topics by their switchover, and makes their plans agree.
+#include "links/switchover_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "links/description.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+// Equal ends prove nothing where a leader has found other records at the source.
+bool has_stopped_partition(const Reports& reports, const LocalTopic& topic) {
+  return std::ranges::any_of(reports.all_of(topic), [&](const PartitionReport* report) {
+    const PullReport* pull = pull_of(report, topic.link());
+    return pull != nullptr && pull->stopped;
+  });
+}
+
+// Whether all are drained.
+bool make_plans_agree(const Reports& reports, const Switchover& switchover, Plans& plans) {
+  bool drained = true;
+  const LocalTopic* cancelled = nullptr;
+  for (const LocalTopic& topic : switchover) {
+    const auto found = plans.find(topic.topic().name);
+    if (found == plans.end()) {
+      drained = false;
+      continue;
+    }
+    const Plan& plan = found->second;
+    drained = drained && plan.drained && !has_stopped_partition(reports, topic);
+    if (plan.state == wire::link_word::kMirroring && !plan.changes.empty()) cancelled = &topic;
+  }
+  if (drained) return true;
+  for (const LocalTopic& topic : switchover) {
+    const auto found = plans.find(topic.topic().name);
+    if (cancelled != nullptr && cancelled != &topic) {
+      plans[topic.topic().name] = {
+          .state = wire::link_word::kMirroring,
+          .problem = "The switchover is cancelled because of topic " + cancelled->name() + ".",
+          .changes = {end_switchover(topic)}};
+    } else if (found != plans.end() && found->second.drained) {
+      found->second.changes.clear();
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+std::string_view switchover_of(const LocalTopic& topic) {
+  const std::vector<std::string_view> fields = config::fields_of(topic.get(kSwitchoverKey), ';');
+  const bool current = fields.size() >= 2 && config::whole_number_of(fields[1]) == topic.step();
+  return current ? fields[0] : std::string_view();
+}
+
+Change begin_switchover(const LocalTopic& topic, std::string_view id) {
+  Change change = topic.step_to(config::LinkState::kDraining);
+  set(change, kSwitchoverKey, std::string(id) + ";" + std::to_string(topic.step() + 1));
+  return change;
+}
+
+Change end_switchover(const LocalTopic& topic) {
+  Change change = topic.step_to(config::LinkState::kMirror);
+  set(change, kSwitchoverKey, std::nullopt);
+  return change;
+}
+
+std::vector<Switchover> drained_switchovers(const Situation& situation, std::string_view link,
+                                            Plans& plans) {
+  std::map<std::string, Switchover> running;
+  for (const LocalTopic& topic : topics_of_link(*situation.image, link)) {
+    if (topic.link() != link || topic.state() != config::LinkState::kDraining) continue;
+    running[std::string(switchover_of(topic))].push_back(topic);
+  }
+  std::vector<Switchover> drained;
+  for (auto& [id, switchover] : running) {
+    if (make_plans_agree(*situation.reports, switchover, plans)) {
+      drained.push_back(std::move(switchover));
+    }
+  }
+  return drained;
+}
+
+}  // namespace moldau::links
