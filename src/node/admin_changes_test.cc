@@ -70,6 +70,20 @@ class AdminChangesTest : public ::testing::Test {
   std::vector<metadata::Record> records_;
 };
 
+TEST_F(AdminChangesTest, ARuleThatIsWidenedOrLiftedIsToldAsSuch) {
+  add_topic();
+  add_partition(0);
+  told();
+  const auto with_rule = [&](std::optional<std::string> rule) {
+    add_setting(metadata::ResourceType::kTopic, "orders", "moldau.residency", std::move(rule));
+    return told();
+  };
+  EXPECT_EQ(with_rule("eu,uk").size(), 1U);
+  EXPECT_EQ(with_rule("eu").size(), 1U);
+  EXPECT_EQ(with_rule("us").at(0), "widened the residency rule eu of topic orders to us");
+  EXPECT_EQ(with_rule(std::nullopt).at(0), "lifted the residency rule us of topic orders");
+}
+
 TEST_F(AdminChangesTest, ATopicIsToldWithItsSettingsAndPartitions) {
   add_topic();
   add_setting(metadata::ResourceType::kTopic, "orders", "retention.ms", "5");

@@ -1,5 +1,6 @@
 // Replicas and moldau.residency, with brokers 1 and 2 in eu, 3 in us and 4 without a rack; and what
 // links store.
+#include "config/residency.h"
 #include "controller/internal/controller_fixture.h"
 
 namespace moldau::controller {
@@ -38,6 +39,23 @@ class RegionsTest : public ControllerTest {
     }
     return errors;
   }
+
+  // Of the topic, or with an empty name of all brokers. Yields the error's message.
+  std::string set(const std::string& topic, std::string key, std::optional<std::string> value) {
+    wire::IncrementalAlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = topic.empty() ? 4 : 2;
+    resource.resource_name = topic;
+    const std::int8_t operation = value ? 0 : 1;
+    resource.configs.push_back(
+        {.name = std::move(key), .config_operation = operation, .value = std::move(value)});
+    return serve(request).responses.at(0).error_message.value_or("");
+  }
+  std::string rule_of(std::string_view topic) {
+    return config::Residency::of_topic(
+               controller_.image().configs(metadata::ResourceType::kTopic, topic))
+        .list();
+  }
 };
 
 TEST_F(RegionsTest, ReplicasArePlacedInTheRegionsOrNotAtAll) {
@@ -65,6 +83,53 @@ TEST_F(RegionsTest, ABrokerTakesItsReplicasOnlyToARegionThatTheyAllow) {
   EXPECT_EQ(join(2, "us/b"), ErrorCode::kPolicyViolation);
   EXPECT_EQ(join(2, "uk/b"), ErrorCode::kNone);
   EXPECT_EQ(join(3, "asia"), ErrorCode::kNone);
+}
+
+TEST_F(RegionsTest, TheDefaultRuleIsForNewTopicsThatNameNone) {
+  create("old", 1);
+  EXPECT_TRUE(set("", "moldau.residency.default", "e u").contains("moldau.residency.default"));
+  EXPECT_EQ(set("", "moldau.residency.default", "us"), "");
+  create("new", 4);
+  create("own", 1, 1, {{"moldau.residency", "eu"}});
+  EXPECT_EQ(create_error("free", 1, 4, {{"moldau.residency", ""}}), "NONE: ");
+  EXPECT_EQ(create_error("__consumer_offsets", 1, 3), "NONE: ");
+  EXPECT_EQ(rule_of("new"), "us");
+  for (int index = 0; index < 4; ++index) EXPECT_EQ(partition("new", index).leader, BrokerId(3));
+  EXPECT_EQ(rule_of("own"), "eu");
+  for (const char* topic : {"old", "free", "__consumer_offsets"}) EXPECT_EQ(rule_of(topic), "");
+}
+
+TEST_F(RegionsTest, AlterConfigsLiftsOnlyARuleThatItNames) {
+  EXPECT_EQ(set("", "moldau.residency.default", "us"), "");
+  wire::AlterConfigsRequest request;
+  request.resources.push_back({.resource_type = 2,
+                               .resource_name = "t",
+                               .configs = {{.name = "retention.ms", .value = "5"}}});
+  request.resources.push_back({.resource_type = 4, .resource_name = ""});
+  for (const auto& response : serve(request).responses) {
+    EXPECT_EQ(response.error_code, ErrorCode::kNone);
+  }
+  create("new", 1);
+  EXPECT_EQ(rule_of("t"), "eu,uk");
+  EXPECT_EQ(rule_of("new"), "us");
+  request.resources[0].configs.push_back({.name = "moldau.residency", .value = ""});
+  serve(request);
+  EXPECT_EQ(rule_of("t"), "");
+}
+
+TEST_F(RegionsTest, ARuleIsNotWidenedBeyondThatOfARunningLinksSource) {
+  auto mirror = step("", "1");
+  mirror.settings.push_back({.name = "moldau.link.state", .value = "mirror"});
+  mirror.settings.push_back({.name = "moldau.link.name", .value = "l"});
+  mirror.settings.push_back({.name = "moldau.link.rule.l", .value = "ch,eu,uk"});
+  EXPECT_EQ(store({{.of_link = true, .name = "l", .settings = {{.name = "id", .value = "x"}}}}),
+            "NONE ");
+  EXPECT_EQ(store({mirror}), "NONE ");
+  EXPECT_EQ(set("t", "moldau.residency", "ch,eu"), "");
+  EXPECT_TRUE(set("t", "moldau.residency", "eu,us").contains("at the source first"));
+  EXPECT_TRUE(set("t", "moldau.residency", std::nullopt).contains("at the source first"));
+  store({{.of_link = true, .name = "l", .settings = {{.name = "paused", .value = "true"}}}});
+  EXPECT_EQ(set("t", "moldau.residency", "eu,us"), "");
 }
 
 TEST_F(RegionsTest, OfTwoManagersOfLinksOneMakesItsStep) {
