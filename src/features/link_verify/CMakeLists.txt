@@ -1,0 +1,1 @@
+add_module(link_verify DEPS base rt wire record client links)

@@ -1,0 +1,290 @@
+#include "link_verify/verify.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "client/link_admin.h"
+#include "client/log_piece.h"
+#include "record/piecewise_reader.h"
+
+namespace moldau::link_verify {
+namespace {
+
+using client::ClientResult;
+using LinkedTopic = wire::DescribeLinksResponse::Topic;
+
+// A table is read until its end stands still, since compaction may have taken a key's record for
+// the sake of one beyond the first end. Compaction does not come this close to a moving end.
+constexpr int kFetchesBeyondEndMax = 20;
+constexpr base::Duration kEmptyFetchPause = std::chrono::milliseconds(100);
+// Beyond the end of every log.
+constexpr base::Offset kPastAllRecords(std::int64_t{1} << 61);
+
+// One side of a partition, as far as it has been read.
+struct Reading {
+  Side side = Side::kSource;
+  Extent read;
+  base::Offset end{-1};  // as the last response has told it
+};
+
+class PartitionVerifier {
+ public:
+  PartitionVerifier(client::Cluster& cluster, std::string link, base::TopicPartition partition,
+                    std::function<void(std::size_t records, std::size_t bytes)> on_read)
+      : cluster_(&cluster),
+        link_(std::move(link)),
+        partition_(std::move(partition)),
+        on_read_(std::move(on_read)) {}
+
+  // `copied`: how far a merging link has read the source.
+  rt::Task<ClientResult<Outcome>> compare(base::Offset copied);
+  rt::Task<std::optional<std::string>> key_of(Difference difference);
+  // What the broker has told with the source's last records.
+  [[nodiscard]] const wire::ReadSourceResponse& told() const { return told_; }
+
+ private:
+  rt::Task<ClientResult<client::LogPiece>> fetch(Side side, base::Offset from);
+  rt::Task<ClientResult<std::vector<Digest>>> read_on(Reading* reading);
+  rt::Task<ClientResult<Outcome>> compare_logs(std::vector<Digest> first);
+  rt::Task<ClientResult<Outcome>> compare_tables(std::vector<Digest> first, base::Offset copied);
+  rt::Task<ClientResult<void>> read_table(Reading* reading, TableComparison* table);
+
+  client::Cluster* cluster_;
+  std::string link_;
+  base::TopicPartition partition_;
+  std::function<void(std::size_t, std::size_t)> on_read_;
+  wire::ReadSourceResponse told_;
+  record::CodecContexts contexts_;
+  Reading source_{.side = Side::kSource};
+  Reading copy_{.side = Side::kCopy};
+};
+
+rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, base::Offset from) {
+  if (side == Side::kCopy) {
+    client::PieceWanted wanted{.partition = partition_,
+                               .topic_id = told_.topic_id,
+                               .from = from,
+                               .committed = told_.compacted};
+    co_return co_await client::fetch_piece(cluster_, std::move(wanted));
+  }
+  wire::ReadSourceRequest request;
+  request.link = link_;
+  request.topic = partition_.topic;
+  request.partition = partition_.partition;
+  request.offset = from;
+  told_ = CO_TRY(co_await client::read_source(cluster_, std::move(request)));
+  client::LogPiece piece{.start = told_.start,
+                         .end = told_.end,
+                         .records = std::exchange(told_.records, {}).value_or(base::ByteChain())};
+  for (const auto& aborted : told_.aborted) {
+    piece.aborted.push_back(
+        {.producer_id = aborted.producer_id, .first_offset = aborted.first_offset});
+  }
+  co_return piece;
+}
+
+rt::Task<ClientResult<std::vector<Digest>>> PartitionVerifier::read_on(Reading* reading) {
+  const base::Instant deadline = cluster_->default_deadline();
+  const bool is_source = reading->side == Side::kSource;
+  const auto unreadable = [&](const std::string& why) {
+    return client::fail(client::ClientErrorKind::kMalformed,
+                        (is_source ? "At the source: " : "In this cluster: ") + why);
+  };
+  for (;;) {
+    const client::LogPiece piece = CO_TRY(co_await fetch(reading->side, reading->read.end));
+    auto batches = links::whole_batches(piece.records);
+    if (!batches) co_return unreadable(batches.error());
+    const base::Offset from = std::max(reading->read.end, piece.start);
+    const base::Offset next = batches->empty() ? from : batches->back().header().next_offset();
+    if (next <= from && from < piece.end) {
+      if (co_await cluster_->pause(kEmptyFetchPause, deadline)) continue;
+      co_return unreadable("No record comes from offset " + std::to_string(from.value()) + " on.");
+    }
+    reading->read = {.start = piece.start, .end = std::max(from, next)};
+    reading->end = piece.end;
+    if (told_.compacted) {
+      std::vector<links::AbortedFrom> aborted;
+      aborted.reserve(piece.aborted.size());
+      for (const auto& one : piece.aborted) aborted.push_back({one.producer_id, one.first_offset});
+      links::keep_committed(*batches, std::move(aborted));
+    }
+    auto digests =
+        digests_of(*batches, from, is_source ? told_.source_origin : told_.own_origin, contexts_);
+    if (!digests) co_return unreadable(digests.error());
+    on_read_(digests->size(), piece.records.size());
+    co_return std::move(*digests);
+  }
+}
+
+rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_logs(std::vector<Digest> first) {
+  LogComparison logs;
+  logs.add(Side::kSource, first, source_.read);
+  const std::vector<Digest> here = CO_TRY(co_await read_on(&copy_));
+  logs.add(Side::kCopy, here, copy_.read);
+  const base::Offset source_end = source_.end;
+  const base::Offset upto = std::min(source_end, copy_.end);
+  while (!logs.outcome().difference && std::min(source_.read.end, copy_.read.end) < upto) {
+    Reading* lower = source_.read.end <= copy_.read.end ? &source_ : &copy_;
+    const std::vector<Digest> digests = CO_TRY(co_await read_on(lower));
+    if (lower->end < upto) {
+      co_return client::fail(client::ClientErrorKind::kUsage,
+                             "A log was truncated during the comparison. Try again.");
+    }
+    logs.add(lower->side, digests, lower->read);
+  }
+  Outcome outcome = logs.outcome();
+  outcome.behind = source_end - upto;
+  co_return outcome;
+}
+
+rt::Task<ClientResult<void>> PartitionVerifier::read_table(Reading* reading,
+                                                           TableComparison* table) {
+  base::Offset first_end = reading->end;
+  for (int beyond = 0; beyond < kFetchesBeyondEndMax;) {
+    if (reading->end >= base::Offset(0) && reading->read.end >= reading->end) break;
+    const std::vector<Digest> digests = CO_TRY(co_await read_on(reading));
+    table->add(reading->side, digests);
+    if (first_end < base::Offset(0)) first_end = reading->end;
+    if (reading->read.end >= first_end) ++beyond;
+  }
+  co_return {};
+}
+
+rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_tables(std::vector<Digest> first,
+                                                                  base::Offset copied) {
+  TableComparison table;
+  table.add(Side::kSource, first);
+  CO_TRY(co_await read_table(&source_, &table));
+  CO_TRY(co_await read_table(&copy_, &table));
+  co_return told_.merged ? table.of_merge(source_.read, copy_.read, copied, told_.source_origin)
+                         : table.of_mirror(source_.read, copy_.read);
+}
+
+rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied) {
+  std::vector<Digest> first = CO_TRY(co_await read_on(&source_));
+  if (told_.merged && !told_.compacted) co_return Outcome();
+  Outcome outcome;
+  if (told_.compacted) {
+    outcome = CO_TRY(co_await compare_tables(std::move(first), copied));
+  } else {
+    outcome = CO_TRY(co_await compare_logs(std::move(first)));
+  }
+  if (!told_.merged) copied = copy_.end;
+  if (outcome.difference || copied <= source_.end) co_return outcome;
+  // The source was read first, and may have grown since.
+  const base::Offset end = CO_TRY(co_await fetch(Side::kSource, kPastAllRecords)).end;
+  if (end < copied) {
+    outcome.difference = {.offset = told_.merged ? base::kNoOffset : end,
+                          .what = "The source ends at offset " + std::to_string(end.value()) +
+                                  ", and was copied up to " + std::to_string(copied.value()) + "."};
+  }
+  co_return outcome;
+}
+
+rt::Task<std::optional<std::string>> PartitionVerifier::key_of(Difference difference) {
+  const bool there = difference.source_offset != base::kNoOffset;
+  const base::Offset at = there ? difference.source_offset : difference.offset;
+  if (at == base::kNoOffset) co_return std::nullopt;
+  const auto piece = co_await fetch(there ? Side::kSource : Side::kCopy, at);
+  if (!piece) co_return std::nullopt;
+  const auto batches = links::whole_batches(piece->records);
+  if (!batches || batches->empty()) co_return std::nullopt;
+  auto reader = record::PiecewiseReader::open(batches->front(), contexts_);
+  for (record::RecordView record; reader && reader->next(record).value_or(false);) {
+    if (record.offset == at && record.key) co_return std::string(base::as_text(*record.key));
+  }
+  co_return std::nullopt;
+}
+
+// Nothing when the link copies the topic, or should.
+std::optional<TopicVerdict> verdict_by_state(const LinkedTopic& topic) {
+  namespace word = wire::link_word;
+  const bool elsewhere = topic.state == word::kStandby || topic.state == word::kPromoted ||
+                         topic.state == word::kPromoting;
+  if (!elsewhere && !topic.partitions.empty() && topic.state != word::kFailingBack) {
+    return std::nullopt;
+  }
+  return TopicVerdict{
+      .name = topic.name,
+      .kind = elsewhere ? TopicVerdict::Kind::kLeftOut : TopicVerdict::Kind::kFailed,
+      .why = "Its state is " + topic.state + "." + (topic.problem.empty() ? "" : " ") +
+             topic.problem};
+}
+
+rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
+                                    const LinkedTopic* topic, Progress* progress,
+                                    const std::function<void(const Progress&)>* on_progress) {
+  TopicVerdict verdict{.name = topic->name};
+  cluster->mark_stale(topic->name);
+  const auto on_read = [progress, on_progress](std::size_t records, std::size_t bytes) {
+    progress->records += records;
+    progress->bytes += bytes;
+    if (*on_progress) (*on_progress)(*progress);
+  };
+  for (const auto& partition : topic->partitions) {
+    PartitionVerifier verifier(*cluster, link,
+                               {.topic = topic->name, .partition = partition.partition}, on_read);
+    auto outcome = co_await verifier.compare(partition.position);
+    const wire::ReadSourceResponse& told = verifier.told();
+    if (!outcome || (told.merged && !told.compacted)) {
+      verdict.kind = outcome ? TopicVerdict::Kind::kLeftOut : TopicVerdict::Kind::kFailed;
+      verdict.why = outcome ? "It is merged without compaction, so its regions differ by design."
+                            : outcome.error().message;
+      break;
+    }
+    ++progress->partitions_done;
+    verdict.is_table = told.compacted;
+    verdict.outcome.compared += outcome->compared;
+    verdict.outcome.behind += outcome->behind;
+    verdict.outcome.deleted += outcome->deleted;
+    verdict.outcome.newer_here += outcome->newer_here;
+    verdict.outcome.difference = std::move(outcome->difference);
+    if (const std::optional<Difference>& found = verdict.outcome.difference) {
+      verdict.partition = partition.partition;
+      if (told.compacted) verdict.key = co_await verifier.key_of(*found);
+    } else if (&partition == &topic->partitions.back() &&
+               told.source_partitions > std::ssize(topic->partitions)) {
+      verdict.partition = partition.partition + 1;
+      verdict.outcome.difference = {.what = "The source has this partition, and the copy has not."};
+    }
+    if (!verdict.outcome.difference) continue;
+    verdict.kind = TopicVerdict::Kind::kDifferent;
+    break;
+  }
+  co_return verdict;
+}
+
+}  // namespace
+
+rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
+    client::Cluster* cluster, std::string link, std::vector<base::TopicName> topics,
+    std::function<void(const Progress&)> on_progress) {
+  auto described = CO_TRY(co_await client::describe_links(cluster, link, false));
+  std::vector<LinkedTopic> linked;
+  if (!described.links.empty()) linked = std::move(described.links.front().topics);
+  for (const base::TopicName& name : topics) {
+    if (std::ranges::count(linked, name, &LinkedTopic::name) > 0) continue;
+    co_return client::fail(client::ClientErrorKind::kUsage,
+                           "the link " + link + " has no topic " + name.value() +
+                               "; moldau link describe " + link + " shows its topics");
+  }
+  std::erase_if(linked, [&](const LinkedTopic& topic) {
+    return !topics.empty() && std::ranges::count(topics, topic.name) == 0;
+  });
+  Progress progress;
+  for (const LinkedTopic& topic : linked) progress.partitions += topic.partitions.size();
+  std::vector<TopicVerdict> verdicts;
+  for (const LinkedTopic& topic : linked) {
+    const std::size_t done = progress.partitions_done + topic.partitions.size();
+    progress.topic = topic.name;
+    std::optional<TopicVerdict> verdict = verdict_by_state(topic);
+    if (!verdict) verdict = co_await verify_topic(cluster, link, &topic, &progress, &on_progress);
+    verdicts.push_back(std::move(*verdict));
+    progress.partitions_done = done;
+  }
+  co_return verdicts;
+}
+
+}  // namespace moldau::link_verify

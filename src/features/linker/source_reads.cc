@@ -1,0 +1,123 @@
+#include "linker/source_reads.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "config/memory_budget.h"
+#include "links/batches.h"
+#include "rt/sleep.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kSourceIdleMax = std::chrono::seconds(10);
+constexpr std::int64_t kReadBytesMin = 256 << 10;
+constexpr std::int64_t kReadBytesMax = 4 << 20;
+
+wire::ReadSourceResponse refused_read(wire::ErrorCode code, std::string message) {
+  wire::ReadSourceResponse response;
+  response.error_code = code;
+  response.error_message = std::move(message);
+  return response;
+}
+
+// The id of the topic that the link copies into this one. Nothing else of the source may be read.
+std::optional<base::TopicId> copied_id(const links::LocalTopic& topic,
+                                       const links::LinkSpec& link) {
+  if (const std::optional<links::Peer> peer = topic.peer(link.name); peer && link.merges()) {
+    return peer->topic_id;
+  }
+  if (topic.link() != link.name || !config::is_copying(topic.state())) return std::nullopt;
+  return links::topic_id_of(topic.get(config::kLinkSourceKey));
+}
+
+}  // namespace
+
+rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest request) {
+  const broker::ImagePtr image = home_->broker().image();
+  const std::optional<links::LinkSpec> link = links::find_link(*image, request.link);
+  if (!link) {
+    co_return refused_read(wire::ErrorCode::kResourceNotFound,
+                           "There is no link " + request.link + ".");
+  }
+  const auto topic = links::LocalTopic::find(*image, request.topic.view());
+  const std::optional<base::TopicId> id = topic ? copied_id(*topic, *link) : std::nullopt;
+  if (!topic || !id || request.partition.value() < 0 || request.offset < base::Offset(0)) {
+    co_return refused_read(wire::ErrorCode::kInvalidRequest, "The link does not copy it.");
+  }
+  wire::ReadSourceResponse response;
+  response.topic_id = topic->id();
+  response.compacted = home_->is_compacted(*topic);
+  if (const std::optional<links::Peer> peer = topic->peer(link->name); peer && link->merges()) {
+    response.merged = true;
+    response.own_origin = links::origin_id(home_->broker().cluster_id(), topic->id());
+    response.source_origin = links::origin_id(peer->cluster_id, peer->topic_id);
+  }
+  const std::int64_t share =
+      config::limit_for(home_->broker().config().layers, config::MemoryUse::kLinks, INT64_MAX) / 4;
+  client::PieceWanted wanted{
+      .partition = {.topic = request.topic, .partition = request.partition},
+      .topic_id = *id,
+      .from = request.offset,
+      .committed = response.compacted,
+      .bytes_max = static_cast<std::int32_t>(std::clamp(share, kReadBytesMin, kReadBytesMax))};
+  auto piece = co_await fetch(*link, std::move(wanted));
+  if (!piece) {
+    co_return refused_read(wire::ErrorCode::kInvalidRequest,
+                           "The source cannot be read: " + piece.error().message);
+  }
+  response.source_partitions = static_cast<std::int32_t>(piece->partitions);
+  response.start = piece->start;
+  response.end = piece->end;
+  for (const auto& aborted : piece->aborted) {
+    response.aborted.push_back(
+        {.producer_id = aborted.producer_id, .first_offset = aborted.first_offset});
+  }
+  response.records = std::move(piece->records);
+  co_return response;
+}
+
+rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(links::LinkSpec link,
+                                                                    client::PieceWanted wanted) {
+  const rt::Mutex::Guard turn = co_await turn_.lock();
+  if (link != link_) co_await close();
+  if (source_ == nullptr) {
+    auto options = co_await home_->options_for(link);
+    if (!options) co_return client::fail(client::ClientErrorKind::kUsage, options.error());
+    if (scope_.stop_requested()) co_return std::unexpected(client::Cluster::stopped());
+    link_ = std::move(link);
+    source_ = std::make_shared<client::Cluster>(home_->loop(), std::move(*options));
+    if (!std::exchange(watching_, true)) scope_.spawn(close_when_idle());
+  }
+  const std::shared_ptr<client::Cluster> source = source_;
+  // A comparison of a topic begins here, and has to know of all partitions.
+  if (wanted.partition.partition.value() == 0 && wanted.from == base::Offset(0)) {
+    source->mark_stale(wanted.partition.topic);
+  }
+  auto piece = co_await client::fetch_piece(source.get(), std::move(wanted));
+  used_at_ = home_->loop().now();
+  co_return piece;
+}
+
+rt::Task<> SourceReads::close_when_idle() {
+  while (source_ != nullptr &&
+         co_await rt::sleep_for(home_->loop(), kSourceIdleMax, scope_.token())) {
+    const rt::Mutex::Guard turn = co_await turn_.lock();
+    if (home_->loop().now() - used_at_ >= kSourceIdleMax) co_await close();
+  }
+  watching_ = false;
+}
+
+rt::Task<> SourceReads::close() {
+  const std::shared_ptr<client::Cluster> source = std::exchange(source_, nullptr);
+  if (source != nullptr) co_await source->close();
+}
+
+rt::Task<> SourceReads::stop() {
+  scope_.stop();
+  co_await close();
+  co_await scope_.join();
+}
+
+}  // namespace moldau::linker
