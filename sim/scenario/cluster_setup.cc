@@ -54,7 +54,9 @@ void set_cluster_properties(config::Properties& properties, const ClusterSetup& 
   properties.set("offsets.topic.replication.factor", std::to_string(kReplicationFactor));
   properties.set("min.insync.replicas", "2");
   if (rng.chance(1, 2)) properties.set("leader.imbalance.check.interval.seconds", "2");
-  if (setup.one_address) properties.set("moldau.routing.view", one_of(rng, {"real", "single"}));
+  if (setup.front == Front::kBalancer) {
+    properties.set("moldau.routing.view", one_of(rng, {"real", "single"}));
+  }
   if (setup.follower_reads) {
     properties.set("replica.selector.class",
                    "org.apache.kafka.common.replica.RackAwareReplicaSelector");
@@ -123,11 +125,14 @@ config::BrokerConfig ClusterSetup::config_of(std::size_t server) const {
   const std::string& host = servers[server].host;
   if (is_broker(server)) listen("PLAINTEXT", kServerPort, host, kServerPort);
   if (is_voter(server)) listen("CONTROLLER", kControllerPort, host, kControllerPort);
-  if (is_broker(server) && one_address) {
-    listen("PUBLIC", kRoutedPort, kBalancerName, kServerPort);
+  if (is_broker(server) && front != Front::kNone) {
+    const bool for_edge = front == Front::kEdge;
+    listen("PUBLIC", kRoutedPort, for_edge ? host : kBalancerName,
+           for_edge ? kRoutedPort : kServerPort);
     properties.set("listener.security.protocol.map",
                    "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PUBLIC:PLAINTEXT");
-    properties.set("listener.name.public.moldau.routing", "any");
+    if (for_edge) properties.set("listener.name.public.moldau.edge.principals", "User:ANONYMOUS");
+    if (!for_edge) properties.set("listener.name.public.moldau.routing", "any");
   }
   properties.set("listeners", bound);
   properties.set("advertised.listeners", advertised);
@@ -143,9 +148,8 @@ std::string ClusterSetup::describe(std::size_t server) const {
 }
 
 ClusterSetup draw_setup(const ServersOptions& options, base::Rng& rng) {
-  ClusterSetup setup{.brokers = options.count,
-                     .dynamic_quorum = options.dynamic_quorum,
-                     .one_address = options.one_address};
+  ClusterSetup setup{
+      .brokers = options.count, .dynamic_quorum = options.dynamic_quorum, .front = options.front};
   ServerSetup common{.host = std::string(kServerName),
                      .disks = {std::string(kDataDirectory)},
                      .properties = options.properties};

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/rng.h"
 #include "config/broker_config.h"
+#include "sim/scenario/scenario.h"
 
 namespace moldau::sim {
 
@@ -27,7 +28,7 @@ struct ServersOptions {
   std::size_t loops = 2;          // of each server
   // The first voter founds the quorum, and the others join it by themselves.
   bool dynamic_quorum = false;
-  bool one_address = false;  // brokers have a routed listener too, which names the balancer
+  Front front = Front::kNone;  // with one, brokers have a listener for it
   // The quorum may be one separate controller, because the scenario never takes that one's disk.
   bool sole_controller = false;
 };
@@ -45,7 +46,7 @@ struct ClusterSetup {
   std::size_t first_voter = 0;
   std::size_t voters = 1;
   bool dynamic_quorum = false;
-  bool one_address = false;
+  Front front = Front::kNone;
   bool follower_reads = false;
   bool timeouts_differ = false;  // from node to node
 

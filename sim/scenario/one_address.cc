@@ -1,9 +1,10 @@
-// The script of the scenario one-address.
+// The scripts of the scenarios one-address and edge.
 #include "sim/scenario/one_address.h"
 
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/scenario/cluster_world.h"
@@ -17,10 +18,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-WorldOptions behind_one_address(WorldOptions options) {
-  options.nodes = std::max(options.nodes, kClusterNodesMin);
-  options.one_address = true;
+WorldOptions behind(Front front, WorldOptions options) {
+  options.front = front;
   return options;
+}
+
+WorldReport run_groups_behind(Front front, WorldOptions options) {
+  options.nodes = std::max(options.nodes, kClusterNodesMin);
+  return run_consumer_protocol(behind(front, std::move(options)));
 }
 
 // Shorter or longer than a link may be silent.
@@ -90,22 +95,66 @@ bool one_address_script(ClusterWorld& world) {
   return true;
 }
 
+// The edge's clients give up and send again, while their first requests are still on the way.
+bool stall_a_tunnel(ClusterWorld& world) {
+  Simulation& net = world.servers().world();
+  const Node& edge = world.trial().edge()->machine();
+  base::Rng& rng = world.rng();
+  for (std::size_t i = 0; i < world.servers().brokers(); ++i) {
+    if (rng.chance(1, 3)) continue;
+    const Node& server = world.servers().machine(i);
+    world.note("the way between the edge and " + server.name() + " stalls");
+    net.cut(edge, server);
+    if (!world.trial().run_for(draw_stall(rng))) return false;
+    if (rng.chance(1, 2)) net.reset_connections(edge, server);
+  }
+  return true;
+}
+
+bool kill_the_edge(ClusterWorld& world) {
+  world.note("the edge is killed");
+  world.trial().mark("edge killed");
+  world.trial().edge()->crash();
+  const bool well = world.run_up_to(1s);
+  world.trial().edge()->restart();
+  return well;
+}
+
+bool edge_script(ClusterWorld& world) {
+  base::Rng& rng = world.rng();
+  for (std::uint64_t left = 4 + rng.below(3); left > 0; --left) {
+    const auto trouble = one_of<ClusterWorld::Script>(
+        rng, {stall_a_tunnel, stall_a_tunnel, kill_the_edge, stall_a_link, isolate_an_entry,
+              kill_an_entry, stop_an_entry, move_a_leader});
+    if (!trouble(world) || !world.heal()) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 WorldReport run_one_address(const WorldOptions& options) {
-  WorldOptions balanced = options;
-  balanced.one_address = true;
-  return ClusterWorld(balanced).run(one_address_script);
+  return ClusterWorld(behind(Front::kBalancer, options)).run(one_address_script);
 }
 
 WorldReport run_one_address_groups(const WorldOptions& options) {
-  return run_consumer_protocol(behind_one_address(options));
+  return run_groups_behind(Front::kBalancer, options);
 }
 
 WorldReport run_one_address_transfers(const WorldOptions& options) {
-  WorldOptions balanced = options;
-  balanced.one_address = true;
-  return run_transfers(balanced);
+  return run_transfers(behind(Front::kBalancer, options));
+}
+
+WorldReport run_edge(const WorldOptions& options) {
+  return ClusterWorld(behind(Front::kEdge, options)).run(edge_script);
+}
+
+WorldReport run_edge_groups(const WorldOptions& options) {
+  return run_groups_behind(Front::kEdge, options);
+}
+
+WorldReport run_edge_transfers(const WorldOptions& options) {
+  return run_transfers(behind(Front::kEdge, options));
 }
 
 }  // namespace moldau::sim

@@ -141,7 +141,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
-constexpr std::array<Scenario, 37> kScenarios = {{
+constexpr std::array<Scenario, 40> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -227,6 +227,16 @@ constexpr std::array<Scenario, 37> kScenarios = {{
      .crashes_min = 1,
      .seeds_for_marks = 10,
      .required_marks = kBalancedMarks,
+     .needs_cluster = true},
+    of_cluster("edge", run_edge, kEdgeMarks),
+    of_cluster("edge-transfers", run_edge_transfers, kBehindEdgeMarks, 5),
+    {.name = "edge-groups",
+     .unit = "commits",
+     .run = run_edge_groups,
+     .acknowledged_min = kOwnedCommitsMin,
+     .crashes_min = 1,
+     .seeds_for_marks = 5,
+     .required_marks = kBehindEdgeMarks,
      .needs_cluster = true},
 }};
 

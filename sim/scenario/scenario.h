@@ -24,6 +24,8 @@ inline constexpr std::uint16_t kControllerPort = 9093;
 // Behind one address, clients reach this machine at kServerPort, and it the servers at kRoutedPort.
 inline constexpr std::string_view kBalancerName = "balancer";
 inline constexpr std::uint16_t kRoutedPort = 9094;
+// An edge may stand in its place, with the same ports.
+inline constexpr std::string_view kEdgeName = "edge";
 inline constexpr std::string_view kDataDirectory = "/data";
 inline constexpr std::string_view kCompactedTopic = "keyed";
 inline constexpr std::size_t kClusterNodesMin = 3;
@@ -32,13 +34,16 @@ inline constexpr std::size_t kClusterNodesMax = 5;
 // A world that takes more steps than this spins somewhere: it aborts and names its seed.
 inline constexpr std::uint64_t kWorldStepsMax = 20'000'000;
 
+// What stands between the clients and a cluster.
+enum class Front : std::uint8_t { kNone, kBalancer, kEdge };
+
 struct WorldOptions {
   std::uint64_t seed = 1;
   std::size_t nodes = 1;  // or the brokers of a cluster; a scenario that needs one draws them
   std::uint64_t steps_max = kWorldStepsMax;
   // Sees every log line; changes nothing else.
   std::function<void(std::string_view line)> on_log;
-  bool one_address = false;  // of a cluster; the scenario sets it
+  Front front = Front::kNone;  // of a cluster; the scenario sets it
 };
 
 struct WorldReport {

@@ -83,7 +83,9 @@ bool has_applied(const BrokerProcess& process, base::Offset end) {
 std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
   std::vector<rt::Endpoint> endpoints;
   for (const auto& node : world.nodes()) {
-    if (node->name() == kBalancerName) return {{.host = node->name(), .port = kServerPort}};
+    if (node->name() == kBalancerName || node->name() == kEdgeName) {
+      return {{.host = node->name(), .port = kServerPort}};
+    }
     if (!node->name().starts_with(kServerName)) continue;
     endpoints.push_back({.host = node->name(), .port = kServerPort});
   }

@@ -42,11 +42,12 @@ Trial::Trial(const WorldOptions& world, const TrialOptions& options, base::Rng r
                 .count = std::max<std::size_t>(world.nodes, 1),
                 .loops = options.loops,
                 .dynamic_quorum = options.dynamic_quorum,
-                .one_address = world.one_address,
+                .front = world.front,
                 .sole_controller = options.sole_controller},
                rng_),
       watch_(servers_, problems_) {
-  if (world.one_address) balancer_.emplace(servers_, rng_.fork());
+  if (world.front == Front::kBalancer) balancer_.emplace(servers_, rng_.fork());
+  if (world.front == Front::kEdge) edge_.emplace(servers_, problems_, rng_.fork());
   watch_limits();
   if (servers_.is_cluster()) watch_replicas();
 }

@@ -20,6 +20,7 @@
 #include "sim/runtime/simulation.h"
 #include "sim/scenario/balancer.h"
 #include "sim/scenario/broker_process.h"
+#include "sim/scenario/edge_process.h"
 #include "sim/scenario/fault_plan.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/replica_watch.h"
@@ -49,6 +50,8 @@ class Trial {
   // The first one.
   [[nodiscard]] Node& server() { return servers_.machine(0); }
   [[nodiscard]] BrokerProcess& broker() { return servers_.process(0); }
+  // Null in a world without one.
+  [[nodiscard]] EdgeProcess* edge() { return edge_ ? &*edge_ : nullptr; }
   [[nodiscard]] Problems& problems() { return problems_; }
   void mark(std::string_view name);
   [[nodiscard]] std::uint64_t marked(std::string_view name) const;
@@ -112,6 +115,7 @@ class Trial {
   Servers servers_;
   ReplicaWatch watch_;
   std::optional<Balancer> balancer_;
+  std::optional<EdgeProcess> edge_;
   std::optional<FaultPlan> faults_;  // from their beginning to their end
   std::vector<std::string> excused_ends_;
   bool hurt_ = false;  // since the processes began there were faults that hurt

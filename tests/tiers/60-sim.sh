@@ -48,12 +48,12 @@ start swarm worlds swarm 40
 start transfers worlds transfers 20
 start lookups worlds lookups 20
 for scenario in late-produce late-end late-commit moved-coordinator aborted-read aborted-codecs \
-  unclean-election swarm-transfers swarm-lookups; do
+  unclean-election swarm-transfers swarm-lookups edge-groups edge-transfers; do
   start "$scenario" worlds "$scenario" 5
 done
 for scenario in voter-changes isolated-leader last-replica retried-batch diverged-log \
   moving-replicas moved-leader power-loss damaged-replica damaged-snapshot one-address \
-  one-address-groups one-address-transfers mirror merge residency returning-replica; do
+  one-address-groups one-address-transfers edge mirror merge residency returning-replica; do
   start "$scenario" worlds "$scenario" 10
 done
 for scenario in produce-consume groups consumer-protocol topics compaction full-disk; do

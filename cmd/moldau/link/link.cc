@@ -307,6 +307,15 @@ void add_link_create(CLI::App& link, Action& action) {
   add_source_security(command, options);
 }
 
+void add_link_verify(CLI::App& link, Action& action) {
+  const LinkSubcommand verify = add_link_command<&verify_link>(
+      link, action, "verify", "Compare mirrors and merged tables with their source",
+      "It reads all records of both sides, and fails at a difference.\n\n"
+      "Example:\n  moldau link verify from-eu --topic orders");
+  verify.takes_name();
+  verify.takes_topics();
+}
+
 void add_link_encryption(CLI::App& link, Action& action) {
   add_link_command<&encrypt_credentials>(
       link, action, "encrypt", "Encrypt a link's credentials with the brokers' current key",
@@ -411,6 +420,7 @@ void add_link(CLI::App& app, Action& action) {
                                 "Example:\n  moldau link pause from-kafka")
       .takes_name();
   add_link_resumptions(link, action);
+  add_link_verify(link, action);
   add_link_promotions(link, action);
   add_link_encryption(link, action);
   add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",

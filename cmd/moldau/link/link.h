@@ -41,6 +41,9 @@ void print_link_access(const DescribedLink& link);
 rt::Task<int> list_links(client::Cluster* cluster, const LinkOptions* options);
 rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options);
 
+// link_verify.cc
+rt::Task<int> verify_link(client::Cluster* cluster, const LinkOptions* options);
+
 // link_promotion.cc
 rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
                           rt::StopToken interrupted);

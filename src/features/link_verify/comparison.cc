@@ -112,7 +112,8 @@ Difference TableComparison::Key::difference() const {
 Outcome TableComparison::of_mirror(Extent source, Extent copy) const {
   Outcome outcome;
   for (const auto& [hash, key] : keys_) {
-    const bool same = key.source.offset == key.copy.offset && key.source.content == key.copy.content;
+    const bool same =
+        key.source.offset == key.copy.offset && key.source.content == key.copy.content;
     if (same || (!key.source.is_live && !key.copy.is_live)) {
       ++outcome.compared;
     } else if (key.source.offset >= copy.end || key.copy.offset >= source.end) {

@@ -63,10 +63,10 @@ TEST(LogComparison, AHoleIsADifferenceAndADeletedStartIsNot) {
 }
 
 TEST(TableComparison, MirrorsMayBeCompactedDifferently) {
-  const Outcome outcome = tables({written(2, 1, 2), written(4, 3, 7)},
-                                 {written(0, 1, 1), written(1, 2, 5), written(2, 1, 2),
-                                  written(3, 2, 0)})
-                              .of_mirror(extent(0, 5), extent(0, 4));
+  const Outcome outcome =
+      tables({written(2, 1, 2), written(4, 3, 7)},
+             {written(0, 1, 1), written(1, 2, 5), written(2, 1, 2), written(3, 2, 0)})
+          .of_mirror(extent(0, 5), extent(0, 4));
   EXPECT_FALSE(outcome.difference);
   EXPECT_EQ(outcome.compared, 2);
   EXPECT_EQ(outcome.behind, 1);

@@ -209,8 +209,8 @@ std::optional<TopicVerdict> verdict_by_state(const LinkedTopic& topic) {
   return TopicVerdict{
       .name = topic.name,
       .kind = elsewhere ? TopicVerdict::Kind::kLeftOut : TopicVerdict::Kind::kFailed,
-      .why = "Its state is " + topic.state + "." + (topic.problem.empty() ? "" : " ") +
-             topic.problem};
+      .why =
+          "Its state is " + topic.state + "." + (topic.problem.empty() ? "" : " ") + topic.problem};
 }
 
 rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,

@@ -230,6 +230,7 @@ rt::Task<> LinkNode::watch_fillings() {
 void LinkNode::stop() {
   if (scope_.stop_requested()) return;
   scope_.stop();
+  scope_.spawn(reads_.stop());
   if (!loops_.empty()) scope_.spawn(stop_all());
 }
 

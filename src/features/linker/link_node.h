@@ -13,6 +13,7 @@
 #include "linker/link_manager.h"
 #include "linker/link_requests.h"
 #include "linker/loop_links.h"
+#include "linker/source_reads.h"
 #include "rt/sync.h"
 
 namespace moldau::linker {
@@ -37,6 +38,7 @@ class LinkNode final : public broker::Feature {
   rt::Task<wire::ManageLinkResponse> manage(wire::ManageLinkRequest request);
   rt::Task<wire::DescribeLinksResponse> describe(wire::DescribeLinksRequest request);
   rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics);
+  [[nodiscard]] SourceReads& source_reads() { return reads_; }
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
   rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
   [[nodiscard]] Home& home() { return home_; }
@@ -54,6 +56,7 @@ class LinkNode final : public broker::Feature {
   rt::Task<> stop_all();
 
   Home home_;
+  SourceReads reads_{home_};
   std::optional<metadata::Image::Configs> seen_;
   bool following_ = false;
   bool changed_ = false;

@@ -189,6 +189,26 @@ rt::Task<wire::ExportUsersResponse> handle_export_users(linker::LinkNode* links,
       linker::export_access(&links->home(), std::move(context), std::move(request)));
 }
 
+// The source may have records that no link has copied, so Read on the copy is not enough.
+rt::Task<wire::ReadSourceResponse> handle_read_source(linker::LinkNode* links, ApiContext* shard,
+                                                      RequestContext context,
+                                                      wire::ReadSourceRequest request) {
+  wire::ReadSourceResponse refused;
+  if (!may(*shard, context, Operation::kRead, request.topic)) {
+    refused.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
+    refused.error_message = context.principal.to_string() + " lacks Read on the topic.";
+    co_return refused;
+  }
+  const ImagePtr image = shard->image();
+  refused.error_message = ResidencyGate(*shard, context, *image).refusal(request.topic.view());
+  if (!refused.error_message.empty()) {
+    refused.error_code = wire::ErrorCode::kPolicyViolation;
+    co_return refused;
+  }
+  co_return co_await with_cluster_right(shard, std::move(context), Operation::kAlter,
+                                        links->source_reads().read(std::move(request)));
+}
+
 }  // namespace
 
 void add_link_apis(ApiTable& table, linker::LinkNode* links) {
@@ -198,6 +218,9 @@ void add_link_apis(ApiTable& table, linker::LinkNode* links) {
   table.add(routed(Routing::kEntry, by_broker<&handle_report_links>(links)));
   table.add(routed(Routing::kEntry, by_broker<&admit_visit>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_export_users>(links)));
+}
+
+  table.add(routed(Routing::kEntry, by_broker<&handle_read_source>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_describe_residency>(links)));
 }
 

@@ -11,6 +11,8 @@
 #include "wire/link_commands.h"
 #include "wire/manage_link_request.h"
 #include "wire/manage_link_response.h"
+#include "wire/read_source_request.h"
+#include "wire/read_source_response.h"
 
 namespace moldau::client {
 
@@ -31,6 +33,10 @@ rt::Task<ClientResult<wire::DescribeLinksResponse>> describe_links(Cluster* clus
 rt::Task<ClientResult<wire::DescribeLinksResponse::Link>> describe_one_link(Cluster* cluster,
                                                                             std::string name,
                                                                             bool ask_source);
+
+// One fetch from a link's source.
+rt::Task<ClientResult<wire::ReadSourceResponse>> read_source(Cluster* cluster,
+                                                             wire::ReadSourceRequest request);
 
 // The topics with a residency rule, or all.
 rt::Task<ClientResult<wire::DescribeResidencyResponse>> describe_residency(Cluster* cluster,

@@ -1,0 +1,76 @@
+"""moldau link verify."""
+
+import json
+import shutil
+
+from harness import expect
+from regions import Region, merge_all, numbered, wait_until_merged
+
+KEYED = ("-K", ":", "--null")
+TABLE = ("--config", "cleanup.policy=compact")
+
+
+def verified(region, link, *options, status=0):
+    told = region.run("link", "verify", link, "--json", *options, status=status).stdout
+    return {topic["name"]: topic for topic in json.loads(told)["topics"]}
+
+
+def counts(topic):
+    return topic["result"], topic["compared"], topic["behind"], topic["deleted"]
+
+
+def test_verify_names_the_first_difference_of_a_mirror(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        eu.create_topic("prices", 1, *TABLE)
+        eu.write("orders", range(10))
+        eu.write("prices", ["tea:1", "rice:2", "tea:3"], *KEYED)
+        us.link_from(eu, "orders|prices")
+        us.wait_for_no_lag("eu", "orders", "prices")
+        eu[1].stop()
+        backup = folder / "backup"
+        shutil.copytree(eu[1].data, backup)
+        eu.start()
+        eu.write("orders", ["a", "b"])
+        eu.write("prices", ["rice:4"], *KEYED)
+        us.wait_for_no_lag("eu", "orders", "prices")
+        us.run("link", "pause", "eu")
+        us.run("topic", "trim", "orders", "--before", 2, "--execute")
+        told = verified(us, "eu")
+        expect(counts(told["orders"]) == ("equal", 10, 0, 2), told)
+        expect(counts(told["prices"]) == ("equal", 2, 0, 0), told)
+
+        eu[1].stop()
+        shutil.rmtree(eu[1].data)
+        shutil.copytree(backup, eu[1].data)
+        expect(verified(us, "eu", "-t", "orders", status=1)["orders"]["result"] == "failed", "")
+        eu.start()
+        eu.write("prices", ["rice:5"], *KEYED)
+        told = verified(us, "eu", status=1)
+        expect("ends at offset 10" in told["orders"]["difference"]["what"], told)
+        expect(told["prices"]["difference"]["key"] == "rice", told)
+        eu.write("orders", ["c", "d", "e"])
+        said = us.run("link", "verify", "eu", "-t", "orders", status=1).stdout
+        expect("partition 0, offset 10 at the source, offset 10 here" in said, said)
+        us.refuses("has no topic absent", "link", "verify", "eu", "-t", "absent")
+
+
+def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        regions = (eu, us)
+        for region in regions:
+            region.create_topic("scores", 2, *TABLE)
+            region.create_topic("chat", 1)
+            region.write("scores", [*numbered(region.name, 0, 5), f"both:{region.name}"], *KEYED)
+        merge_all(regions, "scores|chat")
+        wait_until_merged(regions, "scores", "chat")
+        wait_until_merged(regions, "scores")
+        told = verified(us, "eu")
+        expect(counts(told["scores"]) == ("equal", 11, 0, 0), told)
+        expect(told["chat"]["result"] == "left-out", told)
+        verified(us, "eu", "-t", "chat", status=1)
+
+        us.run("link", "pause", "eu")
+        eu.write("scores", ["both:later", "eu0:"], *KEYED)
+        expect(counts(verified(us, "eu")["scores"]) == ("equal", 9, 2, 0), "two keys are behind")
+        expect(verified(eu, "us")["scores"]["newer_here"] == 2, "two keys are newer in eu")
