@@ -52,3 +52,7 @@ def test_a_cluster_of_b5d68b38_opens(folder):
 
 def test_a_cluster_of_19e3421d_opens(folder):
     expect_it_opens(folder, "19e3421d")
+
+
+def test_a_cluster_of_5a91cc4d_opens(folder):
+    expect_it_opens(folder, "5a91cc4d")
