@@ -195,6 +195,14 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
                                  "had a copy there, and no longer wait for it.");
 }
 
+rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* options) {
+  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kUndelete),
+                                 "lifted the deletion for link",
+                                 "will be mirrored if the source has them. When the lag is 0, make "
+                                 "them writable with: moldau link failover " +
+                                     escaped(options->name) + " --topic TOPIC");
+}
+
 template <LinkTask kTask>
 [[clang::coro_wrapper]] rt::Task<int> link_task(client::Cluster& cluster,
                                                 const LinkOptions& options) {
@@ -426,6 +434,14 @@ void add_link(CLI::App& app, Action& action) {
   add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",
                                  "Example:\n  moldau link delete from-kafka")
       .takes_name();
+  const LinkSubcommand undelete = add_link_command<&undelete_topics>(
+      link, action, "undelete", "Copy a topic that was deleted here back from its mirror",
+      "No link brings such a topic back by itself. It returns as a read-only mirror.\n\n"
+      "Example:\n  moldau link undelete from-us --topic orders");
+  undelete.takes_name();
+  undelete.command->add_option("--topic,-t", undelete.options->topics, "The topic; may be repeated")
+      ->allow_extra_args(false)
+      ->required();
   const LinkSubcommand forget = add_link_command<&forget_cluster>(
       link, action, "forget", "Tell this cluster that another one's copies are gone",
       "Topics stop keeping tombstones for that cluster, and its fences are lifted.\n\n"

@@ -52,7 +52,10 @@ void tell_visit(Home& home, const broker::AdmittedVisit& visit,
     for (const auto& setting : change->settings) {
       begins = begins || setting.name == reader.key();
       if (setting.name != config::kLinkFenceKey) continue;
-      changes.add(setting.value ? "fenced topic " + topic + " for a switchover to " + link
+      changes.add(setting.value ? "fenced topic " + topic +
+                                      (asked.copies ? " for a switchover to "
+                                                    : " after a failover, as told by ") +
+                                      link
                                 : "lifted the fence of topic " + topic + " for " + link);
     }
   }

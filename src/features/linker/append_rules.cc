@@ -23,7 +23,8 @@ base::Timestamp next_millisecond(base::Timestamp time) {
 std::string closed_text(const base::TopicName& topic, config::LinkState state) {
   const std::string subject = "The topic " + topic.value();
   if (state == config::LinkState::kFenced) {
-    return subject + " is fenced by a switchover: write to the cluster that has taken it over.";
+    return subject +
+           " is fenced by a switchover or failover: write to the cluster that has taken it over.";
   }
   return subject + " is a read-only mirror (" + std::string(to_string(state)) +
          "): write to its source, or make it writable with moldau link switchover or failover.";

@@ -30,7 +30,8 @@ links::Situation Home::situation(const metadata::Image& image,
       .image = &image,
       .reports = &reports,
       .now = loop().wall_now(),
-      .default_replicas = static_cast<std::int16_t>(broker_->config().topics.replication_factor)};
+      .default_replicas = static_cast<std::int16_t>(broker_->config().topics.replication_factor),
+      .cluster_id = broker_->cluster_id()};
 }
 
 config::LinkCaller Home::caller(const links::LinkSpec& link) const {

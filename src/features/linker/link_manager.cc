@@ -104,7 +104,9 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
     }
   }
   if (link_.paused()) announced_.clear();
+  co_await left_out_.update(loop_, round->image.get());
   std::string problem = co_await find_topics(round);
+  leave_out(*round);
   if (problem.empty() && !link_.paused()) problem = co_await learn_settings(round);
   if (problem.empty() && !link_.paused()) {
     if (link_.merges()) refuse_unfit_merges(*round);
@@ -125,9 +127,24 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   co_return problem;
 }
 
+void LinkManager::leave_out(Round& round) const {
+  std::erase_if(round.topics, [&](const links::SourceTopic& topic) {
+    return left_out_.get().contains({link_.name, topic.name.value()});
+  });
+  for (const auto& [link, name] : left_out_.get()) {
+    const auto local = links::LocalTopic::find(*round.image, name);
+    if (link != link_.name || !local) continue;
+    if (std::optional<links::Plan> planned = links::plan_left_out(link_, *local)) {
+      round.plans[local->topic().name] = std::move(*planned);
+    }
+  }
+}
+
 void LinkManager::plan(Round& round) {
-  const links::Situation situation = home_->situation(*round.image, round.reports);
-  for (const links::SourceTopic& topic : round.topics) {
+  links::Situation situation = home_->situation(*round.image, round.reports);
+  situation.left_out = &left_out_.get();
+  for (links::SourceTopic& topic : round.topics) {
+    topic.cluster_id = source_->cluster_id();
     const auto local = links::LocalTopic::find(*round.image, topic.name.view());
     if (link_.merges() && (is_derived(topic.linked) || (local && is_derived(local->settings())))) {
       round.plans.erase(topic.name);
@@ -136,8 +153,8 @@ void LinkManager::plan(Round& round) {
     } else if (!link_.merges()) {
       round.plans[topic.name] = links::plan_mirror(situation, link_, topic);
     } else if (local) {
-      round.plans[topic.name] = links::plan_merge(situation, link_, topic, source_->cluster_id(),
-                                                  (*memories_)[local->id()]);
+      round.plans[topic.name] =
+          links::plan_merge(situation, link_, topic, (*memories_)[local->id()]);
     }
   }
 }

@@ -13,6 +13,7 @@
 #include "linker/access_copier.h"
 #include "linker/group_copier.h"
 #include "linker/home.h"
+#include "linker/left_out.h"
 #include "links/survey.h"
 #include "links/switchover_plan.h"
 #include "replication/throttle.h"
@@ -57,6 +58,7 @@ class LinkManager {
   rt::Task<> run();
   // Each yields the problem of the link as a whole, if there is one.
   rt::Task<std::string> take_round(Round* round);
+  void leave_out(Round& round) const;
   void plan(Round& round);
   rt::Task<> carry_out(Round* round);
   void keep_notes(const Round& round, std::string problem);
@@ -105,6 +107,7 @@ class LinkManager {
   broker::ReplicationThrottle ends_pace_;
   std::set<base::TopicId> announced_;  // the source has heard that their copying begins
   AccessCopier access_{*home_};
+  LeftOutTopics left_out_;
   GroupCopier copier_;
   std::string groups_problem_;  // of the copier's latest copy
   base::Instant next_late_look_;

@@ -154,7 +154,8 @@ void LinkManager::refuse_unfit_merges(Round& round) const {
     std::vector<links::Peer> others;
     if (local && !local->peer(link_.name)) others = links::peers_of(local->settings());
     for (const links::Peer& peer : others) {
-      if (peer.topic_id == topic.id && links::find_link(*round.image, peer.link)) {
+      if (peer.topic_id == topic.id && links::find_link(*round.image, peer.link) &&
+          !left_out_.get().contains({peer.link, topic.name.value()})) {
         why = "The link " + peer.link + " merges it with that source already.";
       }
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "config/lineage_settings.h"
 #include "config/topic_config.h"
 #include "links/plan.h"
 #include "record/control.h"
@@ -33,6 +34,22 @@ void give_note(PullTarget& target, const links::LocalTopic& topic) {
   target.partitions = static_cast<std::int64_t>(topic.partitions());
 }
 
+// How far the log has the records of each merging region.
+auto imports_of(const storage::Log& log) {
+  decltype(links::PartitionReport::imports) imports;
+  const auto& producers = log.producers().producers();
+  for (auto at = producers.lower_bound(record::kResetProducerId);
+       at != producers.end() && record::is_reserved(at->first); ++at) {
+    const logstate::BatchMetadata* last = at->second.last_batch();
+    if (last == nullptr) continue;
+    imports.push_back(
+        {.origin = at->first.value(),
+         .end = record::Origin::of(at->first, at->second.epoch, last->first_sequence()).end,
+         .committed = last->last_offset < log.high_watermark()});
+  }
+  return imports;
+}
+
 }  // namespace
 
 struct LoopLinks::Wanted {
@@ -41,10 +58,11 @@ struct LoopLinks::Wanted {
     std::vector<PullTarget> targets;
   };
 
-  // A link that was deleted copies nothing.
+  // A link that was deleted copies nothing, and no link copies what its pattern leaves out.
   void add(std::string_view name, PullKind kind, PullTarget target) {
     const auto link = std::ranges::find(specs, name, &links::LinkSpec::name);
     if (link == specs.end() || link->merges() == (kind == PullKind::kMirror)) return;
+    if (left_out->contains({link->name, target.source_name.value()})) return;
     const auto [region, is_new] = regions.try_emplace(link->name);
     if (is_new) region->second = links::declared_region(*link, *image);
     if (is_new) connections[link->name] = link->connection();
@@ -56,6 +74,7 @@ struct LoopLinks::Wanted {
   const metadata::Image* image = nullptr;
   std::vector<links::LinkSpec> specs;
   LinkRates rates;
+  const links::LeftOut* left_out = nullptr;
   std::map<std::string, std::string> regions;
   std::map<std::string, std::string> connections;
   std::map<PullerKey, Work> by_key;
@@ -74,7 +93,12 @@ LoopLinks::LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string c
 
 rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
   if (scope_.stop_requested()) co_return;
-  Wanted wanted{.image = image.get(), .specs = links::links_in(*image), .rates = std::move(rates)};
+  co_await left_out_.update(&loop(), image.get());
+  if (scope_.stop_requested()) co_return;
+  Wanted wanted{.image = image.get(),
+                .specs = links::links_in(*image),
+                .rates = std::move(rates),
+                .left_out = &left_out_.get()};
   wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
     if (links::is_in_transition(topic.state())) take_step(topic);
@@ -125,6 +149,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     if (partition == nullptr || peers.empty()) continue;
     led.own_origin = links::origin_id(cluster_id_, topic.id());
     const bool compacted = partition->config().cleanup_compact;
+    if (config::has_left_merge_kind(topic.settings(), compacted)) continue;
     if (compacted) led.table = wanted.tables[led.id] = table_for(led);
     for (const links::Peer& peer : peers) {
       PullTarget target = led;
@@ -261,6 +286,7 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
       told.has_producers = !producers.producers().empty();
+      told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();
       for (const auto& [key, puller] : pullers_) {

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <vector>
 
+#include "linker/left_out.h"
 #include "linker/link_rates.h"
 #include "linker/puller.h"
 
@@ -57,6 +58,7 @@ class LoopLinks {
   std::int64_t fetch_bytes_max_;
   std::size_t window_keys_max_;
   OwnCluster own_;
+  LeftOutTopics left_out_;
   Tables tables_;
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;
   std::vector<std::unique_ptr<Puller>> retiring_;

@@ -23,7 +23,7 @@ struct Versions {
   [[nodiscard]] bool is_news() const { return !noted || noted->print != source; }
 };
 
-struct Verdict {
+struct AccessVerdict {
   std::optional<LedgerEntry> entry;
   bool replaces = false;
   std::string_view conflict;
@@ -42,7 +42,7 @@ bool passes_on(const Versions& item) {
   return item.here == item.taken || (item.was_copied() && item.here == item.noted->print);
 }
 
-Verdict judge_conflict(const Versions& item) {
+AccessVerdict judge_conflict(const Versions& item) {
   if (item.source == kNoItem) {
     return {.entry = item.taken ? LedgerEntry() : LedgerEntry{.print = item.here},
             .conflict = "is gone at the source, and stays because it was made or changed here"};
@@ -54,7 +54,7 @@ Verdict judge_conflict(const Versions& item) {
   return {.entry = entry_for(item, copied), .conflict = conflict};
 }
 
-Verdict judge_item(const Versions& item, bool follows) {
+AccessVerdict judge_item(const Versions& item, bool follows) {
   if (item.here == item.source) {
     // What the source has taken over from here is this cluster's own from now on.
     const bool handed_over = item.taken == item.source && item.is_news();
@@ -169,7 +169,7 @@ AccessPlan plan_access(const AccessSituation& situation) {
   std::vector<metadata::Acl> kept;
   for (const AccessId id : ids) {
     const Versions item = versions_of(situation, id);
-    const Verdict verdict = judge_item(item, situation.follows);
+    const AccessVerdict verdict = judge_item(item, situation.follows);
     const std::string& theirs = item_at(*situation.source, id).bytes;
     const std::string& ours = item_at(*situation.here, id).bytes;
     if (!verdict.conflict.empty()) {

@@ -91,7 +91,9 @@ class LinkTeller {
     const auto side = side_topics_.find(tail_mark(topic));
     if (side != side_topics_.end()) told.side_topic = side->second;
     // The manager knows the cause where a leader sees only an error code.
-    if (note == nullptr || note->problem.empty() || told.state == word::kPromoted) return told;
+    if (note == nullptr || note->problem.empty()) return told;
+    // Another note is from before the promotion.
+    if (told.state == word::kPromoted && note->state != word::kPromoted) return told;
     const bool ends = note->state == word::kStopped || note->state == word::kRefused;
     if (ends || told.state != word::kStopped) told.problem = note->problem;
     if (ends && pulls) told.state = note->state;

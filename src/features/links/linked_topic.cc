@@ -49,11 +49,6 @@ base::TopicId topic_id_of(std::string_view text) {
   return base::TopicId(base::Uuid::parse(text).value_or(base::kZeroUuid));
 }
 
-std::string term_of(const base::TopicId& id, const config::Values& settings) {
-  const std::string_view term = config::text_at(settings, config::kLinkTermKey);
-  return term.empty() ? id.to_string() : std::string(term);
-}
-
 LocalTopic::LocalTopic(const metadata::Image& image, const metadata::Topic& topic)
     : topic_(&topic),
       settings_(&image.configs(metadata::ResourceType::kTopic, topic.name.view())),
@@ -67,6 +62,11 @@ std::optional<LocalTopic> LocalTopic::find(const metadata::Image& image, std::st
 
 std::string_view LocalTopic::get(std::string_view key) const {
   return config::text_at(*settings_, key);
+}
+
+std::string LocalTopic::term() const {
+  const std::string_view stored = get(config::kLinkTermKey);
+  return stored.empty() ? id().to_string() : std::string(stored);
 }
 
 std::optional<Peer> LocalTopic::peer(std::string_view link) const {
@@ -128,6 +128,12 @@ void set(Change& change, std::string_view key, std::optional<std::string_view> v
   auto& setting = change.settings.emplace_back();
   setting.name = key;
   setting.value = value ? std::optional(std::string(*value)) : std::nullopt;
+}
+
+void update(Change& change, const config::Values& settings, std::string_view key,
+            std::string_view value) {
+  if (config::text_at(settings, key) == value) return;
+  set(change, key, value.empty() ? std::nullopt : std::optional(value));
 }
 
 void Reports::add(wire::ReportLinksResponse response) {

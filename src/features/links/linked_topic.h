@@ -27,6 +27,9 @@ using TopicNote = wire::ReportLinksResponse::TopicNote;
 // In the place of a link's name: a side topic copies from its own cluster.
 inline constexpr std::string_view kOwnCluster = "(this cluster)";
 
+// Only a fork has it.
+inline constexpr std::string_view kForkEpochKey = "moldau.fork.epoch";
+
 // How far a merging link has read its peer's topic. Every record below is committed here, or has
 // lost against one that is.
 struct Peer {
@@ -57,7 +60,6 @@ struct Fence {
 [[nodiscard]] base::Offset offset_at(const Offsets& offsets, std::size_t partition);
 // Zero for a text that is not an id.
 [[nodiscard]] base::TopicId topic_id_of(std::string_view text);
-[[nodiscard]] std::string term_of(const base::TopicId& id, const config::Values& settings);
 
 // Valid as long as its image.
 class LocalTopic {
@@ -78,7 +80,8 @@ class LocalTopic {
   [[nodiscard]] std::int64_t step() const { return link_.step; }
   [[nodiscard]] bool merged() const { return link_.merged; }
   [[nodiscard]] std::string_view link() const { return get(config::kLinkNameKey); }
-  [[nodiscard]] std::string term() const { return term_of(id(), *settings_); }
+  // The id of the last term of its lineage.
+  [[nodiscard]] std::string term() const;
   [[nodiscard]] std::optional<Peer> peer(std::string_view link) const;
 
   // Changes nothing yet, and holds only while the topic is in this step.
@@ -102,6 +105,9 @@ class LocalTopic {
 
 // Nothing removes the key.
 void set(Change& change, std::string_view key, std::optional<std::string_view> value);
+// Sets the key unless `settings` have that value already. An empty value removes it.
+void update(Change& change, const config::Values& settings, std::string_view key,
+            std::string_view value);
 
 // What the brokers have said of the partitions that they lead.
 class Reports {

@@ -4,7 +4,9 @@
 #include <limits>
 #include <utility>
 
+#include "config/lineage_settings.h"
 #include "links/checkpoints.h"
+#include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
 #include "wire/link_commands.h"
@@ -21,20 +23,31 @@ Plan merge_goes_on(Change change) {
   return {.state = wire::link_word::kMerging, .changes = {std::move(change)}};
 }
 
+std::string_view merge_kind_of(const SourceTopic& source) {
+  return source.compacted() ? config::kMergedAsTable : config::kMergedAsUnion;
+}
+
 // A new step, so that no manager goes on with what it knew of the former peers.
-Change meet_peer(const LocalTopic& local, Peer peer) {
+Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
+               const SourceTopic& source) {
   Change change = local.step_to(config::LinkState::kOpen);
+  Peer peer{.link = link.name, .cluster_id = source.cluster_id, .topic_id = source.id};
+  const std::vector<Peer> peers = peers_of(local.settings());
   // The link had another name before. Read from the beginning, the peer's log would bring back
   // values whose tombstones are gone here.
-  for (const Peer& former : peers_of(local.settings())) {
-    if (former.topic_id != peer.topic_id) continue;
-    peer.checkpoint = former.checkpoint;
-    set(change, former.key(), std::nullopt);
+  if (const auto former = std::ranges::find(peers, source.id, &Peer::topic_id);
+      former != peers.end()) {
+    peer.checkpoint = former->checkpoint;
+    set(change, former->key(), std::nullopt);
+  } else {
+    auto checkpoint = first_checkpoint(change, situation, link, local, source);
+    if (!checkpoint) return std::move(checkpoint.error());
+    peer.checkpoint = std::move(*checkpoint);
   }
-  set(change, config::kLinkMergedKey, "true");
+  set(change, config::kLinkMergedKey, merge_kind_of(source));
   set(change, peer.key(), peer.value());
   set(change, config::kLinkSettledKey, std::nullopt);
-  return change;
+  return merge_goes_on(std::move(change));
 }
 
 // Nothing when the conflict topic is as it should be.
@@ -100,6 +113,8 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
   }
   Change change = local.change();
   peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
+  // Release 0.3.0 has not noted it.
+  update(change, local.settings(), config::kLinkMergedKey, merge_kind_of(source));
   if (peer.value() != local.get(peer.key())) set(change, peer.key(), peer.value());
   const std::string settled = config::offsets_text(settled_with_all(local, memory)).value_or("");
   if (!settled.empty() && settled != local.get(config::kLinkSettledKey)) {
@@ -161,8 +176,17 @@ std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted
 }
 
 Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTopic& source,
-                const std::string& peer_cluster_id, MergeMemory& memory) {
+                MergeMemory& memory) {
   const LocalTopic local(*situation.image, *situation.image->topic(source.name.view()));
+  // The controller refuses such a change, but not that of a broker's default, or while no region
+  // merges the topic.
+  if (config::has_left_merge_kind(local.settings(), source.compacted()) ||
+      config::has_left_merge_kind(source.linked, source.compacted())) {
+    return {.state = wire::link_word::kRefused,
+            .problem =
+                "The topic was merged under another cleanup.policy, here or at the source, "
+                "so the regions would not agree. Merge a new topic in its place."};
+  }
   const config::Residency own = config::Residency::of_topic(local.settings());
   const config::Residency theirs = config::Residency::of_topic(source.linked);
   if (!own.within(theirs)) {
@@ -196,8 +220,7 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   if (peer && peer->topic_id == source.id) {
     return note_progress(situation, local, source, std::move(*peer), memory);
   }
-  return merge_goes_on(
-      meet_peer(local, {.link = link.name, .cluster_id = peer_cluster_id, .topic_id = source.id}));
+  return meet_peer(situation, link, local, source);
 }
 
 }  // namespace moldau::links

@@ -9,6 +9,7 @@
 #include "links/filling_plan.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
+#include "links/succession.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -16,6 +17,7 @@ namespace {
 
 using config::LinkState;
 using config::text_at;
+using Action = Verdict::Action;
 
 // They decide what is kept, so a default of this cluster must not stand in for the source's.
 constexpr std::array<std::string_view, 4> kAlwaysMirrored = {
@@ -48,18 +50,6 @@ bool is_at_rest(const SourceTopic& source) {
   return !is_in_transition(config::topic_link_of(source.linked).state);
 }
 
-bool succeeds(const SourceTopic& source, const LocalTopic& local) {
-  return text_at(source.linked, config::kLinkParentKey) == local.term();
-}
-
-void take_term(Change& change, const SourceTopic& source) {
-  set(change, config::kLinkTermKey, term_of(source.id, source.linked));
-  for (const std::string_view key : {config::kLinkParentKey, config::kLinkEndsKey}) {
-    const std::string_view value = text_at(source.linked, key);
-    set(change, key, value.empty() ? std::nullopt : std::optional(value));
-  }
-}
-
 void take_settings(Change& change, const LinkSpec& link, const SourceTopic& source,
                    const config::Values& own) {
   const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
@@ -79,6 +69,9 @@ void take_settings(Change& change, const LinkSpec& link, const SourceTopic& sour
 
 Plan create_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
   if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStarting);
+  if (std::string why = deletion_refusal(*situation.image, link, source); !why.empty()) {
+    return mirror_ends_in(wire::link_word::kRefused, std::move(why));
+  }
   // This mirror would count as whole at an end that means nothing.
   if (config::is_filling(source.linked)) {
     return mirror_ends_in(wire::link_word::kStarting,
@@ -96,7 +89,8 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
       situation.default_replicas, static_cast<std::int16_t>(std::min(source.replicas, brokers)));
   take_settings(change, link, source, {});
   mark_if_table(change, source);
-  take_term(change, source);
+  take_lineage(change, situation, nullptr, source);
+  take_chain(change, situation, nullptr, source);
   set(change, config::kLinkStateKey, to_string(LinkState::kMirror));
   set(change, config::kLinkNameKey, link.name);
   set(change, config::kLinkSourceKey, source.id.to_string());
@@ -104,30 +98,81 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
 }
 
-Plan compare_with_writer(const LinkSpec& link, const LocalTopic& local, const SourceTopic& source) {
-  const std::string term = term_of(source.id, source.linked);
-  if (term == local.term() || term == local.get(config::kLinkParentKey)) {
-    const bool promoted = local.link() == link.name && local.state() == LinkState::kOpen;
-    return mirror_ends_in(promoted ? wire::link_word::kPromoted : wire::link_word::kStandby);
-  }
-  if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStandby);
-  if (!succeeds(source, local) || local.merged()) {
-    return mirror_ends_in(wire::link_word::kRefused,
-                          "This cluster has a topic of that name which is not a copy of the "
-                          "source's. Delete it here to have it mirrored.");
-  }
-  if (text_at(source.linked, config::kLinkEndsKey).empty()) {
-    return mirror_ends_in(wire::link_word::kRefused,
-                          "The source has taken the topic over, and has too many partitions to "
-                          "note at which offsets. Delete the topic here to have it mirrored.");
-  }
+// `boundary`: what the topic has beyond goes to a side topic.
+Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
+               const SourceTopic& source, const std::string& boundary) {
   Change change = local.step_to(LinkState::kSaving);
-  take_term(change, source);
+  take_lineage(change, situation, &local, source);
+  take_chain(change, situation, &local, source);
+  // Until the topic is a mirror again and takes the source's value.
+  set(change, config::kLinkEndsKey, boundary);
   set(change, config::kLinkNameKey, link.name);
   set(change, config::kLinkSourceKey, source.id.to_string());
   set(change, config::kLinkFenceKey, std::nullopt);
   set(change, config::kLinkAbortedKey, std::nullopt);
   return {.state = wire::link_word::kFailingBack, .changes = {std::move(change)}};
+}
+
+// Empty when it is not known, or too long to be stored.
+std::string boundary_text(const Verdict& verdict) {
+  return config::offsets_text(verdict.boundary.value_or(Offsets())).value_or("");
+}
+
+Plan stand_by(const LinkSpec& link, const LocalTopic& local, const SourceTopic& source,
+              const Verdict& verdict) {
+  const bool promoted = local.link() == link.name && local.state() == LinkState::kOpen;
+  Plan plan{.state = promoted ? wire::link_word::kPromoted : wire::link_word::kStandby};
+  // The visit that has brought these settings would have fenced it, if it could.
+  if (verdict.action == Action::kStandBy && source.is_moldau &&
+      config::topic_link_of(source.linked).state == LinkState::kOpen) {
+    plan.problem =
+        "The source still takes writes, although a promotion has replaced it as the writer, and "
+        "this link cannot fence it. Give that cluster a link from this one.";
+  }
+  return plan;
+}
+
+Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
+              const SourceTopic& source, const Verdict& verdict) {
+  if (local.merged()) {
+    return mirror_ends_in(wire::link_word::kRefused,
+                          "The source has taken the topic over, but a merged topic cannot fail "
+                          "back, and this one still takes writes. Merge the two, or keep this one "
+                          "with moldau topic fork and delete it.");
+  }
+  if (const std::string boundary = boundary_text(verdict); !boundary.empty()) {
+    return fail_back(situation, link, local, source, boundary);
+  }
+  Plan plan = mirror_ends_in(
+      wire::link_word::kRefused,
+      "The source has taken the topic over, so it takes no writes here. It cannot fail back, "
+      "because the source has not noted at which offsets. It may have records that the source "
+      "lacks: keep them with moldau topic fork, then delete it here to have it mirrored.");
+  if (local.state() == LinkState::kOpen) {
+    plan.changes.push_back(local.step_to(LinkState::kFenced));
+    set(plan.changes.back(), config::kLinkFenceKey, Fence{source.cluster_id, source.id}.value());
+  }
+  return plan;
+}
+
+Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
+                         const SourceTopic& source) {
+  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  if (verdict.action == Action::kCopy || verdict.action == Action::kStandBy) {
+    return stand_by(link, local, source, verdict);
+  }
+  if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStandby);
+  if (verdict.action == Action::kFailBack) return give_way(situation, link, local, source, verdict);
+  if (verdict.rivals) {
+    return mirror_ends_in(wire::link_word::kRefused,
+                          "The topic has two writers: it was promoted here and at the source, both "
+                          "below moldau.version 3, so nothing tells which is later. Keep one with "
+                          "moldau topic fork, and delete it.");
+  }
+  return mirror_ends_in(wire::link_word::kRefused,
+                        "This cluster has a topic of that name which is not a copy of the "
+                        "source's, as far as their lineages tell. To have the source's mirrored, "
+                        "keep this one with moldau topic fork, and delete it.");
 }
 
 void note_synced(Change& change, const Situation& situation, const LocalTopic& local,
@@ -178,17 +223,70 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
           .drained = true};
 }
 
-Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
-                   const SourceTopic& source) {
-  const std::string term = term_of(source.id, source.linked);
-  const bool same_topic = local.get(config::kLinkSourceKey) == source.id.to_string();
-  if (!same_topic && term != local.term() && !succeeds(source, local)) {
+Plan report_circle(const Situation& situation, const LocalTopic& local, const SourceTopic& source,
+                   bool same_topic) {
+  Plan plan = mirror_ends_in(
+      wire::link_word::kStopped,
+      "The source has the topic from this mirror, so the mirrors form a circle and no cluster "
+      "writes the topic. Promote one with moldau link failover, or link it to the writer.");
+  // So that each mirror of the circle finds it.
+  Change change = local.change();
+  if (same_topic) take_chain(change, situation, &local, source);
+  if (!change.settings.empty()) plan.changes.push_back(std::move(change));
+  return plan;
+}
+
+// Nothing when the mirror may go on with that source as it is.
+std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSpec& link,
+                                        const LocalTopic& local, const SourceTopic& source,
+                                        const Verdict& verdict, bool same_topic) {
+  if (leads_to(source, local.id().to_string())) {
+    return report_circle(situation, local, source, same_topic);
+  }
+  if (!same_topic && verdict.action == Action::kRefuse) {
     return mirror_ends_in(
         wire::link_word::kStopped,
         "The source's topic is not the one that was mirrored: it was deleted and created again, or "
         "this is another cluster. Delete the mirror to copy it afresh, or keep it with moldau link "
         "failover.");
   }
+  if (!same_topic && verdict.action == Action::kStandBy) {
+    return mirror_ends_in(wire::link_word::kStopped,
+                          "The mirror has the topic of a later writer than the source knows of. It "
+                          "goes on when the source has failed back to that writer.");
+  }
+  // A source that is failing back still has its tail.
+  if (!is_at_rest(source)) {
+    return same_topic ? std::nullopt : std::optional(mirror_ends_in(wire::link_word::kStarting));
+  }
+  // What the same source has sent beyond the boundary is of the later term, unless it has rewound.
+  const std::string boundary = boundary_text(verdict);
+  if (boundary.empty() || (same_topic && !has_rewound(source, lineage_of(situation, local)))) {
+    return std::nullopt;
+  }
+  const auto reports = situation.reports->all_of(local);
+  if (reports.empty()) return mirror_ends_in(wire::link_word::kStarting);
+  const Offsets ends = config::offsets_of(boundary);
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    if (reports[i]->end > offset_at(ends, i))
+      return fail_back(situation, link, local, source, boundary);
+  }
+  return std::nullopt;
+}
+
+Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
+                   const SourceTopic& source) {
+  const bool same_topic = local.get(config::kLinkSourceKey) == source.id.to_string();
+  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
+    return std::move(*plan);
+  }
+  const auto take_history = [&](Change& change) {
+    if (!is_at_rest(source)) return;
+    take_chain(change, situation, &local, source);
+    // Another broker of the source may have told of a later term already.
+    if (verdict.action != Action::kStandBy) take_lineage(change, situation, &local, source);
+  };
   const bool draining = local.state() == LinkState::kDraining;
   Change change = local.change();
   if (source.partitions > local.partitions()) {
@@ -198,10 +296,9 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
     change = local.step_to(LinkState::kMirror);
     set(change, config::kLinkNameKey, link.name);
     set(change, config::kLinkSourceKey, source.id.to_string());
-  } else if (term != local.term() && term != local.get(config::kLinkParentKey) &&
-             is_at_rest(source)) {
-    take_term(change, source);
+    take_history(change);
   } else {
+    take_history(change);
     take_settings(change, link, source, local.settings());
     if (draining && change.settings.empty()) return drain(situation, local, source);
     if (change.settings.empty()) note_synced(change, situation, local, source);
@@ -211,13 +308,25 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
   return plan;
 }
 
-bool belongs_to_another(const metadata::Image& image, const LocalTopic& local,
-                        const LinkSpec& link) {
-  if (local.link() == link.name) return false;
-  return local.link() == kOwnCluster || find_link(image, local.link()).has_value();
+Plan leave_to_its_link(const Situation& situation, const LocalTopic& local,
+                       const SourceTopic& source) {
+  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  return mirror_ends_in(
+      wire::link_word::kStandby,
+      "It is mirrored by the link " + std::string(local.link()) + "." +
+          (verdict.action == Action::kFailBack
+               ? " This link's source has a later writer: delete that link to follow it."
+               : ""));
 }
 
 }  // namespace
+
+bool copies(const Situation& situation, std::string_view link, const LocalTopic& topic) {
+  return link == kOwnCluster ||
+         (find_link(*situation.image, link) &&
+          (situation.left_out == nullptr ||
+           !situation.left_out->contains({std::string(link), topic.name()})));
+}
 
 bool SourceTopic::compacted() const {
   return text_at(settings, "cleanup.policy").contains("compact");
@@ -242,6 +351,10 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   visit.copy_id = local->id();
   if (!config::is_copying(local->state()) || local->link() != link.name ||
       local->get(config::kLinkSourceKey) != source.id.to_string()) {
+    const Lineage lineage = Lineage::of(local->id(), local->settings(), "");
+    if (!link.merges() && lineage.last().began > base::Timestamp(0)) {
+      visit.lineage = lineage.without_offsets().text();
+    }
     return visit;
   }
   visit.copies = true;
@@ -257,11 +370,10 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   }
   const LinkState state = local->state();
   if (state == LinkState::kOpen || state == LinkState::kFenced) {
-    return compare_with_writer(link, *local, source);
+    return compare_with_writer(situation, link, *local, source);
   }
-  if (belongs_to_another(*situation.image, *local, link)) {
-    return mirror_ends_in(wire::link_word::kStandby,
-                          "It is mirrored by the link " + std::string(local->link()) + ".");
+  if (local->link() != link.name && copies(situation, local->link(), *local)) {
+    return leave_to_its_link(situation, *local, source);
   }
   if (config::is_copying(state)) {
     Plan plan = follow_source(situation, link, *local, source);
@@ -271,6 +383,23 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   }
   const bool promoting = state == LinkState::kSealing || state == LinkState::kClosing;
   return mirror_ends_in(promoting ? wire::link_word::kPromoting : wire::link_word::kFailingBack);
+}
+
+std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic) {
+  const std::string why =
+      "The link's pattern does not match the topic any more, so it is not copied. ";
+  if (link.merges()) {
+    const std::optional<Peer> peer = topic.peer(link.name);
+    if (!peer) return std::nullopt;
+    return mirror_ends_in(wire::link_word::kRefused,
+                          why + "If that is for good, run: moldau link forget " + peer->cluster_id +
+                              " --topic " + topic.name());
+  }
+  if (!config::is_copying(topic.state())) return std::nullopt;
+  return mirror_ends_in(
+      wire::link_word::kRefused,
+      why + "It stays read-only until you delete it, or run: moldau link failover " + link.name +
+          " --topic " + topic.name());
 }
 
 }  // namespace moldau::links

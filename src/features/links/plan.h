@@ -7,8 +7,10 @@
 #include <expected>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -32,12 +34,13 @@ struct SourceTopic {
   std::size_t partitions = 0;
   std::size_t replicas = 0;
   config::Values settings;  // that a mirror takes over
-  // Only Moldau tells these: moldau.link.* and moldau.residency.
+  // Only Moldau tells these: moldau.link.*, moldau.residency and moldau.fork.epoch.
   config::Values linked;
   bool is_moldau = false;
   // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
   // empty.
   Offsets ends;
+  std::string cluster_id;
 
   [[nodiscard]] bool compacted() const;
 };
@@ -46,12 +49,21 @@ struct SourceTopic {
 [[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
                                        bool is_default);
 
+// Links, each with a topic of its that its pattern does not match any more.
+using LeftOut = std::set<std::pair<std::string, std::string>>;
+
 struct Situation {
   const metadata::Image* image = nullptr;
   const Reports* reports = nullptr;
   base::Timestamp now{0};
   std::int16_t default_replicas = 1;
+  std::string cluster_id;
+  const LeftOut* left_out = nullptr;  // null: none
 };
+
+// Whether the link that the topic has its records from exists, and still wants the topic.
+[[nodiscard]] bool copies(const Situation& situation, std::string_view link,
+                          const LocalTopic& topic);
 
 struct Plan {
   std::string_view state;  // a wire::link_word
@@ -69,6 +81,10 @@ struct Plan {
                                                         const SourceTopic& source);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
+
+// For a topic of the link that its pattern does not match any more; nothing when the link would not
+// copy it in any case.
+[[nodiscard]] std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic);
 
 // --- promotion_plan.cc
 
@@ -117,8 +133,7 @@ struct MergeMemory {
                                         const SourceTopic& source);
 // Only for topics without such a refusal.
 [[nodiscard]] Plan plan_merge(const Situation& situation, const LinkSpec& link,
-                              const SourceTopic& source, const std::string& peer_cluster_id,
-                              MergeMemory& memory);
+                              const SourceTopic& source, MergeMemory& memory);
 
 // --- visit_plan.cc
 

@@ -3,7 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include "config/lineage_settings.h"
+#include "links/batches.h"
+#include "links/succession.h"
 #include "metadata/delta.h"
+#include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -31,6 +35,8 @@ class LinkPlan : public testing::Test {
     partition.replicas = partition.isr = {partition.leader};
     partition.leader_epoch = base::LeaderEpoch(3);
     add(partition);
+    add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
+                                 .feature_level = metadata::kLineageLevel});
   }
 
   void add(wire::MetadataRecord record) {
@@ -69,6 +75,23 @@ class LinkPlan : public testing::Test {
   Situation situation() const { return {.image = &delta_.image(), .reports = &reports_}; }
   Plan mirror() const { return plan_mirror(situation(), link_, source_); }
 
+  // The source has taken over from the topic with that id.
+  void promote_source(const base::TopicId& former, const Offsets& starts) {
+    Change change;
+    Lineage(Term{.id = former.to_string(), .writer = "former"})
+        .followed_by({.id = source_.id.to_string() + "/3", .starts = starts})
+        .store(change, {}, true);
+    for (const auto& setting : change.settings)
+      source_.linked[setting.name] = setting.value.value_or("");
+  }
+  void set_at_source(std::string_view key, std::string value) {
+    source_.linked[std::string(key)] = std::move(value);
+  }
+  Plan merge() {
+    MergeMemory memory;
+    return plan_merge(situation(), link_, source_, memory);
+  }
+
   // Yields the refusal.
   std::string visit(const std::string& cluster, std::int64_t fence, bool may_alter = true) {
     const Visitor visitor{.reader = {.cluster_id = cluster, .link = "l"}, .may_alter = may_alter};
@@ -103,7 +126,7 @@ TEST_F(LinkPlan, AMergeGoesOnWhereItWasUnderAnotherName) {
       .link = "old", .cluster_id = "c", .topic_id = source_.id, .checkpoint = {Offset(7)}};
   put(former.key(), former.value());
   MergeMemory memory;
-  store(plan_merge(situation(), link_, source_, "c", memory).changes.at(0));
+  store(plan_merge(situation(), link_, source_, memory).changes.at(0));
   const std::vector<Peer> peers = peers_of(local().settings());
   ASSERT_EQ(peers.size(), 1U);
   EXPECT_EQ(peers[0].link, link_.name);
@@ -184,6 +207,105 @@ TEST_F(LinkPlan, ReadersAreLimitedAndCanBeForgotten) {
   EXPECT_TRUE(visit("more", 0).contains("no more may"));
   store(plan_forgetting(local(), "0").value_or(Change()));
   EXPECT_EQ(visit("more", 0), "");
+}
+
+TEST_F(LinkPlan, AWriterThatCannotFailBackIsFencedAndKeepsItsRecords) {
+  promote_source(local().id(), {});
+  const Plan plan = mirror();
+  EXPECT_EQ(plan.state, said::kRefused);
+  store(plan.changes.at(0));
+  EXPECT_EQ(local().state(), LinkState::kFenced);
+  EXPECT_TRUE(mirror().changes.empty());
+}
+
+TEST_F(LinkPlan, AVisitFencesAReplacedWriterOnlyWithTheRightToAlterIt) {
+  promote_source(local().id(), {Offset(4)});
+  wire::VisitSourceRequest::Topic asked{.lineage = lineage_of(source_).text()};
+  const auto fences = [&](bool may_alter) {
+    return plan_visit(local(), false, {.may_alter = may_alter}, asked).value_or(std::nullopt);
+  };
+  EXPECT_FALSE(fences(false).has_value());
+  const Change fence = fences(true).value_or(Change());
+  asked.lineage = "1|other;;0;|later;;5;";
+  EXPECT_FALSE(fences(true).has_value());
+  store(fence);
+  EXPECT_EQ(visit("", -99), "");
+  EXPECT_EQ(local().state(), LinkState::kFenced);
+}
+
+TEST_F(LinkPlan, AMirrorGivesUpATailOnlyWhenItsSourceHasOrIsAnother) {
+  make_mirror(LinkState::kMirror);
+  promote_source(source_.id, {Offset(7)});
+  report(9, 9);
+  EXPECT_EQ(mirror().state, said::kMirroring);
+  set_at_source(config::kLineageRewoundKey, lineage_of(source_).last().id);
+  EXPECT_EQ(mirror().state, said::kFailingBack);
+  source_.linked.erase(std::string(config::kLineageRewoundKey));
+  source_.id = id_numbered(3);
+  EXPECT_EQ(mirror().state, said::kFailingBack);
+  report(7, 7);
+  store(mirror().changes.at(0));
+  EXPECT_EQ(local().state(), LinkState::kMirror);
+  EXPECT_EQ(lineage_of(situation(), local()).terms().size(), 2U);
+}
+
+TEST_F(LinkPlan, AMirrorDoesNotFollowASourceThatLeadsBackToIt) {
+  make_mirror(LinkState::kMirror);
+  set_at_source(config::kLinkStateKey, "mirror");
+  set_at_source(config::kLinkSourceKey, id_numbered(3).to_string());
+  EXPECT_EQ(mirror().state, said::kMirroring);
+  set_at_source(config::kLineageChainKey,
+                id_numbered(3).to_string() + "," + local().id().to_string());
+  EXPECT_TRUE(mirror().problem.contains("circle"));
+  store(mirror().changes.at(0));
+  EXPECT_TRUE(mirror().changes.empty());
+  EXPECT_EQ(mirror().state, said::kStopped);
+}
+
+TEST_F(LinkPlan, AMergeTakesOfASuccessorWhatItLacksOfTheFormerWriter) {
+  const Peer former{
+      .link = "old", .cluster_id = "former", .topic_id = id_numbered(3), .checkpoint = {Offset(2)}};
+  put(former.key(), former.value());
+  put(config::kLinkMergedKey, "true");
+  promote_source(former.topic_id, {Offset(7)});
+  const auto having = [&](std::int64_t end, bool committed) {
+    wire::ReportLinksResponse response;
+    response.partitions.push_back(
+        {.topic_id = local().id(),
+         .partition = base::PartitionIndex(0),
+         .leader_epoch = base::LeaderEpoch(3),
+         .imports = {{.origin = origin_id("former", former.topic_id).value(),
+                      .end = Offset(end),
+                      .committed = committed}}});
+    reports_ = {};
+    reports_.add(std::move(response));
+    return merge().changes;
+  };
+  EXPECT_TRUE(having(5, false).empty());
+  const auto checkpoint_in = [&](const Change& change) {
+    const auto found = std::ranges::find(change.settings, "moldau.link.peer.eu",
+                                         [](const auto& one) { return one.name; });
+    return found->value.value_or("").back();
+  };
+  EXPECT_EQ(checkpoint_in(having(9, true).at(0)), '7');
+  store(having(5, true).at(0));
+  EXPECT_EQ(local().peer("eu").value_or(Peer()).checkpoint, Offsets{Offset(5)});
+  EXPECT_EQ(local().peer("old").value_or(Peer()).checkpoint, Offsets{Offset(7)});
+}
+
+TEST_F(LinkPlan, AMergeRefusesAForkAPromotedTableAndAnotherKind) {
+  const Peer former{.link = "old", .cluster_id = "c", .topic_id = id_numbered(3)};
+  put(former.key(), former.value());
+  source_.cluster_id = "c";
+  EXPECT_EQ(merge().state, said::kMerging);
+  set_at_source(kForkEpochKey, "4");
+  EXPECT_TRUE(merge().problem.contains("A fork"));
+  source_.linked.clear();
+  source_.settings = {{"cleanup.policy", "compact"}};
+  promote_source(former.topic_id, {Offset(7)});
+  EXPECT_TRUE(merge().problem.contains("promoted mirror of a merged table"));
+  put(config::kLinkMergedKey, "union");
+  EXPECT_TRUE(merge().problem.contains("another cleanup.policy"));
 }
 
 TEST(LinkSettlement, ATombstoneIsSettledOnceThePeersLogIsReadUpToItsReport) {

@@ -5,7 +5,9 @@
 #include "base/planted.h"
 #include "config/link_filling.h"
 #include "links/group_plan.h"
+#include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/succession.h"
 
 namespace moldau::links {
 namespace {
@@ -21,7 +23,8 @@ bool all_committed(const LeaderReports& reports) {
 }
 
 // Before any marker is appended: a later leader could not tell the markers from copied ones.
-Change note_boundary(const LocalTopic& topic, const LeaderReports& reports) {
+Change note_boundary(const Situation& situation, const LocalTopic& topic,
+                     const LeaderReports& reports) {
   Offsets ends;
   std::int64_t open = 0;
   for (const PartitionReport* report : reports) {
@@ -31,13 +34,13 @@ Change note_boundary(const LocalTopic& topic, const LeaderReports& reports) {
   Change change = topic.step_to(config::LinkState::kClosing);
   set(change, config::kLinkEndsKey, config::offsets_text(ends));
   set(change, config::kLinkAbortedKey, std::to_string(open));
+  note_imports(change, situation, topic, reports);
   return change;
 }
 
-Change begin_term(const LocalTopic& topic) {
+Change begin_term(const Situation& situation, const LocalTopic& topic) {
   Change change = topic.step_to(config::LinkState::kOpen);
-  set(change, config::kLinkParentKey, topic.term());
-  set(change, config::kLinkTermKey, topic.id().to_string() + "/" + std::to_string(topic.step()));
+  note_new_term(change, situation, topic);
   for (const std::string_view key : {config::kLinkSourceKey, config::kLinkCutKey,
                                      config::kLinkSyncedKey, config::kLinkFillingKey}) {
     set(change, key, std::nullopt);
@@ -92,7 +95,10 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   }
   Change change = topic.step_to(config::LinkState::kRewinding);
   set(change, config::kLinkCutKey, config::offsets_text(cut));
-  if (!with_tail.empty()) set(change, config::kLinkFillingKey, "true");
+  if (!with_tail.empty()) {
+    set(change, config::kLinkFillingKey, "true");
+    note_rewind(change, situation, topic);
+  }
   return {std::move(change)};
 }
 
@@ -143,10 +149,10 @@ std::vector<Change> plan_transition(const Situation& situation, const LocalTopic
   if (reports.empty() || !all_committed(reports)) return {};
   switch (topic.state()) {
     case config::LinkState::kSealing:
-      return {note_boundary(topic, reports)};
+      return {note_boundary(situation, topic, reports)};
     case config::LinkState::kClosing:
       if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};
-      return {begin_term(topic)};
+      return {begin_term(situation, topic)};
     case config::LinkState::kSaving:
       return save_tail(situation, topic, reports, compacted);
     case config::LinkState::kRewinding:

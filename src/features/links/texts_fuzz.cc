@@ -4,7 +4,9 @@
 #include <cstdint>
 
 #include "base/assert.h"
+#include "config/lineage_settings.h"
 #include "config/residency.h"
+#include "links/lineage.h"
 #include "links/link_keys.h"
 #include "links/link_spec.h"
 #include "links/linked_topic.h"
@@ -13,6 +15,19 @@
 using namespace moldau;
 
 namespace {
+
+// The text is cut in two at its first line feed.
+void read_as_lineages(const std::string& text) {
+  const std::size_t cut = text.find('\n');
+  const auto one = links::Lineage::parse(text.substr(0, cut));
+  const auto other = links::Lineage::parse(text.substr(cut + 1));
+  static_cast<void>(config::deletion_notes_of({{"id", text}}).size());
+  if (!one || !other) return;
+  ASSERT(links::Lineage::parse(one->text()) == one);
+  ASSERT(links::Lineage::parse(one->completed_by(*other).text()).has_value());
+  ASSERT(links::verdict_on(*one, *one).action == links::Verdict::Action::kCopy);
+  static_cast<void>(links::verdict_on(*one, *other).action);
+}
 
 void read_as_settings(const std::string& text) {
   const config::Values values{{std::string(config::kLinkPeerPrefix) + "l", text},
@@ -49,6 +64,7 @@ void read_as_settings(const std::string& text) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const base::Bytes bytes = std::as_bytes(std::span(data, size));
   read_as_settings(std::string(base::as_text(bytes)));
+  read_as_lineages(std::string(base::as_text(bytes)));
   base::ByteChain chain;
   chain.append(base::SharedBytes::copy_of(bytes));
   auto batches = links::whole_batches(chain);

@@ -1,7 +1,10 @@
 // A source's side of a link: it notes who copies a topic, and fences the topic for a switchover.
 #include <algorithm>
+#include <limits>
 #include <utility>
 
+#include "config/lineage_settings.h"
+#include "links/lineage.h"
 #include "links/plan.h"
 #include "links/stops.h"
 
@@ -35,7 +38,7 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
   }
   Change change = topic.step_to(config::LinkState::kOpen);
   set(change, reader.key(), reader.value());
-  if (compacted) set(change, config::kLinkMergedKey, "true");
+  if (compacted && !topic.merged()) set(change, config::kLinkMergedKey, config::kMergedAsTable);
   set(change, config::kLinkSettledKey, std::nullopt);
   return change;
 }
@@ -67,6 +70,26 @@ VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
   return change;
 }
 
+// A writer that was replaced stops taking writes, although it may have no link to learn that by.
+// That takes the right which the fence of a switchover takes.
+std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& visitor,
+                                        const wire::VisitSourceRequest::Topic& asked) {
+  if (!visitor.may_alter || topic.state() != config::LinkState::kOpen || topic.merged()) {
+    return std::nullopt;
+  }
+  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
+  if (!theirs || verdict_on(Lineage::of(topic.id(), topic.settings(), ""), *theirs).action !=
+                     Verdict::Action::kFailBack) {
+    return std::nullopt;
+  }
+  Change change = topic.step_to(config::LinkState::kFenced);
+  // No late request of an earlier switchover may lift it.
+  const Fence fence{visitor.reader.cluster_id, asked.copy_id,
+                    std::numeric_limits<std::int64_t>::max()};
+  set(change, config::kLinkFenceKey, fence.value());
+  return change;
+}
+
 }  // namespace
 
 std::string fence_refusal(const config::Values& settings, const std::string& cluster_id,
@@ -92,7 +115,7 @@ std::string fence_refusal(const config::Values& settings, const std::string& clu
 VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
-  if (!asked.copies) return std::nullopt;
+  if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
   if (topic.get(reader.key()) != reader.value() ||
       (reader.merges && compacted && !topic.merged())) {
     return note_reader(topic, compacted, visitor);
@@ -108,8 +131,8 @@ bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
 void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer) {
   for (const auto& [key, value] : topic.settings()) {
-    if (!config::is_link_key(key) && key != config::kResidencyKey) continue;
     if (is_continuity_key(key)) continue;
+    if (!config::is_link_key(key) && key != config::kResidencyKey && key != kForkEpochKey) continue;
     auto& setting = answer.settings.emplace_back();
     setting.name = key;
     setting.value = value;

@@ -1,0 +1,270 @@
+// Positions are stored as "1", and for each origin "|PRODUCER-ID:OFFSETS".
+#include "links/merge_history.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "config/lineage_settings.h"
+#include "links/batches.h"
+#include "links/succession.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+// How far a log has the records of each origin.
+using Positions = std::map<std::int64_t, Offsets>;
+
+constexpr base::Offset kEndless(std::numeric_limits<std::int64_t>::max());
+
+Positions positions_in(const config::Values& settings, std::string_view key) {
+  Positions positions;
+  for (const std::string_view entry : config::fields_of(config::text_at(settings, key), '|')) {
+    const std::vector<std::string_view> fields = config::fields_of(entry, ':');
+    if (fields.size() != 2) continue;
+    positions[config::whole_number_of(fields[0]).value_or(0)] = config::offsets_of(fields[1]);
+  }
+  return positions;
+}
+
+// Empty when it is too long to be stored.
+std::string positions_text(const Positions& positions) {
+  std::string text = "1";
+  for (const auto& [origin, offsets] : positions) {
+    const std::optional<std::string> list = config::offsets_text(offsets);
+    if (!list) return {};
+    text += "|" + std::to_string(origin) + ":" + *list;
+  }
+  return text.size() > kLineageBytesMax ? "" : text;
+}
+
+void raise_to(Offsets& offsets, std::size_t partition, base::Offset offset) {
+  if (offsets.size() <= partition) offsets.resize(partition + 1, base::Offset(0));
+  offsets[partition] = std::max(offsets[partition], offset);
+}
+
+void raise_to(Offsets& offsets, const Offsets& others) {
+  for (std::size_t i = 0; i < others.size(); ++i) raise_to(offsets, i, others[i]);
+}
+
+std::unexpected<Plan> no_merge(std::string problem) {
+  return std::unexpected(Plan{.state = wire::link_word::kRefused, .problem = std::move(problem)});
+}
+
+// Whether one of the peers wrote the topic with that id and lineage before it was promoted.
+bool has_former_writer(const std::vector<Peer>& peers, const Lineage& lineage,
+                       const base::TopicId& id) {
+  return std::ranges::any_of(peers, [&](const Peer& peer) {
+    return peer.topic_id != id &&
+           std::ranges::count(lineage.terms(), peer.topic_id, &Term::topic_id) > 0;
+  });
+}
+
+// A fork has the records of its source, and a lineage of its own.
+bool is_fork_in_place(const config::Values& settings, std::string_view cluster_id,
+                      const base::TopicId& id, const std::vector<Peer>& peers) {
+  return settings.contains(kForkEpochKey) && std::ranges::any_of(peers, [&](const Peer& peer) {
+           return peer.cluster_id == cluster_id && peer.topic_id != id;
+         });
+}
+
+// What a topic has of the terms of its source.
+class Holdings {
+ public:
+  Holdings(const Situation& situation, const LocalTopic& local, const SourceTopic& source)
+      : own_(lineage_of(situation, local)),
+        theirs_(lineage_of(source)),
+        peers_(peers_of(local.settings())),
+        positions_(positions_in(local.settings(), config::kLineageImportedKey)) {
+    for (const auto& [origin, ends] : positions_in(local.settings(), config::kLineageClaimedKey)) {
+      raise_to(positions_[origin], ends);
+    }
+  }
+
+  [[nodiscard]] const Lineage& own() const { return own_; }
+  [[nodiscard]] const Lineage& theirs() const { return theirs_; }
+  [[nodiscard]] const std::vector<Peer>& peers() const { return peers_; }
+
+  [[nodiscard]] const Peer* peer_of(const Term& term) const {
+    const auto found = std::ranges::find(peers_, term.topic_id(), &Peer::topic_id);
+    return found == peers_.end() ? nullptr : &*found;
+  }
+  [[nodiscard]] std::int64_t origin_of_term(const Term& term) const {
+    const Peer* peer = peer_of(term);
+    return origin_id(peer == nullptr ? term.writer : peer->cluster_id, term.topic_id()).value();
+  }
+
+  // False while some of that is not committed: a new leader may lack it.
+  [[nodiscard]] bool take(const std::vector<const PartitionReport*>& reports) {
+    for (const Term& term : theirs_.terms()) {
+      const std::int64_t origin = origin_of_term(term);
+      for (std::size_t i = 0; i < reports.size(); ++i) {
+        for (const auto& import : reports[i]->imports) {
+          if (import.origin != origin) continue;
+          if (!import.committed) return false;
+          raise_to(positions_[origin], i, import.end);
+        }
+      }
+    }
+    return !reports.empty();
+  }
+
+  // The newest term decides that the topic has anything of: its writer has passed on the earlier
+  // ones. Nothing when it is not known where that term ended.
+  [[nodiscard]] std::optional<base::Offset> held_upto(std::size_t partition) const {
+    for (std::size_t place = theirs_.terms().size(); place-- > 0;) {
+      const Term& term = theirs_.terms()[place];
+      const Peer* peer = peer_of(term);
+      base::Offset held =
+          peer == nullptr ? base::Offset(0) : offset_at(peer->checkpoint, partition);
+      if (const auto found = positions_.find(origin_of_term(term)); found != positions_.end()) {
+        held = std::max(held, offset_at(found->second, partition));
+      }
+      if (const std::optional<std::size_t> own_place = own_.place_of(term.id)) {
+        const std::optional<base::Offset> shared = end_in(own_, *own_place, partition);
+        if (!shared) return std::nullopt;
+        held = std::max(held, *shared);
+      }
+      if (held == base::Offset(0) && peer == nullptr) continue;
+      const std::optional<base::Offset> end = end_in(theirs_, place, partition);
+      if (!end || std::min(held, *end) == kEndless) return std::nullopt;
+      return std::min(held, *end);
+    }
+    return base::Offset(0);
+  }
+
+ private:
+  // As Lineage::end_of(), for one of many partitions.
+  static std::optional<base::Offset> end_in(const Lineage& lineage, std::size_t place,
+                                            std::size_t partition) {
+    base::Offset end = kEndless;
+    for (std::size_t i = place + 1; i < lineage.terms().size(); ++i) {
+      const Offsets& starts = lineage.terms()[i].starts;
+      if (starts.empty()) return std::nullopt;
+      end = std::min(end, offset_at(starts, partition));
+    }
+    return end;
+  }
+
+  Lineage own_;
+  Lineage theirs_;
+  std::vector<Peer> peers_;
+  Positions positions_;
+};
+
+// Nothing when the merge may begin.
+std::optional<std::string> history_refusal(const Situation& situation, const LinkSpec& link,
+                                           const LocalTopic& local, const SourceTopic& source,
+                                           const Holdings& holdings) {
+  const std::vector<Peer> their_peers = peers_of(source.linked);
+  if (is_fork_in_place(source.linked, source.cluster_id, source.id, holdings.peers()) ||
+      is_fork_in_place(local.settings(), situation.cluster_id, local.id(), their_peers)) {
+    return "A fork has taken the place of a topic that was merged, and its records would arrive a "
+           "second time. Replace the fork with an empty topic.";
+  }
+  const bool source_succeeds = has_former_writer(holdings.peers(), holdings.theirs(), source.id);
+  const bool local_succeeds = has_former_writer(their_peers, holdings.own(), local.id());
+  if (source.compacted()) {
+    const bool has_imports = !positions_in(local.settings(), config::kLineageImportedKey).empty() ||
+                             !positions_in(source.linked, config::kLineageImportedKey).empty();
+    if (!source_succeeds && !local_succeeds && !has_imports) return std::nullopt;
+    return "One side is a promoted mirror of a merged table. Its writes since the promotion have "
+           "no "
+           "versions, and would lose against older ones. Keep them with moldau topic fork, and "
+           "replace that table with an empty one, which the merge then fills.";
+  }
+  if (local_succeeds && local.get(config::kLineageImportedKey).empty()) {
+    return "The topic is a promoted mirror of a region that merged with the source, and its "
+           "promotion has not noted what it has from there: that needs moldau.version 3. Keep it "
+           "with moldau topic fork, and replace it with an empty topic.";
+  }
+  if (source_succeeds && !keeps_lineages(*situation.image)) {
+    return "The source is a promoted mirror of a region that was merged here. To go on where that "
+           "merge ended, run: moldau cluster features upgrade moldau.version=3";
+  }
+  for (const Term& term : holdings.theirs().terms()) {
+    const Peer* peer = holdings.peer_of(term);
+    if (peer == nullptr || peer->link == link.name || !copies(situation, peer->link, local))
+      continue;
+    return "The link " + peer->link +
+           " still merges the region that the source has replaced, and records would arrive from "
+           "both. Delete that link.";
+  }
+  return std::nullopt;
+}
+
+// False when that is too much to store.
+bool claim_former_terms(Change& change, const LocalTopic& local, const SourceTopic& source,
+                        const Holdings& holdings) {
+  Positions claimed = positions_in(local.settings(), config::kLineageClaimedKey);
+  const std::vector<Term>& terms = holdings.theirs().terms();
+  for (std::size_t place = 0; place + 1 < terms.size(); ++place) {
+    if (terms[place].topic_id() == source.id) continue;
+    Offsets& ends = claimed[holdings.origin_of_term(terms[place])];
+    raise_to(ends, holdings.theirs().end_of(place).value_or(Offsets()));
+    if (const Peer* known = holdings.peer_of(terms[place])) {
+      Peer former = *known;
+      raise_to(former.checkpoint, ends);
+      set(change, former.key(), former.value());
+    }
+  }
+  if (claimed.empty()) return true;
+  const std::string text = positions_text(claimed);
+  update(change, local.settings(), config::kLineageClaimedKey, text);
+  return !text.empty();
+}
+
+}  // namespace
+
+void note_imports(Change& change, const Situation& situation, const LocalTopic& topic,
+                  const std::vector<const PartitionReport*>& reports) {
+  if (!keeps_lineages(*situation.image)) return;
+  const Lineage lineage = lineage_of(situation, topic);
+  // Of the time before the last promotion only the source could have told.
+  const bool known = lineage.terms().size() == 1 || !topic.get(config::kLineageImportedKey).empty();
+  const Positions inherited = positions_in(topic.settings(), config::kLineageImportedKey);
+  Positions positions;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    for (const auto& import : reports[i]->imports)
+      raise_to(positions[import.origin], i, import.end);
+    if (reports[i]->end <= offset_at(lineage.last().starts, i)) continue;
+    for (const auto& [origin, ends] : inherited) raise_to(positions[origin], i, offset_at(ends, i));
+  }
+  update(change, topic.settings(), config::kLineageImportedKey,
+         known || !positions.empty() ? positions_text(positions) : "");
+}
+
+std::expected<Offsets, Plan> first_checkpoint(Change& change, const Situation& situation,
+                                              const LinkSpec& link, const LocalTopic& local,
+                                              const SourceTopic& source) {
+  Holdings holdings(situation, local, source);
+  if (auto why = history_refusal(situation, link, local, source, holdings)) {
+    return no_merge(std::move(*why));
+  }
+  // Versions decide what a table takes, wherever it comes from.
+  if (source.compacted()) return Offsets();
+  const bool promoted = holdings.theirs().terms().size() > 1;
+  if (promoted && local.merged() && !holdings.take(situation.reports->all_of(local))) {
+    return std::unexpected(Plan{.state = wire::link_word::kStarting});
+  }
+  Offsets checkpoint;
+  for (std::size_t i = 0; i < local.partitions(); ++i) {
+    const std::optional<base::Offset> held = holdings.held_upto(i);
+    if (!held) break;
+    checkpoint.push_back(*held);
+  }
+  const bool known = checkpoint.size() == local.partitions();
+  while (!checkpoint.empty() && checkpoint.back() == base::Offset(0)) checkpoint.pop_back();
+  if (!known || !config::offsets_text(checkpoint) ||
+      (keeps_lineages(*situation.image) && !claim_former_terms(change, local, source, holdings))) {
+    return no_merge(
+        "The topics have a part of their history in common, and too many partitions or terms to "
+        "note where it ends. Replace the promoted one with an empty topic.");
+  }
+  return checkpoint;
+}
+
+}  // namespace moldau::links
