@@ -1,6 +1,7 @@
 // IndexShare is what the key indexes of one loop share, and the limits on all of them together.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include "record/compression.h"
@@ -22,6 +23,7 @@ inline constexpr std::size_t kLoopFilterBytesMax = std::size_t{256} << 20;
 // Further ones are opened for each read.
 inline constexpr std::size_t kOpenRunsMax = 512;
 inline constexpr std::size_t kIndexReadsMax = 16;
+inline constexpr std::size_t kIndexStepsMin = 4;
 inline constexpr std::size_t kIndexMergesMax = 2;
 
 // Of one loop; less in a small container.
@@ -32,16 +34,23 @@ struct IndexLimits {
 
 struct IndexShare {
   explicit IndexShare(rt::Loop& on, IndexLimits most = {})
-      : loop(&on), limits(most), reads(on, kIndexReadsMax), merges(on, kIndexMergesMax) {}
+      : loop(&on),
+        limits(most),
+        reads(on, kIndexReadsMax),
+        merges(on, kIndexMergesMax),
+        steps(on, std::max(kIndexReadsMax * most.entries_max / kLoopEntriesMax, kIndexStepsMin)) {}
 
   rt::Loop* loop;
   IndexLimits limits;
   rt::Semaphore reads;   // of logs, for their keys
   rt::Semaphore merges;  // and rebuilds after compaction
+  // Of indexes that take in a piece of their log, which may be far more than their tables hold.
+  rt::Semaphore steps;
   record::CodecContexts contexts;
   std::size_t indexes = 0;
   std::size_t open_files = 0;
   std::size_t filter_bytes = 0;
+  std::size_t sealed_entries = 0;
 };
 
 }  // namespace moldau::lookup

@@ -38,7 +38,10 @@ KeyIndex::KeyIndex(IndexShare& share, storage::Log& log)
   ++share_->indexes;
 }
 
-KeyIndex::~KeyIndex() { --share_->indexes; }
+KeyIndex::~KeyIndex() {
+  drop_sealed(sealed_.size());
+  --share_->indexes;
+}
 
 rt::Task<> KeyIndex::run() {
   rt::Scope tasks(*share_->loop);
@@ -73,7 +76,7 @@ void KeyIndex::forget() {
   ++generation_;
   loaded_ = false;
   runs_.clear();
-  sealed_.clear();
+  drop_sealed(sealed_.size());
   table_ = std::make_shared<internal::KeyTable>();
   indexed_ = base::Offset(0);
   aborts_.clear();
@@ -146,6 +149,30 @@ rt::Task<> KeyIndex::follow() {
 
 rt::Task<KeyIndex::Result<void>> KeyIndex::advance(base::Offset wanted) {
   const auto turn = co_await advancing_.lock();
+  co_await share_->steps.acquire(1);
+  auto stepped = co_await step(wanted);
+  co_await wait_for_flush();
+  share_->steps.release(1);
+  co_return stepped;
+}
+
+rt::Task<> KeyIndex::wait_for_flush() {
+  // An index whose disk fails must not stop the others.
+  const base::Instant deadline = share_->loop->now() + kFailurePause;
+  while (share_->sealed_entries > share_->limits.entries_max && !sealed_.empty() &&
+         last_failure_.empty() && !stopped() && share_->loop->now() < deadline) {
+    co_await changed_.wait(deadline);
+  }
+}
+
+void KeyIndex::drop_sealed(std::size_t count) {
+  for (; count > 0; --count) {
+    share_->sealed_entries -= sealed_.front()->size();
+    sealed_.pop_front();
+  }
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::step(base::Offset wanted) {
   align();
   if (stopped()) co_return Result<void>();
   if (!loaded_) co_return co_await load();
@@ -265,6 +292,7 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
   table_->add(coverage, scanned->entries, scanned->bytes);
   indexed_ = scanned->upto;
   if (is_full(*table_)) {
+    share_->sealed_entries += table_->size();
     sealed_.push_back(std::exchange(table_, std::make_shared<internal::KeyTable>()));
     runs_changed_.notify_all();
   }

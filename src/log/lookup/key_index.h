@@ -112,6 +112,10 @@ class KeyIndex {
   rt::Task<> follow();
   // One step towards the log's end.
   rt::Task<Result<void>> advance(base::Offset wanted);
+  rt::Task<Result<void>> step(base::Offset wanted);
+  // While the loop has too many entries that wait for their files.
+  rt::Task<> wait_for_flush();
+  void drop_sealed(std::size_t count);
   rt::Task<Result<void>> load();
   [[nodiscard]] bool fits_log(const internal::KeyRun& run) const;
   rt::Task<Result<void>> index_next();

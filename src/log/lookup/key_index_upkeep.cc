@@ -74,7 +74,7 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::flush_one() {
   ASSERT(!sealed_.empty());
   ASSERT(sealed_.front() == table);
   runs_.push_back(CO_TRY(run));
-  sealed_.pop_front();
+  drop_sealed(1);
   last_failure_.clear();
   changed_.notify_all();
   share_->loop->mark("key run written");
