@@ -15,7 +15,8 @@
 namespace moldau::linker {
 namespace {
 
-constexpr std::size_t kWindowKeysMin = 10'000;
+// A table has at least this part of the loop's keys: 10,000 of them, or fewer in a container.
+constexpr std::size_t kWindowPartsMax = 400;
 
 base::SipKey window_secret(rt::Loop& loop) {
   std::array<std::byte, 16> bytes{};
@@ -108,7 +109,7 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
   }
   tables_ = std::move(wanted.tables);
   for (const auto& [id, table] : tables_) {
-    table->keys_max = std::max(kWindowKeysMin, window_keys_max_ / tables_.size());
+    table->keys_max = window_keys_max_ / std::min(tables_.size(), kWindowPartsMax);
   }
   keep_pullers(wanted);
 }
