@@ -324,6 +324,7 @@ int start(const StartOptions& options) {
   }
   config::apply_memory_budget(
       loaded->config, {.cores = (*runtime)->loops().size(), .memory_limit = io::memory_limit()});
+  io::keep_heap_within(config::memory_limit(loaded->config.layers).value_or(0));
   std::error_code unknown;
   loaded->config.log.working_directory = std::filesystem::current_path(unknown).string();
   return (*runtime)->run(

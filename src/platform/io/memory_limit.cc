@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "io/internal/cores.h"
+#include "io/internal/heap.h"
 
 namespace moldau::io {
 
@@ -29,6 +30,10 @@ std::optional<std::int64_t> memory_limit(const std::string& root,
 
 std::optional<std::int64_t> memory_limit() {
   return memory_limit("", internal::file_text("/proc/self/cgroup"));
+}
+
+void keep_heap_within(std::int64_t bytes) {
+  internal::set_heap_limit(static_cast<std::size_t>(bytes));
 }
 
 }  // namespace moldau::io

@@ -15,4 +15,7 @@ namespace moldau::io {
 [[nodiscard]] std::optional<std::int64_t> memory_limit(const std::string& root,
                                                        std::string_view proc_self_cgroup);
 
+// From now on the allocator keeps no free pages while the heap takes more than half of this.
+void keep_heap_within(std::int64_t bytes);
+
 }  // namespace moldau::io

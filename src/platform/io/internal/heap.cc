@@ -1,5 +1,7 @@
 #include "io/internal/heap.h"
 
+#include <atomic>
+
 #if defined(MOLDAU_TCMALLOC)
 #include <algorithm>
 
@@ -9,6 +11,18 @@
 #endif
 
 namespace moldau::io::internal {
+namespace {
+
+// A process has one heap.
+std::atomic<std::size_t>& limit_of_heap() {
+  static std::atomic<std::size_t> bytes = 0;
+  return bytes;
+}
+
+}  // namespace
+
+void set_heap_limit(std::size_t bytes) { limit_of_heap() = bytes; }
+std::size_t heap_limit() { return limit_of_heap(); }
 
 #if defined(MOLDAU_TCMALLOC)
 
@@ -43,10 +57,23 @@ void trim_heap() {
   }
 }
 
+std::size_t heap_resident_bytes() {
+  // In this order, since the size only grows.
+  const std::size_t returned = property("tcmalloc.pageheap_unmapped_bytes");
+  return property("generic.heap_size") - returned;
+}
+
+void return_pages_at_once(bool on) {
+  MallocExtension::instance()->SetNumericProperty("tcmalloc.aggressive_memory_decommit",
+                                                  on ? 1 : 0);
+}
+
 #else
 
 HeapUse heap_use() { return {}; }
 void trim_heap() {}
+std::size_t heap_resident_bytes() { return 0; }
+void return_pages_at_once(bool /*on*/) {}
 
 #endif
 

@@ -17,4 +17,12 @@ struct HeapUse {
 // Gives the trimmable bytes back to the system.
 void trim_heap();
 
+// These are cheap enough for a loop. The limit is 0 while there is none.
+void set_heap_limit(std::size_t bytes);
+[[nodiscard]] std::size_t heap_limit();
+// Used and free bytes together.
+[[nodiscard]] std::size_t heap_resident_bytes();
+// Whether pages go back to the system as soon as they are freed.
+void return_pages_at_once(bool on);
+
 }  // namespace moldau::io::internal
