@@ -110,7 +110,7 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
       kDescribeCluster, kUnregisterBroker, kAddRaftVoter, kRemoveRaftVoter, kPlanFork, kStageFork,
-      kManageLink, kVisitSource,
+      kManageLink,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
       kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat,
@@ -132,6 +132,7 @@ std::optional<std::size_t> bytes_from_here(ApiContext& shard, const Request& req
     case kDescribeLogDirs:
     case kDescribeResidency:
       return sizes.topics();
+    case kVisitSource:
     case kListConfigResources:
       return sizes.topics() + (shard.image()->configs().size() * kListedTopicBytes);
     case kDescribeConfigs:
