@@ -24,6 +24,13 @@ bool take_checkpoint(Checkpoint& known, const PullReport& pull) {
   return true;
 }
 
+// The peer's records behind the divergence are unread, so it has to keep their tombstones.
+bool take_back(Checkpoint& known, const Mark& diverged) {
+  if (known.last.end <= diverged.end) return false;
+  known.last = diverged;
+  return true;
+}
+
 }  // namespace
 
 std::string Checkpoint::text() const {
@@ -68,8 +75,11 @@ Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalT
     std::string text;
     for (std::size_t i = first; i < std::min(first + kCheckpointsInSetting, all.size()); ++i) {
       const PullReport* pull = pull_of(reports.of(topic, i), peer.link);
-      if (pull != nullptr && pull->source_id == peer.topic_id && take_checkpoint(all[i], *pull)) {
-        moved = true;
+      const std::optional<Stop> stop = note_of(topic, peer.topic_id, i).note.stop;
+      if (stop && is_loss(stop->kind)) {
+        moved = take_back(all[i], stop->from) || moved;
+      } else if (pull != nullptr && pull->source_id == peer.topic_id) {
+        moved = take_checkpoint(all[i], *pull) || moved;
       }
       offsets.push_back(all[i].last.end);
       text += (i == first ? "" : ",") + all[i].text();

@@ -91,8 +91,7 @@ Offsets settled_with_all(const LocalTopic& local, const MergeMemory& memory) {
     const auto heard = memory.settlements.find(peer.link);
     if (heard == memory.settlements.end()) return {};
     for (std::size_t i = 0; i < settled.size(); ++i) {
-      const base::Offset agreed = offset_at(heard->second.agreed(), i);
-      settled[i] = std::min(settled[i], std::max(agreed, offset_at(stored, i)));
+      settled[i] = std::min(settled[i], heard->second.settled(i, offset_at(stored, i)));
     }
   }
   return settled;
@@ -130,12 +129,15 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
 void Settlement::hear(const Offsets& has_read, const Offsets& ends) {
   pending_.resize(ends.size());
   agreed_.resize(ends.size());
+  has_read_ = has_read;
+  has_read_.resize(ends.size());
   for (std::size_t i = 0; i < ends.size(); ++i) {
+    agreed_[i] = std::min(agreed_[i], has_read_[i]);
     // The oldest report stays, or a busy peer's end would never be reached. An end that has come
     // down was of records that were never committed.
     std::optional<Report>& pending = pending_[i];
-    if (pending && pending->end <= ends[i]) continue;
-    pending = Report{.has_read = offset_at(has_read, i), .end = ends[i]};
+    if (pending && pending->end <= ends[i] && pending->has_read <= has_read_[i]) continue;
+    pending = Report{.has_read = has_read_[i], .end = ends[i]};
   }
 }
 
@@ -146,6 +148,11 @@ void Settlement::have_read(const Offsets& checkpoint) {
     agreed_[i] = std::max(agreed_[i], pending->has_read);
     pending.reset();
   }
+}
+
+base::Offset Settlement::settled(std::size_t partition, base::Offset stored) const {
+  if (partition >= has_read_.size()) return stored;
+  return std::max(agreed_[partition], std::min(stored, has_read_[partition]));
 }
 
 std::string conflict_topic_name(std::string_view topic) {

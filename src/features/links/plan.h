@@ -109,6 +109,8 @@ class Settlement {
   void hear(const Offsets& has_read, const Offsets& ends);
   void have_read(const Offsets& checkpoint);
   [[nodiscard]] const Offsets& agreed() const { return agreed_; }
+  // What was stored holds, unless the peer has gone back because this cluster has lost records.
+  [[nodiscard]] base::Offset settled(std::size_t partition, base::Offset stored) const;
 
  private:
   struct Report {
@@ -118,6 +120,7 @@ class Settlement {
 
   std::vector<std::optional<Report>> pending_;
   Offsets agreed_;
+  Offsets has_read_;  // as of the last report
 };
 
 // What the manager of the links remembers of a merged topic; it may forget it at any time.

@@ -48,29 +48,6 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
   }
 }
 
-std::string note_words(const CopyNote& note) {
-  std::string text = " o" + numbers_text({note.owed_from.value(), note.partitions});
-  for (const CopyNote::Epoch& one : note.epochs) {
-    text += " e" + numbers_text({one.epoch.value(), one.from.value()});
-  }
-  if (const std::optional<Stop>& stop = note.stop) {
-    const std::int64_t kind = std::to_underlying(stop->kind);
-    text += " s" + numbers_text({kind, stop->time.value(), stop->own_end.value()}) + ":" +
-            stop->from.text() + ":" + stop->to.text();
-  }
-  if (const CopyNote::Rejoined& again = note.rejoined; again.count > 0) {
-    text += " r" + numbers_text({again.count, again.own_end.value()}) + ":" + again.from.text();
-  }
-  for (const Skip& one : note.skips) {
-    text += " k" + numbers_text(
-                       {one.compacted ? 1 : 0, one.from.value(), one.to.value(), one.time.value()});
-  }
-  if (note.earlier_skips > 0) {
-    text += " f" + numbers_text({note.earlier_skips, note.earlier_skipped_offsets});
-  }
-  return text;
-}
-
 StoredNote read_note(const LocalTopic& topic, base::TopicId source_id, std::size_t partition,
                      bool merges) {
   StoredNote stored{.key = std::string(kCopyNotePrefix) + std::to_string(partition),
@@ -79,11 +56,11 @@ StoredNote read_note(const LocalTopic& topic, base::TopicId source_id, std::size
   if (merges) stored.key += "." + source_id.to_string();
   stored.text = topic.get(stored.key);
   const std::vector<std::string_view> words = config::fields_of(stored.text, ' ');
-  if (words.size() < 2) return stored;
+  // The step and the source for which it was written come first.
+  if (words.size() < 3) return stored;
   CopyNote& note = stored.note;
-  for (const std::string_view word : std::span(words).subspan(2)) {
-    if (!word.empty()) read_note_word(note, word.front(), numbers_in(word.substr(1)));
-  }
+  note =
+      CopyNote::from(std::string_view(stored.text).substr(words[0].size() + words[1].size() + 2));
   const bool of_former_log = config::whole_number_of(words[0]).value_or(0) <
                              config::whole_number_of(topic.get(kNotesFromKey)).value_or(0);
   if (of_former_log) note.owed_from = base::kNoOffset;
@@ -155,6 +132,37 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
 
 }  // namespace
 
+std::string CopyNote::text() const {
+  std::string words = "o" + numbers_text({owed_from.value(), partitions});
+  for (const CopyNote::Epoch& one : epochs) {
+    words += " e" + numbers_text({one.epoch.value(), one.from.value()});
+  }
+  if (stop) {
+    const std::int64_t kind = std::to_underlying(stop->kind);
+    words += " s" + numbers_text({kind, stop->time.value(), stop->own_end.value()}) + ":" +
+             stop->from.text() + ":" + stop->to.text();
+  }
+  if (const CopyNote::Rejoined& again = rejoined; again.count > 0) {
+    words += " r" + numbers_text({again.count, again.own_end.value()}) + ":" + again.from.text();
+  }
+  for (const Skip& one : skips) {
+    words += " k" + numbers_text({one.compacted ? 1 : 0, one.from.value(), one.to.value(),
+                                  one.time.value()});
+  }
+  if (earlier_skips > 0) {
+    words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
+  }
+  return words;
+}
+
+CopyNote CopyNote::from(std::string_view text) {
+  CopyNote note;
+  for (const std::string_view word : config::fields_of(text, ' ')) {
+    if (!word.empty()) read_note_word(note, word.front(), numbers_in(word.substr(1)));
+  }
+  return note;
+}
+
 base::LeaderEpoch CopyNote::epoch_at(base::Offset offset) const {
   base::LeaderEpoch found = base::kNoLeaderEpoch;
   for (const Epoch& one : epochs) {
@@ -203,7 +211,7 @@ void StoredNote::replace(Change& change, const CopyNote& next) const {
   change.expected.back().value = text;
   change.settings.emplace_back().name = key;
   change.settings.back().value =
-      std::to_string(step) + " " + source_id.to_string() + note_words(next);
+      std::to_string(step) + " " + source_id.to_string() + " " + next.text();
 }
 
 StoredNote note_of(const LocalTopic& topic, base::TopicId source_id, std::size_t partition) {

@@ -85,6 +85,9 @@ struct CopyNote {
   std::int64_t earlier_skips = 0;
   std::int64_t earlier_skipped_offsets = 0;
 
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static CopyNote from(std::string_view text);
+
   [[nodiscard]] base::LeaderEpoch epoch_at(base::Offset offset) const;
   void learn_epoch(const record::BatchHeader& header);
   // Keeps the range of a stop that is no loss, and ends that stop.

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "config/lineage_settings.h"
 #include "config/residency.h"
+#include "links/checkpoints.h"
 #include "links/lineage.h"
 #include "links/link_keys.h"
 #include "links/link_spec.h"
@@ -59,12 +60,24 @@ void read_as_settings(const std::string& text) {
   static_cast<void>(keys.decrypted(stored).has_value());
 }
 
+void read_as_note(const std::string& text) {
+  links::CopyNote note = links::CopyNote::from(text);
+  ASSERT(links::CopyNote::from(note.text()) == note);
+  if (const std::optional<links::Stop> stop = note.stop) {
+    ASSERT(!links::stop_text(*stop, "l", false).empty());
+    note.skip(*stop);
+  }
+  const links::Checkpoint checkpoint = links::Checkpoint::from(text);
+  ASSERT(links::Checkpoint::from(checkpoint.text()) == checkpoint);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const base::Bytes bytes = std::as_bytes(std::span(data, size));
   read_as_settings(std::string(base::as_text(bytes)));
   read_as_lineages(std::string(base::as_text(bytes)));
+  read_as_note(std::string(base::as_text(bytes)));
   base::ByteChain chain;
   chain.append(base::SharedBytes::copy_of(bytes));
   auto batches = links::whole_batches(chain);

@@ -1,0 +1,121 @@
+// What a source's answers prove about the last copied batch, and the search for a divergence.
+#include "links/continuity.h"
+
+#include <gtest/gtest.h>
+
+#include "record/linked.h"
+
+namespace moldau::links {
+namespace {
+
+using base::LeaderEpoch;
+using base::Offset;
+
+// Offsets 50 to 59, in epoch 4.
+record::BatchHeader copied_header() {
+  return {.base_offset = Offset(50),
+          .partition_leader_epoch = LeaderEpoch(4),
+          .crc = 77,
+          .last_offset_delta = 9,
+          .max_timestamp = base::Timestamp(1000),
+          .record_count = 10};
+}
+
+template <class Edit>
+Continuity judged_with(const Mark& last, Edit edit) {
+  record::BatchHeader header = copied_header();
+  edit(header);
+  return judge_continuity(last, {.batch = header});
+}
+
+Shown shown_range(std::int64_t start, std::int64_t end, std::int64_t epoch_end) {
+  return {.start = Offset(start),
+          .end = Offset(end),
+          .leader_epoch = LeaderEpoch(6),
+          .epoch_end = Offset(epoch_end)};
+}
+
+TEST(LinkContinuity, ABatchThatTheSourceHasDecidesWhateverItsEpoch) {
+  const Mark last = Mark::of(copied_header());
+  EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
+  EXPECT_EQ(judged_with(last, [](auto& one) { one.partition_leader_epoch = LeaderEpoch(9); }),
+            Continuity::kSameBatch);
+  EXPECT_EQ(judged_with(last, [](auto& one) { one.crc = 78; }), Continuity::kLost);
+  EXPECT_EQ(judged_with(last, [](auto& one) { one.base_offset = Offset(55); }), Continuity::kLost);
+}
+
+TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
+  const Mark last = Mark::of(copied_header());
+  const auto thinned = [&](std::int32_t epoch, std::int64_t producer) {
+    return judged_with(last, [&](record::BatchHeader& one) {
+      one.record_count = 3;
+      one.crc = 78;
+      one.max_timestamp = base::Timestamp(990);
+      one.partition_leader_epoch = LeaderEpoch(epoch);
+      one.producer_id = base::ProducerId(producer);
+    });
+  };
+  EXPECT_EQ(thinned(4, -1), Continuity::kSameEpoch);
+  EXPECT_EQ(thinned(5, -1), Continuity::kLost);
+  EXPECT_EQ(thinned(4, 12), Continuity::kLost);
+}
+
+TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
+  const Mark last = Mark::of_import(Offset(60), 10, base::Timestamp(1000));
+  EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
+  EXPECT_EQ(judged_with(last, [](auto& one) { one.max_timestamp = base::Timestamp(1001); }),
+            Continuity::kLost);
+  const record::Origin third{base::ProducerId(record::kReservedProducerBase + 1), Offset(10)};
+  EXPECT_EQ(judged_with(last, [&](auto& one) { third.write_to(one); }), Continuity::kLost);
+}
+
+TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
+  const Mark last = Mark::of(copied_header());
+  EXPECT_EQ(judge_continuity(last, {}), Continuity::kUnknown);
+  EXPECT_EQ(judge_continuity(last, shown_range(0, 90, 90)), Continuity::kUnknown);
+  EXPECT_EQ(judge_continuity(last, shown_range(60, 90, 60)), Continuity::kSameEpoch);
+  EXPECT_EQ(judge_continuity(last, shown_range(60, 90, -1)), Continuity::kUntested);
+  EXPECT_EQ(judge_continuity(last, shown_range(61, 90, 70)), Continuity::kGap);
+  EXPECT_EQ(judge_continuity(last, shown_range(0, 59, -1)), Continuity::kLost);
+  Shown compacted = shown_range(0, 90, 60);
+  compacted.batch = record::BatchHeader{.base_offset = Offset(80)};
+  EXPECT_EQ(judge_continuity(last, compacted), Continuity::kSameEpoch);
+  compacted.epoch_end = Offset(59);
+  EXPECT_EQ(judge_continuity(last, compacted), Continuity::kLost);
+  compacted.epoch_end = base::kNoOffset;
+  compacted.leader_epoch = LeaderEpoch(3);
+  EXPECT_EQ(judge_continuity(last, compacted), Continuity::kLost);
+}
+
+TEST(LinkContinuity, TheSearchFindsEveryDivergenceInFewSteps) {
+  constexpr std::int64_t kSpan = 7;
+  constexpr std::int64_t kEnd = 300 * kSpan;
+  constexpr std::int64_t kStart = 20 * kSpan;
+  for (std::int64_t diverged = kStart; diverged < kEnd; diverged += kSpan) {
+    DivergenceSearch search(Offset(0), Offset{kEnd});
+    int steps = 0;
+    while (const std::optional<Offset> at = search.next()) {
+      ++steps;
+      const Offset behind((at->value() / kSpan + 1) * kSpan);
+      if (behind > Offset(diverged)) {
+        search.found_other();
+      } else if (behind <= Offset(kStart)) {
+        search.found_deleted(behind);
+      } else {
+        search.found_same({.end = behind}, behind);
+      }
+    }
+    EXPECT_EQ(search.result({.end = Offset(kEnd)}, shown_range(kStart, kEnd, -1)).end.value(),
+              diverged);
+    EXPECT_LE(steps, 24);
+  }
+}
+
+TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
+  const DivergenceSearch search(Offset(60), Offset(60));
+  EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));
+  EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 90)).end, Offset(5));
+}
+
+}  // namespace
+}  // namespace moldau::links

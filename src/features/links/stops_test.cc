@@ -1,0 +1,197 @@
+// Notes and checkpoints of a topic "bets" with two partitions, and the commands that end its stops.
+#include "links/stops.h"
+
+#include <gtest/gtest.h>
+
+#include "links/checkpoints.h"
+#include "links/plan.h"
+#include "metadata/delta.h"
+
+namespace moldau::links {
+namespace {
+
+using base::Offset;
+using config::LinkState;
+
+Stop stop_between(StopKind kind, std::int64_t from, std::int64_t to) {
+  return {.kind = kind, .from = {.end = Offset(from)}, .to = {.end = Offset(to)}};
+}
+
+class LinkStops : public testing::Test {
+ protected:
+  LinkStops() {
+    add(wire::TopicRecord{.name = base::TopicName("bets"), .topic_id = id_});
+    for (const int index : {0, 1}) {
+      wire::PartitionRecord partition;
+      partition.topic_id = id_;
+      partition.partition_id = base::PartitionIndex(index);
+      partition.leader = base::BrokerId(1);
+      partition.replicas = partition.isr = {partition.leader};
+      partition.leader_epoch = base::LeaderEpoch(0);
+      add(partition);
+    }
+  }
+
+  void add(wire::MetadataRecord record) {
+    ASSERT_TRUE(delta_.apply({.record = std::move(record)}).has_value());
+  }
+  void put(std::string_view key, std::optional<std::string> value) {
+    wire::ConfigRecord record;
+    record.resource_type = std::to_underlying(metadata::ResourceType::kTopic);
+    record.resource_name = "bets";
+    record.name = key;
+    record.value = std::move(value);
+    add(record);
+  }
+  void store(const Change& change) {
+    for (const auto& setting : change.settings) put(setting.name, setting.value);
+  }
+  LocalTopic local() const { return {delta_.image(), *delta_.image().topic(id_)}; }
+  CopyNote note(std::size_t partition) const { return note_of(local(), source_, partition).note; }
+  void keep(std::size_t partition, const CopyNote& next) {
+    Change change;
+    note_of(local(), source_, partition).replace(change, next);
+    store(change);
+  }
+  void make_mirror() {
+    store(local().step_to(LinkState::kMirror));
+    put(config::kLinkNameKey, "eu");
+    put(config::kLinkSourceKey, source_.to_string());
+  }
+  void make_merged() { put(peer_.key(), peer_.value()); }
+  // Yields the refusal.
+  std::string command(bool rejoins) {
+    const auto changes = plan_end_of_stops(delta_.image(), "eu", {}, rejoins);
+    if (changes) store(changes->at(0));
+    return changes ? "" : changes.error();
+  }
+  // Whether partition 0's report has changed a setting.
+  bool hears(const Checkpoint& told) {
+    wire::ReportLinksResponse response;
+    response.partitions.push_back({.topic_id = id_,
+                                   .partition = base::PartitionIndex(0),
+                                   .leader_epoch = base::LeaderEpoch(0)});
+    response.partitions.back().pulls.push_back(
+        {.link = "eu", .position = told.last.end, .source_id = source_, .checkpoint = told.text()});
+    Reports reports;
+    reports.add(std::move(response));
+    Change change;
+    peer_.checkpoint = advance_checkpoints(change, reports, local(), peer_);
+    store(change);
+    return !change.settings.empty();
+  }
+
+  metadata::Delta delta_{metadata::Image()};
+  base::TopicId id_{base::Uuid{.msb = 8, .lsb = 1}};
+  base::TopicId source_{base::Uuid{.msb = 8, .lsb = 2}};
+  Peer peer_{.link = "eu", .cluster_id = "c", .topic_id = source_};
+};
+
+TEST_F(LinkStops, ANoteHasItsFrozenText) {
+  const std::string text =
+      "o5:2 e3:5 e4:40 s2:99:70:10:3:5:8:77:1000:60:4:10:9:-1:-1 r1:30:7:-1:0:0:-1:-1 k0:1:5:98 "
+      "f2:9";
+  const CopyNote read = CopyNote::from(text + " z1:2");
+  EXPECT_EQ(read.text(), text);
+  EXPECT_EQ(read.epoch_at(Offset(39)), base::LeaderEpoch(3));
+  EXPECT_EQ(read.stop.value_or(Stop()).from.checksum, 77);
+  EXPECT_EQ(CopyNote::from("s9:0:0:1").stop.value_or(Stop()).kind, StopKind::kLost);
+}
+
+TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
+  make_mirror();
+  keep(1, {.stop = stop_between(StopKind::kLost, 1, 2)});
+  EXPECT_TRUE(command(false).contains("has not stopped any topic at a gap"));
+  for (std::int64_t i = 0; std::cmp_less(i, kSkipsKeptMax + 2); ++i) {
+    CopyNote next = note(0);
+    next.stop = stop_between(StopKind::kGap, i * 10, (i * 10) + 4);
+    keep(0, next);
+    EXPECT_EQ(command(false), "");
+    EXPECT_EQ(note(0).owed_from, Offset((i * 10) + 4));
+  }
+  wire::DescribeLinksResponse::Topic told;
+  tell_stops(told, local(), "eu");
+  EXPECT_EQ(told.skipped.size(), kSkipsKeptMax);
+  EXPECT_EQ(told.earlier_skips, 2);
+  EXPECT_EQ(told.earlier_skipped_offsets, 8);
+  ASSERT_EQ(told.stops.size(), 1U);
+  EXPECT_TRUE(told.problem.starts_with("Partition 1: The source has lost"));
+}
+
+TEST_F(LinkStops, AMirrorThatRejoinsKeepsItsLineageAndItsOtherNotes) {
+  make_mirror();
+  put(config::kLinkEndsKey, "3,4");
+  keep(0, {.owed_from = Offset(20), .stop = stop_between(StopKind::kLost, 10, 60)});
+  keep(1, {.owed_from = Offset(0), .stop = stop_between(StopKind::kGap, 0, 5)});
+  EXPECT_EQ(command(true), "");
+  EXPECT_EQ(local().state(), LinkState::kSaving);
+  EXPECT_TRUE(local().get(config::kLinkEndsKey).starts_with("10,9999"));
+  store(local().step_to(LinkState::kRewinding));
+  store(local().step_to(LinkState::kMirror));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "3,4");
+  EXPECT_EQ(note(0), CopyNote{.owed_from = Offset(10)});
+  EXPECT_TRUE(note(1).stop.has_value());
+}
+
+TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
+  make_mirror();
+  const std::vector<Skip> skips = {{.from = Offset(1), .to = Offset(5)}};
+  keep(0, {.owed_from = Offset(5),
+           .epochs = {{base::LeaderEpoch(1), Offset(5)}},
+           .stop = stop_between(StopKind::kLost, 10, 60),
+           .skips = skips});
+  EXPECT_EQ(note_of(local(), id_, 0).note, (CopyNote{.owed_from = Offset(5), .skips = skips}))
+      << "another source has epochs of its own";
+  for (const LinkState state : {LinkState::kOpen, LinkState::kSaving, LinkState::kMirror}) {
+    store(local().step_to(state));
+  }
+  EXPECT_EQ(note(0), CopyNote{.skips = skips});
+}
+
+TEST_F(LinkStops, APartitionThatIsAddedLaterOwesAllItsRecords) {
+  make_mirror();
+  keep(0, {.owed_from = Offset(7), .partitions = 2});
+  EXPECT_EQ(note(1).owed_from, base::kNoOffset);
+  keep(0, {.owed_from = Offset(7), .partitions = 1});
+  EXPECT_EQ(note(1).owed_from, Offset(0));
+}
+
+TEST_F(LinkStops, ALossEndsByItselfOnlyWithTheVeryBatch) {
+  EXPECT_TRUE(ends_by_itself({.kind = StopKind::kLost}, Continuity::kSameBatch));
+  EXPECT_FALSE(ends_by_itself({.kind = StopKind::kLost}, Continuity::kSameEpoch));
+  EXPECT_TRUE(ends_by_itself({.kind = StopKind::kLostByOldLeader}, Continuity::kSameEpoch));
+  EXPECT_FALSE(ends_by_itself({.kind = StopKind::kLostByOldLeader}, Continuity::kUntested));
+  EXPECT_FALSE(ends_by_itself({.kind = StopKind::kCompacted}, Continuity::kSameBatch));
+}
+
+TEST_F(LinkStops, ACheckpointGoesBackOnlyForALoss) {
+  make_merged();
+  const Checkpoint before{.last = {.end = Offset(60), .span = 3}, .own_end = Offset(80)};
+  EXPECT_TRUE(hears(before));
+  EXPECT_FALSE(hears(before)) << "an idle link writes nothing";
+  EXPECT_FALSE(hears({.last = {.end = Offset(50)}}));
+  EXPECT_EQ(resume_from(checkpoints_of(local(), peer_).at(0), note(0), Offset(80)), before);
+  EXPECT_EQ(resume_from(before, note(0), Offset(79)).last.end, Offset(0));
+
+  keep(0, {.stop = stop_between(StopKind::kLost, 10, 60)});
+  EXPECT_TRUE(hears(before));
+  EXPECT_EQ(peer_.checkpoint.at(0), Offset(10)) << "the peer has to keep its new tombstones";
+  EXPECT_EQ(command(true), "");
+  EXPECT_FALSE(hears(before)) << "a leader that has not heard of the rejoin";
+  const Checkpoint after = resume_from(before, note(0), Offset(80));
+  EXPECT_EQ(after, (Checkpoint{.rejoins = 1, .last = {.end = Offset(10)}}));
+  EXPECT_TRUE(hears(after));
+}
+
+TEST(LinkSettlement, APeerTakesBackWhatItHadRead) {
+  Settlement settlement;
+  settlement.hear({Offset(60)}, {Offset(20)});
+  settlement.have_read({Offset(20)});
+  EXPECT_EQ(settlement.settled(0, Offset(0)), Offset(60));
+  settlement.hear({Offset(10)}, {Offset(20)});
+  EXPECT_EQ(settlement.settled(0, Offset(60)), Offset(10));
+  EXPECT_EQ(Settlement().settled(0, Offset(60)), Offset(60)) << "a new manager has heard nothing";
+}
+
+}  // namespace
+}  // namespace moldau::links

@@ -1,0 +1,199 @@
+"""A link goes on only if its source still has what was copied: stops, and how they end."""
+
+import shutil
+
+from harness import expect, thorough
+from regions import Region, merge_all, wait_until_merged
+
+KEYED = ("-K", ":")
+TABLE = ("-c", "cleanup.policy=compact")
+EAGER_TABLE = (*TABLE, "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
+EAGER = {"log.cleaner.backoff.ms": 100}
+
+
+def names(prefix, count):
+    return [f"{prefix}{n}" for n in range(count)]
+
+
+def restart(region):
+    region[1].stop()
+    region.start()
+
+
+def back_up(region):
+    region[1].stop()
+    shutil.copytree(region[1].data, region[1].data.with_name("backup"))
+    region.start()
+
+
+def restore(region):
+    """The node comes back with the leader epochs that it had after the backup."""
+    region[1].kill()
+    region[1].erase()
+    shutil.move(region[1].data.with_name("backup"), region[1].data)
+    region.start()
+
+
+def ranges(entries):
+    return [(each["partition"], each["kind"], each["first_offset"], each["last_offset"])
+            for each in entries]
+
+
+def stops(region, link, topic):
+    return ranges(region.wait_for_state(link, topic, "stopped")["stops"])
+
+
+def test_a_mirror_of_a_restored_source_stays_stopped_until_it_rejoins(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("bets", 2)
+        for partition in range(2):
+            eu.write("bets", names("a", 10), "-p", partition)
+        back_up(eu)
+        us.link_from(eu, "bets")
+        for lost in ("b", "c", "d"):
+            eu.write("bets", names(lost, 5), "-p", 0)
+        us.wait_for_no_lag("eu", "bets")
+        # The link never sees the source shorter than the mirror, nor in another epoch.
+        us.run("link", "pause", "eu")
+        restore(eu)
+        eu.write("bets", names("new", 15), "-p", 0)
+        us.run("link", "resume", "eu", "--skip-lost")
+        expect(stops(us, "eu", "bets") == [(0, "lost", 10, 24)], us.link("eu"))
+        us.run("link", "pause", "eu")
+        restart(us)
+        expect(stops(us, "eu", "bets") == [(0, "lost", 10, 24)], us.link("eu"))
+        us.run("link", "resume", "eu")
+        us.refuses("has not stopped any topic at a gap", "link", "resume", "eu", "--skip-gap")
+        expect("partition 0 again from offset 10" in us.run("link", "rejoin", "eu").stdout, "no word")
+        side = us.wait_for_state("eu", "bets", "mirroring")["side_topic"]
+        us.wait("the mirror is the source's", lambda: us.records("bets") == eu.records("bets"))
+        expect(us.values(side) == names("b", 5) + names("c", 5) + names("d", 5), us.values(side))
+        us.refuses("has not stopped bets", "link", "rejoin", "eu", "--topic", "bets")
+
+
+def test_a_merge_with_a_restored_region_rejoins_and_its_tables_agree(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for region in (eu, us):
+            region.create_topic("chat", 1)
+            region.create_topic("scores", 1, *TABLE)
+        merge_all((eu, us), "chat|scores")
+        eu.write("chat", names("a", 10))
+        eu.write("scores", ["ann:old", "bob:old"], *KEYED)
+        wait_until_merged((eu, us), "chat", "scores")
+        back_up(eu)
+        eu.write("chat", names("lost", 20))
+        eu.write("scores", ["ann:lost", "bob:lost"], *KEYED)
+        us.wait_for_no_lag("eu", "chat", "scores")
+        us.run("link", "pause", "eu")
+        restore(eu)
+        eu.write("chat", names("new", 30))
+        eu.write("scores", ["bob:new", "cem:new", "dan:new"], *KEYED)
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "chat") == [(0, "lost", 10, 29)], us.link("eu"))
+        expect(stops(us, "eu", "scores") == [(0, "lost", 2, 3)], us.link("eu"))
+        restart(us)
+        us.run("link", "rejoin", "eu")
+        wanted = names("a", 10) + names("lost", 20) + names("new", 30)
+        us.wait("the new records", lambda: us.values("chat") == wanted)
+        us[1].kill()
+        us.start()
+        table = {"ann": "lost", "bob": "new", "cem": "new", "dan": "new"}
+        us.wait("the tables agree", lambda: us.table("scores") == eu.table("scores") == table)
+        eu.write("chat", ["last"])
+        us.wait("each record once", lambda: us.values("chat") == [*wanted, "last"])
+
+
+def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def trim_while_paused(topic, before, *options):
+            us.run("link", "pause", "eu")
+            eu.write(topic, names(f"below{before}-", 10))
+            eu.run("topic", "trim", topic, "--before", before, "--execute")
+            us.run("link", "resume", "eu", *options)
+
+        for topic in ("empty", "old"):
+            eu.create_topic(topic, 1)
+        eu.write("old", names("a", 10))
+        eu.run("topic", "trim", "old", "--before", 9, "--execute")
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "empty", "old")
+        told = us.wait_for_state("eu", "old", "mirroring")
+        expect(us.values("old") == ["a9"] and not told["skipped"], "it owed more than there was")
+        trim_while_paused("empty", 8)
+        expect(stops(us, "eu", "empty") == [(0, "gap", 0, 7)], us.link("eu"))
+        us.refuses("has not stopped old", "link", "resume", "eu", "--skip-gap", "--topic", "old")
+        expect("offsets 0 to 7" in us.run("link", "resume", "eu", "--skip-gap").stdout, "no word")
+        us.wait_for_no_lag("eu", "empty")
+        trim_while_paused("empty", 19)
+        expect(stops(us, "eu", "empty") == [(0, "gap", 10, 18)], us.link("eu"))
+        trim_while_paused("old", 15, "--skip-lost")
+        us.wait_for_no_lag("eu", "empty", "old")
+        us.run("link", "failover", "eu")
+        skipped = {each["name"]: ranges(each["skipped"]) for each in us.link("eu")["topics"]}
+        expect(skipped == {"empty": [(0, "gap", 0, 7), (0, "gap", 10, 18)],
+                           "old": [(0, "gap", 10, 14)]}, skipped)
+        expect("skipped offsets 10 to 14 of partition 0" in us.run("link", "describe", "eu").stdout,
+               "the text is silent")
+
+
+@thorough
+def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
+        def compact_away(offset):
+            def is_gone():
+                eu.write("scores", ["ann:later"], *KEYED)
+                left = [each["offset"] for each in eu.records("scores")]
+                return left[0] == 0 and left[1] > offset + 3
+
+            eu.wait(f"compaction takes offset {offset}", is_gone)
+
+        eu.create_topic("scores", 1, *EAGER_TABLE)
+        eu.write("scores", ["bob:stays"], *KEYED)
+        eu.write("scores", ["ann:first"], *KEYED)
+        us.link_from(eu, "scores")
+        us.wait_for_no_lag("eu", "scores")
+        us.run("link", "pause", "eu")
+        back_up(eu)
+        compact_away(1)
+        restart(us)
+        us.run("link", "resume", "eu")
+        us.wait_for_no_lag("eu", "scores")
+
+        copied = us.records("scores")[-1]["offset"]
+        us.run("link", "pause", "eu")
+        restore(eu)
+        restart(eu)
+        compact_away(copied)
+        restart(us)
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "scores")[0][1] == "lost", us.link("eu"))
+        us.run("link", "rejoin", "eu")
+        eu.write("scores", ["cem:new"], *KEYED)
+        us.wait("the tables agree", lambda: us.table("scores") == eu.table("scores"))
+
+
+@thorough
+def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
+    risky = ("--replication-factor", 2, "-c", "min.insync.replicas=1",
+             "-c", "unclean.leader.election.enable=true")
+    with Region(folder, "eu", 3) as eu, Region(folder, "us") as us:
+        eu.run("topic", "create", "chat", "--partitions", 1, *risky)
+        us.create_topic("chat", 1)
+        merge_all((eu, us), "chat")
+        eu.write("chat", names("a", 10))
+        wait_until_merged((eu, us), "chat")
+        eu.wait_for_equal_replicas("chat")
+        leader = eu.leader("chat")
+        (follower,) = (eu[each] for each in eu.partitions("chat")[0]["replicas"] if each != leader.id)
+        follower.stop()
+        eu.write("chat", names("lost", 20))
+        us.write("chat", names("us", 5))
+        wait_until_merged((eu, us), "chat")
+        leader.kill()
+        eu.start(follower)
+        eu.write("chat", names("new", 40))
+        expect(stops(us, "eu", "chat")[0][:3] == (0, "lost", 10), us.link("eu"))
+        us.run("link", "rejoin", "eu")
+        both = names("a", 10) + names("us", 5) + names("new", 40)
+        us.wait("us has all", lambda: sorted(us.values("chat")) == sorted(both + names("lost", 20)))
+        eu.wait("eu has the records of us again", lambda: sorted(eu.values("chat")) == sorted(both))
