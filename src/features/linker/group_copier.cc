@@ -89,8 +89,8 @@ void GroupCopier::Pass::take_commit(const base::GroupId& group, const TopicError
     } else if (error->second == wire::ErrorCode::kUnknownMemberId) {
       hold(id.topic,
            "The group " + group.value() +
-               " cannot take its offsets: it has members here, and its coordinator runs release "
-               "0.3.0. Stop the members, or upgrade that broker.",
+               " cannot take its offsets: it has members here, and its coordinator is older than "
+               "0.4.0. Stop the members, or upgrade that broker.",
            true);
     } else {
       const std::string text =

@@ -7,6 +7,7 @@
 
 #include "client/link_admin.h"
 #include "rt/sleep.h"
+#include "wire/link_stops.h"
 
 namespace moldau::client {
 namespace {
@@ -241,7 +242,7 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
   if (was_promoted_by(topic, LinkCommand::kSwitchover)) return;
   claims.offsets_carried = false;
   if (!was_promoted_by(topic, LinkCommand::kFailover)) {
-    doubt("A broker of release 0.3.0 took part, which does not tell what it has checked.");
+    doubt("A broker older than 0.4.0 took part, which does not tell what it has checked.");
     return;
   }
   doubt("A failover has promoted it, without the records that were not copied yet.");
@@ -250,14 +251,22 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
   claims.trouble = "a failover has promoted topic " + topic.name.value() + " meanwhile.";
 }
 
+// The source of a stopped topic may have other records at the same offsets, unless it is a gap.
+bool ends_are_comparable(const ToldTopic& topic) {
+  return topic.state != link_word::kStopped ||
+         (!topic.stops.empty() &&
+          std::ranges::count(topic.stops, wire::stop_word::kLost,
+                             &wire::DescribeLinksResponse::Stop::kind) == 0);
+}
+
 // The leaders forget what they have heard of the source when they stop fetching, so `before`
 // counts.
 FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* before) {
   FailedOverTopic failed{.topic = promoted_topic(topic, before),
                          .aborted_transactions = topic.aborted_transactions};
-  // The source of such a topic may mirror it by now, and that of a stopped one have other records.
-  const bool comparable =
-      before != nullptr && !failed.topic.earlier && before->state != link_word::kStopped;
+  const bool comparable = before != nullptr && ends_are_comparable(*before);
+  // What the source of such a topic has just told may be of its own mirror of it.
+  if (failed.topic.earlier) before = &topic;
   std::int64_t heard_ms_ago = 0;
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     auto heard = topic.partitions[i];
@@ -316,7 +325,7 @@ rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, Prom
   // Release 0.3.0 has no code of its own for this refusal, and its text will never change.
   if (!checked && checked.error().message == "This version does not know that command.") {
     co_return fail(ClientErrorKind::kUnsupported,
-                   "the broker runs release 0.3.0, which cannot look at a switchover without "
+                   "the broker is older than 0.4.0, and cannot look at a switchover without "
                    "beginning it. Nothing has changed. Upgrade the brokers, or see: moldau link "
                    "describe " +
                        order.link);

@@ -1,0 +1,243 @@
+"""What a switchover and a failover check, wait for, carry over and claim."""
+
+import contextlib
+import importlib.util
+import json
+import pathlib
+import struct
+import subprocess
+
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, kafka_tool, thorough
+from regions import Region, free_ports, pair
+from test_failback import member
+
+# Other folders of tests have a module of this name too.
+SPEC = importlib.util.spec_from_file_location("sasl_raw", ROOT / "tests" / "sasl" / "raw.py")
+raw = importlib.util.module_from_spec(SPEC)
+SPEC.loader.exec_module(raw)
+
+FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 10, 22, 25, 26, 28
+
+
+@contextlib.contextmanager
+def offset_in_transaction(region, address, group, topic, offset):
+    """Of partition 0, on a single broker. The transaction is committed at the end."""
+    connection = raw.Connection(address)
+
+    def call(key, body, error_at):
+        def probe():
+            response = connection.call(key, 1, body).data
+            return response[error_at:][:2] == bytes(2) and response
+
+        return region.wait(f"request {key} is taken", probe)
+
+    name = raw.string(f"{group}-{topic}")
+    with connection.socket, connection.input:
+        call(FIND_COORDINATOR, name + b"\1", 4)
+        call(FIND_COORDINATOR, raw.string(group) + b"\0", 4)
+        producer = call(INIT_PRODUCER_ID, name + struct.pack(">i", 300_000), 4)[6:]
+        call(ADD_OFFSETS, name + producer + raw.string(group), 4)
+        call(TXN_OFFSET_COMMIT, name + raw.string(group) + producer + struct.pack(">i", 1) +
+             raw.string(topic) + struct.pack(">iiqh", 1, 0, offset, -1), -2)
+        yield
+        call(END_TXN, name + producer + b"\1", 4)
+
+
+@contextlib.contextmanager
+def switchover(region, link, *options):
+    command = [MOLDAU, "link", "switchover", link, *map(str, options), "-b", region.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def fill(region, *topics):
+    region.run("topic", "create", *topics, "--partitions", 1)
+    for topic in topics:
+        region.write(topic, range(10))
+
+
+def reset(region, group, topic, offset):
+    region.run("group", "reset", group, "--topic", topic, "--to", offset, "--execute")
+
+
+def wait_for_offset(region, group, topic, offset):
+    region.wait(f"{group} is at {offset} of {topic}",
+                lambda: region.committed(group).get((topic, 0)) == offset)
+
+
+def named(remarks):
+    return [each["topic"] for each in remarks]
+
+
+def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders", "gone", "taken")
+        us.create_topic("taken", 1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "orders", "gone")
+        # The link may not have noticed this yet.
+        eu.run("topic", "delete", "gone", "--yes")
+        look = json.loads(us.run("link", "switchover", "eu", "--dry-run", "--json",
+                                 status=1).stdout)
+        expect(named(look["obstacles"]) == ["gone"], look)
+        expect(named(look["topics_left_out"]) == ["taken"], look)
+        us.refuses("Topic gone", "link", "switchover", "eu")
+        us.run("link", "switchover", "eu", "--dry-run", "--topic", "orders")
+        expect("fenced topic" not in eu[1].log.read_text(), "the source was fenced")
+
+        us.run("link", "delete", "eu")
+        found = us.run("check", "--json", status=None).stdout
+        expect("mirror-without-link" in found and "link failover eu" in found, found)
+        us.run("topic", "delete", "gone", "--yes")
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "orders")
+        done = us.run("link", "switchover", "eu")
+        expect("Nothing was lost" not in done.stdout, done.stdout)
+        expect("topic taken is left out. It is refused" in done.stderr, done.stderr)
+        expect("fenced topic orders" in eu[1].log.read_text(), "the log does not tell of fences")
+
+
+def test_a_switchover_waits_only_for_its_own_topics_and_carries_their_offsets(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "held", "first", "second")
+        reset(eu, "wallet", "held", 1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "held", "first", "second")
+        with contextlib.ExitStack() as transaction:
+            transaction.enter_context(offset_in_transaction(eu, eu.bootstrap, "wallet", "held", 7))
+            with switchover(us, "eu", "--topic", "held", "--wait", WAIT_SECONDS_MAX) as slow:
+                us.wait_for_state("eu", "held", "draining", "wallet has offsets in an open")
+                us.run("link", "switchover", "eu", "--topic", "first")
+                with member(us, "wallet", "first"):
+                    reset(eu, "wallet", "second", 9)
+                    told = us.query("link", "switchover", "eu", "--topic", "second")
+                    expect(told["nothing_lost"] and told["offsets_carried"], told)
+                    expect(told["groups_left_out"] == [], told)
+                    expect(us.committed("wallet")["second", 0] == 9, us.committed("wallet"))
+                expect(slow.poll() is None, "it did not wait for the offsets of its own topic")
+                transaction.close()
+                expect(slow.wait(WAIT_SECONDS_MAX) == 0, slow.stdout.read())
+        expect(us.committed("wallet")["held", 0] == 7, us.committed("wallet"))
+
+
+@thorough
+def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        eu.run("consume", "orders", "--group", "settle", "--from", "beginning", "--exit")
+        us.link_from(eu, "orders")
+        wait_for_offset(us, "settle", "orders", 10)
+        us[1].stop()
+        reset(eu, "settle", "orders", 8)
+        us.start()
+        wait_for_offset(us, "settle", "orders", 8)
+
+        eu.run("consume", "orders", "--group", "settle", "--exit")
+        us.run("link", "switchover", "eu")
+        reset(us, "settle", "orders", 2)
+        reset(us, "near", "orders", 3)
+        eu.link_from(us, "orders", "--groups", "")
+        eu.wait_for_no_lag("us", "orders")
+        eu.run("consume", "orders", "--group", "near", "--from", "beginning", "--exit")
+        eu[1].stop()
+        eu.start()
+        eu.run("link", "delete", "us")
+        eu.link_from(us, "orders")
+        eu.wait_for_no_lag("us", "orders")
+        told = eu.query("link", "switchover", "us")
+        expect(eu.committed("settle") == {("orders", 0): 2}, eu.committed("settle"))
+        expect(eu.committed("near") == {("orders", 0): 10}, eu.committed("near"))
+        expect([each["group"] for each in told["groups_left_out"]] == ["near"], told)
+
+
+@thorough
+def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        reset(eu, "wallet", "orders", 1)
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        with offset_in_transaction(eu, eu.bootstrap, "wallet", "orders", 7):
+            us.refuses("the source takes writes again", "link", "switchover", "eu", "--wait", 2)
+            eu.write("orders", ["taken"])
+            with switchover(us, "eu", "--wait", WAIT_SECONDS_MAX) as command:
+                us.wait_for_state("eu", "orders", "draining", "open transaction")
+                eu[1].pause()
+                command.terminate()
+                said = command.communicate(timeout=WAIT_SECONDS_MAX)[0]
+            us.run("link", "pause", "eu")
+            us[1].kill()
+            eu[1].resume()
+        expect("takes writes again" not in said, said)
+        eu.refuses("fenced", "produce", "orders", text="x\n")
+        eu.run(*said.partition("run at a source of Moldau: moldau ")[2].split())
+        eu.write("orders", ["taken"])
+
+
+@thorough
+def test_a_failover_tells_the_age_of_offsets_and_no_switchover_claims_its_topics(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "early", "late")
+        reset(eu, "wallet", "early", 5)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "early", "late")
+        wait_for_offset(us, "wallet", "early", 5)
+        eu[1].kill()
+        (told,) = us.query("link", "failover", "eu", "--topic", "early")["topics"]
+        expect(told["offsets_age_seconds"] > 0, told)
+        us[1].stop()
+        us.start(us[1])
+        said = us.run("link", "failover", "eu").stdout
+        expect("exactly-once" in said and "does not know which other topics" in said, said)
+        expect(" ago" not in said, said)
+        eu.start()
+        told = us.query("link", "switchover", "eu")
+        expect(not told["nothing_lost"] and named(told["doubts"]) == ["early", "late"], told)
+
+
+@thorough
+def test_a_switchover_names_a_skipped_range(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        us[1].stop()
+        eu.write("orders", range(5))
+        eu.run("topic", "trim", "orders", "--before", 13, "--execute")
+        us.start()
+        us.wait_for_state("eu", "orders", "stopped")
+        us.refuses("It is stopped", "link", "switchover", "eu")
+        us.run("link", "resume", "eu", "--skip-lost")
+        us.wait_for_no_lag("eu", "orders")
+        done = us.run("link", "switchover", "eu")
+        expect("Nothing was lost" not in done.stdout, done.stdout)
+        expect("skipped offsets 10 to 12 of partition 0" in done.stderr, done.stderr)
+
+
+@thorough
+def test_apache_kafka_holds_no_switchover_for_other_offsets_and_late_records_are_reported(folder):
+    port = free_ports(2)[0]
+    address = f"127.0.0.1:{port}"
+    with Region(folder, "new") as new, contextlib.ExitStack() as ending:
+        kafka = pair.Kafka(pathlib.Path(kafka_tool("topics")).parents[1], folder / "kafka", port,
+                           [])
+        ending.callback(kafka.stop)
+        kafka.wait()
+        new.run("topic", "create", "orders", "other", "--partitions", 1, "-b", address)
+        for topic in ("orders", "other"):
+            new.write(topic, range(10), "-b", address)
+            new.run("group", "reset", "wallet", "--topic", topic, "--to", 4, "--execute", "-b",
+                    address)
+        new.run("link", "create", "kafka", "--source", address, "--topics", "orders")
+        new.wait_for_no_lag("kafka", "orders")
+        with offset_in_transaction(new, address, "wallet", "other", 7):
+            expect(new.query("link", "switchover", "kafka")["nothing_lost"], "something is lost")
+        expect(new.committed("wallet") == {("orders", 0): 4}, new.committed("wallet"))
+        new.write("orders", range(3), "-b", address)
+        told = new.wait_for_state("kafka", "orders", "promoted", "3 record(s) that are not here")
+        expect(told["lag_records"] == 3, told)
+        new.wait("check tells", lambda: "3 record(s)" in new.run("check", status=None).stdout)
