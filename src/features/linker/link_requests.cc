@@ -218,8 +218,6 @@ void add_link_apis(ApiTable& table, linker::LinkNode* links) {
   table.add(routed(Routing::kEntry, by_broker<&handle_report_links>(links)));
   table.add(routed(Routing::kEntry, by_broker<&admit_visit>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_export_users>(links)));
-}
-
   table.add(routed(Routing::kEntry, by_broker<&handle_read_source>(links)));
   table.add(routed(Routing::kEntry, by_broker<&handle_describe_residency>(links)));
 }
