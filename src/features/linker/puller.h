@@ -130,6 +130,7 @@ class Puller {
   // It outlives its lane, so that a partition that keeps trying leaves no sessions behind.
   struct Session {
     links::PullSession state;
+    std::weak_ptr<client::Channel> channel;
     base::Instant next_look;  // at the partitions without news
   };
 

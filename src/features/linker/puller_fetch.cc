@@ -94,6 +94,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
           ->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
           .value_or(newest);
   Session& session = sessions_[leader];
+  // Another process may respond on a new connection, and its silence says nothing.
+  if (std::exchange(session.channel, *channel).lock() != *channel) session.state.lose();
   wire::FetchRequest request = request_for(pulls, **channel, version);
   session.state.shorten(request, version);
   const base::Instant asked = loop_->now();
