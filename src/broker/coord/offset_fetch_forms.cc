@@ -1,8 +1,13 @@
 #include "coord/offset_fetch_forms.h"
 
+#include <array>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/endian.h"
+#include "base/sip_hash.h"
+#include "wire/offsets_digest_tag.h"
+#include "wire/writer.h"
 
 namespace moldau::coord {
 namespace {
@@ -36,6 +41,25 @@ std::vector<OffsetFetchRequestGroup> groups_of(wire::OffsetFetchRequest request,
     topic.partition_indexes = std::move(from.partition_indexes);
   }
   return groups;
+}
+
+void leave_out_if_known(OffsetFetchResponseGroup& group, const base::SharedBytes& known,
+                        std::int16_t version) {
+  wire::OffsetFetchResponse alone;
+  alone.groups.emplace_back().topics = std::exchange(group.topics, {});
+  wire::Writer out;
+  encode(alone, version, out);
+  const auto encoded = out.finish();
+  group.topics = std::move(alone.groups.front().topics);
+  if (!encoded) return;
+  const base::SharedBytes flat = encoded->flatten();
+  const base::Hash128 hash = base::sip_hash({}, flat.span());
+  std::array<std::byte, sizeof hash> bytes{};
+  base::store_be(bytes.data(), hash.low);
+  base::store_be(bytes.data() + sizeof hash.low, hash.high);
+  base::SharedBytes digest = base::SharedBytes::copy_of(bytes);
+  if (digest == known) group.topics.clear();
+  group.unknown_tags.push_back({.tag = wire::kOffsetsDigestTag, .bytes = std::move(digest)});
 }
 
 wire::OffsetFetchResponse response_of(std::vector<OffsetFetchResponseGroup> groups,

@@ -15,6 +15,9 @@ namespace moldau::coord {
 // A partition without a committed offset, or one that is refused.
 [[nodiscard]] wire::OffsetFetchResponse::OffsetFetchResponsePartitions no_offset(
     base::PartitionIndex partition, wire::ErrorCode error = wire::ErrorCode::kNone);
+// For a link, which has `known` from an earlier response: wire/offsets_digest_tag.h.
+void leave_out_if_known(OffsetFetchResponseGroup& group, const base::SharedBytes& known,
+                        std::int16_t version);
 // `groups`: as many as groups_of() gave.
 [[nodiscard]] wire::OffsetFetchResponse response_of(std::vector<OffsetFetchResponseGroup> groups,
                                                     std::int16_t version);

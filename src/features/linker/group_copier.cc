@@ -134,8 +134,9 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
   }
   for (auto& [group, offsets] : at_source.offsets) {
     pass.bytes += kGroupWireBytes + 3 * group.view().size();
+    const bool was_sent = !at_source.unchanged.contains(group);
     for (auto& [id, told] : offsets) {
-      pass.bytes += kOffsetWireBytes + told.committed.metadata.size();
+      if (was_sent) pass.bytes += kOffsetWireBytes + told.committed.metadata.size();
       const auto topic = pass.topics.find(id.topic);
       if (topic == pass.topics.end()) continue;
       const base::Offset end = end_among(topic->second.ends, id.partition);
@@ -275,7 +276,9 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   ReadOffsets at_source;
   if (listed) {
     at_source = co_await read_offsets(source, *listed,
-                                      last ? OffsetReading::kStable : OffsetReading::kCommitted);
+                                      last ? OffsetReading::kStable : OffsetReading::kCommitted,
+                                      std::move(told_));
+    told_ = std::move(at_source.told).value_or(ToldGroups());
   } else {
     at_source.failure = listed.error();
   }

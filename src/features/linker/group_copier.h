@@ -75,6 +75,7 @@ class GroupCopier {
   std::string groups_;
   MirroredTopics topics_;
   KnownOffsets known_;
+  ToldGroups told_;
   std::map<base::TopicName, Standing> standings_;
   base::Instant read_;
   base::Instant changed_;

@@ -16,6 +16,7 @@
 #include "wire/offset_commit_response.h"
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
+#include "wire/offsets_digest_tag.h"
 
 namespace moldau::linker {
 namespace {
@@ -62,6 +63,10 @@ rt::Task<client::ClientResult<void>> read_some_offsets(client::Channel* channel,
     auto& asked = request.groups.emplace_back();
     asked.group_id = groups[i];
     asked.topics.reset();
+    if (found->told) {
+      asked.unknown_tags.push_back(
+          {.tag = wire::kOffsetsDigestTag, .bytes = (*found->told)[groups[i]].digest});
+    }
     if (reading != OffsetReading::kOrigins) continue;
     asked.unknown_tags.push_back({.tag = wire::kOffsetOriginTag, .bytes = {}});
   }
@@ -71,7 +76,18 @@ rt::Task<client::ClientResult<void>> read_some_offsets(client::Channel* channel,
     take_committed(groups.front(), response.error_code, response.topics, *found);
   }
   for (const auto& group : response.groups) {
-    take_committed(group.group_id, group.error_code, group.topics, *found);
+    const std::optional<base::SharedBytes> digest = wire::offsets_digest_in(group.unknown_tags);
+    if (!digest || !found->told) {
+      take_committed(group.group_id, group.error_code, group.topics, *found);
+      continue;
+    }
+    ToldGroup& told = (*found->told)[group.group_id];
+    if (told.digest == *digest) {
+      found->unchanged.insert(group.group_id);
+    } else {
+      told = {.digest = base::SharedBytes::copy_of(digest->span()), .topics = group.topics};
+    }
+    take_committed(group.group_id, group.error_code, told.topics, *found);
   }
   co_return {};
 }
@@ -175,10 +191,11 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
 }
 
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
-                                   OffsetReading reading) {
+                                   OffsetReading reading, std::optional<ToldGroups> told) {
   std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
   for (const auto& [group, coordinator] : groups) by_coordinator[coordinator].push_back(group);
-  ReadOffsets found;
+  if (told) std::erase_if(*told, [&](const auto& one) { return !groups.contains(one.first); });
+  ReadOffsets found{.told = std::move(told)};
   rt::CallAll<client::ClientResult<void>> calls(cluster->loop());
   for (auto& [coordinator, asked] : by_coordinator) {
     calls.add(cluster->loop(),

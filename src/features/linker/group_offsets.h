@@ -4,17 +4,26 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "client/cluster.h"
 #include "links/group_plan.h"
+#include "wire/offset_fetch_response.h"
 
 namespace moldau::linker {
 
 using GroupOffsets = std::map<base::TopicPartition, links::GroupOffset>;
 using Coordinators = std::map<base::GroupId, base::BrokerId>;
 using TopicErrors = std::map<base::TopicName, wire::ErrorCode>;
+
+// What a coordinator of Moldau has last told of a group. It does not tell the same again.
+struct ToldGroup {
+  base::SharedBytes digest;
+  std::vector<wire::OffsetFetchResponse::OffsetFetchResponseTopics> topics;
+};
+using ToldGroups = std::map<base::GroupId, ToldGroup>;
 
 // What could be had, also with an error.
 struct ReadOffsets {
@@ -23,6 +32,8 @@ struct ReadOffsets {
   std::map<base::GroupId, TopicErrors> topic_errors;
   std::map<base::GroupId, wire::ErrorCode> group_errors;
   std::optional<client::ClientError> failure;  // of a whole request
+  std::optional<ToldGroups> told;              // for the next reading, if this one was given some
+  std::set<base::GroupId> unchanged;           // their offsets are from `told`, and were not sent
 };
 
 enum class OffsetReading : std::uint8_t {
@@ -38,7 +49,8 @@ rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluste
 rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* own,
                                                                std::vector<base::GroupId> groups);
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
-                                   OffsetReading reading);
+                                   OffsetReading reading,
+                                   std::optional<ToldGroups> told = std::nullopt);
 
 struct GroupCommit {
   base::GroupId group;

@@ -10,6 +10,7 @@
 
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
+#include "apis/broker_services.h"
 #include "apis/groups/consumer_groups.h"
 #include "apis/groups/group_audit.h"
 #include "apis/handlers.h"
@@ -19,6 +20,7 @@
 #include "membership/metadata_publisher.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
+#include "wire/offsets_digest_tag.h"
 
 namespace moldau::broker {
 namespace {
@@ -380,7 +382,9 @@ rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, Reque
   std::vector<std::size_t> first;
   std::vector<std::size_t> later;  // served one by one, while the limit allows
   rt::CallAll<coord::OffsetFetchResponseGroup> calls(shard.loop());
+  std::vector<std::optional<base::SharedBytes>> digests(groups.size());
   for (std::size_t i = 0; i < groups.size(); ++i) {
+    digests[i] = wire::offsets_digest_in(groups[i].unknown_tags);
     const std::size_t repeats = repeated_partitions(groups[i]);
     repeated_bytes += repeats * offset_bytes_max;
     const bool is_first = seen.insert(groups[i].group_id).second && repeats == 0;
@@ -389,7 +393,11 @@ rt::Task<wire::OffsetFetchResponse> handle_offset_fetch(ApiContext& shard, Reque
     calls.add(shard.loop(), fetch_group(shard, context, std::move(groups[i]), require_stable));
   }
   auto fetched = co_await calls;
-  for (std::size_t i = 0; i < first.size(); ++i) responses[first[i]] = std::move(fetched[i]);
+  for (std::size_t i = 0; i < first.size(); ++i) {
+    const std::optional<base::SharedBytes>& known = digests[first[i]];
+    if (known) coord::leave_out_if_known(fetched[i], *known, context.api_version);
+    responses[first[i]] = std::move(fetched[i]);
+  }
   bool refused = false;
   for (const std::size_t i : later) {
     refused = repeated_bytes > repeated_bytes_max(shard);
