@@ -52,10 +52,13 @@ class AnswerBudget {
   }
   // A fetch may read without waiting in line.
   [[nodiscard]] bool has_room() const { return taken() < bytes_max_ && !has_line(); }
-  // What one fetch may read once there is room.
-  [[nodiscard]] std::size_t fetch_bytes_max() const {
+  // What one fetch may read once there is room. A reader that asks much of a single partition is
+  // far away, and waits a round trip for each fetch: it gets more, unless memory is short.
+  [[nodiscard]] std::size_t fetch_bytes_max(std::size_t of_one_partition = 0) const {
     const std::size_t half = bytes_max_ / 2;
-    return std::max((half - std::min(half, taken())) / kFetchPart, kFetchBytesMin);
+    const std::size_t left = half - std::min(half, taken());
+    const std::size_t far = bytes_max_ < kFarFetchesFrom ? 0 : left / 3 * 2;
+    return std::max({left / kFetchPart, std::min(of_one_partition, far), kFetchBytesMin});
   }
 
   void add(std::size_t bytes) { used_.store(used() + bytes, std::memory_order_relaxed); }
@@ -107,6 +110,7 @@ class AnswerBudget {
 
  private:
   static constexpr std::size_t kFetchPart = 4;
+  static constexpr std::size_t kFarFetchesFrom = std::size_t{16} << 20;
 
   [[nodiscard]] bool has_line() const {
     return full() || waiting_.load(std::memory_order_relaxed) > 0;

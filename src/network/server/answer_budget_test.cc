@@ -22,6 +22,8 @@ TEST(AnswerBudget, FetchesShareHalfOfIt) {
   sim::Simulation world({.seed = 1});
   AnswerBudget budget(world.add_node({}).loop(0), 800 * kMiB);
   EXPECT_EQ(budget.fetch_bytes_max(), 100 * kMiB);
+  EXPECT_EQ(budget.fetch_bytes_max(150 * kMiB), 150 * kMiB);
+  EXPECT_EQ(budget.fetch_bytes_max(400 * kMiB) / kMiB, 266U);
   {
     AnswerBudget::Hold reads(budget);
     reads.set(200 * kMiB);

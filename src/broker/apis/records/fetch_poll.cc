@@ -10,6 +10,12 @@
 namespace moldau::broker {
 namespace {
 
+std::size_t most_asked(const std::vector<FetchItem>& items) {
+  std::size_t most = 0;
+  for (const FetchItem& item : items) most = std::max(most, item.bytes_left);
+  return most;
+}
+
 // The reads of one poll on one loop.
 class LoopReads {
  public:
@@ -20,7 +26,7 @@ class LoopReads {
         terms_(terms),
         poll_(poll),
         hold_(*terms.hold),
-        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max())),
+        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max(most_asked(items)))),
         has_turn_(terms.granted_bytes > 0) {}
 
   // Reads every item that may have more, the first time all of them. Returns how much more there
