@@ -64,7 +64,8 @@ def test_a_mirror_of_a_restored_source_stays_stopped_until_it_rejoins(folder):
         expect(stops(us, "eu", "bets") == [(0, "lost", 10, 24)], us.link("eu"))
         us.run("link", "resume", "eu")
         us.refuses("has not stopped any topic at a gap", "link", "resume", "eu", "--skip-gap")
-        expect("partition 0 again from offset 10" in us.run("link", "rejoin", "eu").stdout, "no word")
+        said = us.run("link", "rejoin", "eu").stdout
+        expect("partition 0 again from offset 10" in said, said)
         side = us.wait_for_state("eu", "bets", "mirroring")["side_topic"]
         us.wait("the mirror is the source's", lambda: us.records("bets") == eu.records("bets"))
         expect(us.values(side) == names("b", 5) + names("c", 5) + names("d", 5), us.values(side))
@@ -184,7 +185,8 @@ def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
         wait_until_merged((eu, us), "chat")
         eu.wait_for_equal_replicas("chat")
         leader = eu.leader("chat")
-        (follower,) = (eu[each] for each in eu.partitions("chat")[0]["replicas"] if each != leader.id)
+        replicas = eu.partitions("chat")[0]["replicas"]
+        (follower,) = (eu[each] for each in replicas if each != leader.id)
         follower.stop()
         eu.write("chat", names("lost", 20))
         us.write("chat", names("us", 5))

@@ -78,8 +78,11 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
     told.checkpoint = pull.committed.text();
   }
   const std::optional<links::Stop>& stop = pull.target.stored.note.stop;
-  const bool fetches = pull.leader != base::kNoBroker && !pull.proving;
-  told.unproved = !pull.prepared || stop || (!fetches && pull.last.end > base::Offset(0));
+  // Of a partition that exists only here there is nothing to prove, and it is in no lane.
+  const bool shown = pull.leader == base::kNoBroker
+                         ? pull.last.end == base::Offset(0)
+                         : pull.target.stored.note.owed_from >= base::Offset(0);
+  told.unproved = !pull.prepared || pull.proving || stop || !shown;
   told.source_end = pull.source_end;
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
   told.behind_ms = milliseconds_in(loop_->now() - pull.caught_up_at);
@@ -185,6 +188,7 @@ rt::Task<> Puller::find_leaders() {
              "topic as many partitions as this one has.");
         continue;
       }
+      pull->proving = false;
       pull->source_end = base::Offset(0);
       pull->heard_at = pull->caught_up_at = loop_->now();
       pull->retry_at = loop_->now() + kPullBackoffMax;

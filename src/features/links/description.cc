@@ -79,6 +79,10 @@ class LinkTeller {
       find_source_end(partition, topic, pull, note);
       if (!pulls) continue;
       find_lag(partition, pull);
+      // A source that has lost records may have grown to the same end.
+      if (pull != nullptr && pull->unproved && partition.lag_records == 0 && !link_->paused()) {
+        partition.lag_records = -1;
+      }
       add_lag(told, partition);
       if (pull == nullptr || pull->problem.empty() || told.state == word::kStopped) continue;
       if (pull->stopped) told.state = word::kStopped;

@@ -6,7 +6,6 @@
 
 #include "base/result.h"
 #include "wire/link_commands.h"
-#include "wire/link_stops.h"
 
 namespace moldau::links {
 namespace {

@@ -14,6 +14,7 @@
 #include "links/continuity.h"
 #include "links/linked_topic.h"
 #include "wire/describe_links_response.h"
+#include "wire/link_stops.h"
 
 namespace moldau::links {
 
@@ -135,7 +136,7 @@ void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topi
 void carry_notes(Change& change, const LocalTopic& topic, config::LinkState next);
 // Of no use to another cluster.
 [[nodiscard]] inline bool is_continuity_key(std::string_view key) {
-  return key.starts_with("moldau.link.copy.");
+  return key.starts_with(wire::kContinuityKeyPrefix);
 }
 
 }  // namespace moldau::links

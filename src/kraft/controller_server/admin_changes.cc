@@ -9,6 +9,7 @@
 #include "config/residency.h"
 #include "server/config_keys.h"
 #include "wire/link_commands.h"
+#include "wire/link_stops.h"
 
 namespace moldau::broker {
 namespace {
@@ -71,6 +72,7 @@ std::string password_of(const Record& record) {
 bool is_link_progress(const wire::ConfigRecord& record, const metadata::Image& before) {
   const std::string& key = record.name;
   if (key == config::kLinkSyncedKey || key == config::kLinkSettledKey) return true;
+  if (key.starts_with(wire::kContinuityKeyPrefix)) return true;
   return record.value && key.starts_with(config::kLinkPeerPrefix) &&
          before.configs(ConfigType::kTopic, record.resource_name).contains(key);
 }
