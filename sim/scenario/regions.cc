@@ -7,6 +7,8 @@
 #include <fmt/core.h>
 
 #include "client/producer.h"
+#include "record/control.h"
+#include "record/linked.h"
 #include "record/reader.h"
 #include "replication/route.h"
 #include "rt/sleep.h"
@@ -24,10 +26,12 @@ std::string region_host(std::size_t region, std::size_t node) {
   return fmt::format("{}{}", kRegionNames.at(region), node + 1);
 }
 
+std::size_t voters_among(std::size_t nodes) { return nodes == 2 ? 1 : nodes; }
+
 config::Properties region_properties(std::size_t region, std::size_t nodes, base::Rng& rng) {
   config::Properties properties = config::default_properties(std::string(kDataDirectory));
   std::string voters;
-  for (std::size_t i = 0; i < nodes; ++i) {
+  for (std::size_t i = 0; i < voters_among(nodes); ++i) {
     voters += fmt::format("{}{}@{}:9093", i == 0 ? "" : ",", i + 1, region_host(region, i));
   }
   const Regions::Settings settings{
@@ -38,7 +42,7 @@ config::Properties region_properties(std::size_t region, std::size_t nodes, base
       {"moldau.journal.bytes", "1048576"},
       {"moldau.disk.reserve.bytes", "1048576"},
       {"moldau.tail.cache.bytes", one_of(rng, {"0", "10000000"})},
-      {"min.insync.replicas", nodes > 1 ? "2" : "1"},
+      {"min.insync.replicas", nodes > 2 ? "2" : "1"},
       {"offsets.topic.replication.factor", std::to_string(nodes)},
       {"offsets.topic.num.partitions", "1"},
       {"transaction.state.log.replication.factor", std::to_string(nodes)},
@@ -65,8 +69,10 @@ rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
   if (log == nullptr || !co_await log->prepare()) co_return std::nullopt;
   ReplicaLog found{.start = log->log_start_offset(),
                    .end = log->high_watermark(),
+                   .stable = log->last_stable_offset(),
                    .has_open_transactions = log->producers().has_open_transactions()};
   record::CodecContexts contexts;
+  std::map<base::ProducerId, std::vector<base::Offset>> open;
   for (base::Offset at = found.start; at < found.end;) {
     const auto read = co_await log->read({.from = at, .upto = found.end, .bytes_max = 1 << 20});
     if (!read) co_return std::nullopt;
@@ -74,10 +80,23 @@ rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
     at = read->next_offset;
     record::BatchIterator batches(read->batches.flatten());
     while (const auto batch = batches.next().value_or(std::nullopt)) {
-      found.checksums[batch->header().base_offset] = batch->header().crc;
+      const record::BatchHeader& header = batch->header();
+      found.checksums[header.base_offset] = header.crc;
       auto reader = record::RecordReader::open(*batch, contexts);
-      if (!reader || batch->header().attributes.control()) continue;
+      if (!reader) continue;
       for (record::RecordView one; reader->next(one).value_or(false);) {
+        if (header.attributes.control()) {
+          const auto type = record::parse_control_key(one.key.value_or(base::Bytes()));
+          for (const base::Offset offset : std::exchange(open[header.producer_id], {})) {
+            if (type == record::ControlType::kCommit) found.uncommitted.erase(offset);
+          }
+          continue;
+        }
+        if (header.attributes.transactional()) {
+          open[header.producer_id].push_back(one.offset);
+          found.uncommitted.insert(one.offset);
+        }
+        if (record::Origin::of(header)) found.imported.insert(one.offset);
         LoggedRecord& logged = found.records.emplace_back();
         logged.offset = one.offset;
         logged.key = base::as_text(one.key.value_or(base::Bytes()));
@@ -90,13 +109,20 @@ rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
 
 }  // namespace
 
-Regions::Regions(const WorldOptions& options, bool stray)
+Regions::Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes)
     : rng_(options.seed ^ kRegionsStream),
       world_({.seed = options.seed,
               .scheduling = {.steps_max = options.steps_max},
               .on_log = options.on_log}),
       clients_(&world_.add_node({.name = "clients", .loops = 1})),
       scope_(std::make_unique<rt::Scope>(loop())) {
+  for (std::size_t region = 0; region < kRegions; ++region) {
+    if (nodes.at(region) > 0) add_region(region, nodes.at(region), false);
+  }
+}
+
+Regions::Regions(const WorldOptions& options, bool stray)
+    : Regions(options, std::array<std::size_t, kRegions>()) {
   // One region is a single node: that is cheaper, and takes other paths.
   const std::size_t single = stray ? 1 + rng_.below(kRegions - 1) : rng_.below(kRegions);
   for (std::size_t region = 0; region < kRegions; ++region) {
@@ -122,6 +148,11 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
     properties.set("node.id", std::to_string(i + 1));
     properties.set("advertised.listeners",
                    fmt::format("PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093", host));
+    if (i >= voters_among(nodes)) {
+      properties.set("process.roles", "broker");
+      properties.set("listeners", "PLAINTEXT://:9092");
+      properties.set("advertised.listeners", fmt::format("PLAINTEXT://{}:9092", host));
+    }
     properties.set("broker.rack",
                    fmt::format("{}/{}", kRegionNames.at(stray && i == 2 ? 2 : region), i));
     made.machines.push_back(&machine);
@@ -207,17 +238,49 @@ bool Regions::disturb(int troubles) {
   return heal();
 }
 
-bool Regions::heal() {
-  note("all is healed");
-  std::vector<Node*> all;
+void Regions::crash(std::size_t region, std::size_t node) {
+  BrokerProcess& process = *regions_.at(region).processes.at(node);
+  if (!process.running()) return;
+  note(machines(region)[node]->name() + " crashes");
+  process.crash(power_or_process(rng_));
+  ++crashes_;
+}
+
+std::vector<Backup> Regions::back_up(std::size_t region) const {
+  std::vector<Backup> backups;
+  for (Node* machine : machines(region)) backups.emplace_back(*machine, kDataDirectory);
+  return backups;
+}
+
+void Regions::restore(std::size_t region, const std::vector<Backup>& backups) {
+  for (std::size_t node = 0; node < backups.size(); ++node) {
+    crash(region, node);
+    backups[node].restore(*machines(region).at(node));
+  }
+}
+
+void Regions::start_all() {
   for (Region& region : regions_) {
     for (std::size_t i = 0; i < region.machines.size(); ++i) {
-      all.push_back(region.machines[i]);
       if (region.processes[i]->running()) continue;
       region.machines[i]->alive() ? region.processes[i]->start() : region.processes[i]->restart();
     }
   }
+}
+
+bool Regions::heal() {
+  note("all is healed");
+  start_all();
+  std::vector<Node*> all;
+  for (const Region& region : regions_) {
+    all.insert(all.end(), region.machines.begin(), region.machines.end());
+  }
   heal_between(world_, all);
+  return recover();
+}
+
+bool Regions::recover() {
+  start_all();
   return await([this] { return unsettled(); }, "the clusters do not recover");
 }
 
@@ -388,6 +451,13 @@ bool Regions::stop_writers() {
 }
 
 // --- Looking into the nodes
+
+broker::ImagePtr Regions::image(std::size_t region) const {
+  for (const auto& process : regions_.at(region).processes) {
+    if (process->serving()) return process->broker().image();
+  }
+  return nullptr;
+}
 
 std::vector<ReplicaLog> Regions::logs(std::size_t region, const std::string& topic,
                                       std::int32_t partition) {

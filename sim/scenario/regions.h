@@ -14,15 +14,14 @@
 
 #include "client/admin.h"
 #include "client/link_admin.h"
+#include "sim/runtime/backup.h"
 #include "sim/runtime/run_task.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/region_names.h"
 #include "sim/scenario/scenario.h"
 
 namespace moldau::sim {
-
-inline constexpr std::size_t kRegions = 3;
-inline constexpr std::array<std::string_view, kRegions> kRegionNames = {"eu", "uk", "us"};
 
 struct LoggedRecord {
   base::Offset offset;
@@ -38,6 +37,9 @@ struct ReplicaLog {
   std::map<base::Offset, std::uint32_t> checksums;  // of its batches
   base::Offset start{0};
   base::Offset end{0};
+  std::set<base::Offset> uncommitted;  // records of transactions that are aborted, or open
+  std::set<base::Offset> imported;     // records that a merge has brought
+  base::Offset stable{0};
   bool has_open_transactions = false;
 };
 
@@ -57,6 +59,8 @@ class Regions {
 
   // `stray`: the third node of the first region stands in the last region.
   explicit Regions(const WorldOptions& options, bool stray = false);
+  // With so many nodes. Of two, the first is the only controller, and one replica is enough.
+  Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes);
   Regions(const Regions&) = delete;
   Regions& operator=(const Regions&) = delete;
   ~Regions();
@@ -71,6 +75,7 @@ class Regions {
   }
   // Always false, for `return fail(...)`.
   bool fail(std::string problem);
+  [[nodiscard]] bool failed() const { return !problems_.empty(); }
   void note(const std::string& text);
   template <class T>
   T run(rt::Task<T> task) {
@@ -84,6 +89,14 @@ class Regions {
   void cut(std::size_t a, std::size_t b);
   // Ends all cuts, starts what does not run, and waits until every replica is in sync.
   [[nodiscard]] bool heal();
+  // The same, but the cuts stay.
+  [[nodiscard]] bool recover();
+  // Unless it is down.
+  void crash(std::size_t region, std::size_t node);
+  void start_all();
+  // Of all its nodes at one moment. restore() leaves them down.
+  [[nodiscard]] std::vector<Backup> back_up(std::size_t region) const;
+  void restore(std::size_t region, const std::vector<Backup>& backups);
   [[nodiscard]] bool run_for(base::Duration time);
   // Until `missing` is empty.
   [[nodiscard]] bool await(const std::function<std::string()>& missing, const std::string& what);
@@ -114,6 +127,8 @@ class Regions {
   }
 
   // --- Looking into the nodes
+  // The metadata of the first node that serves; null without one.
+  [[nodiscard]] broker::ImagePtr image(std::size_t region) const;
   // Of the replicas on nodes that serve, the leader's first; empty while there is no leader.
   [[nodiscard]] std::vector<ReplicaLog> logs(std::size_t region, const std::string& topic,
                                              std::int32_t partition);

@@ -141,7 +141,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
-constexpr std::array<Scenario, 40> kScenarios = {{
+constexpr std::array<Scenario, 41> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -217,6 +217,14 @@ constexpr std::array<Scenario, 40> kScenarios = {{
     of_regions("mirror", run_mirror, kMirrorMarks),
     of_regions("merge", run_merge, kMergeMarks),
     of_regions("residency", run_residency, kResidencyMarks),
+    {.name = "operator",
+     .unit = "records",
+     .run = run_operator,
+     .acknowledged_min = 1,
+     .crashes_min = 0,
+     .seeds_for_marks = 100,
+     .required_marks = kOperatorMarks,
+     .needs_cluster = true},
     of_cluster("lookups", run_lookups, kLookupMarks, 20),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),

@@ -1,0 +1,259 @@
+#include "sim/scenario/operator_claims.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include <fmt/core.h>
+
+#include "wire/link_commands.h"
+
+namespace moldau::sim {
+namespace {
+
+// For a request's way there and back.
+constexpr base::Duration kClaimSlack = std::chrono::milliseconds(100);
+
+// What the link said of the topics that the command is about.
+std::map<std::string, SeenCopy> concerned(const CommandScene& scene) {
+  const auto link = scene.before.links.find(scene.route);
+  if (link == scene.before.links.end() || link->second.merges) return {};
+  std::map<std::string, SeenCopy> topics = link->second.topics;
+  std::erase_if(topics, [&](const auto& one) {
+    return !scene.topics.empty() && !scene.topics.contains(one.first);
+  });
+  return topics;
+}
+
+bool has_no_obstacle(const CommandScene& scene) {
+  const std::map<std::string, SeenCopy> topics = concerned(scene);
+  if (!scene.settled || scene.cut_off || scene.crashed || topics.empty() ||
+      topics.size() < scene.topics.size() || scene.before.links.at(scene.route).paused ||
+      scene.group->members.contains(scene.route.into)) {
+    return false;
+  }
+  return std::ranges::all_of(topics, [&](const auto& one) {
+    const SeenTopic* source = scene.before.topic(scene.route.from, one.first);
+    return one.second.state == wire::link_word::kMirroring && one.second.problem.empty() &&
+           source != nullptr && source->writable && !source->merged &&
+           !source->has_open_transaction() &&
+           !scene.group->in_transaction.contains({scene.route.from, one.first}) &&
+           !scene.group->in_transaction.contains({scene.route.into, one.first});
+  });
+}
+
+// A mirror of the command that had stopped before it; empty without one.
+std::string known_stop(const CommandScene& scene) {
+  for (const auto& [name, told] : concerned(scene)) {
+    const SeenTopic* copy = scene.before.topic(scene.route.into, name);
+    const bool mirror = copy != nullptr && !copy->writable && copy->fence.empty();
+    if (scene.settled && mirror && told.state == wire::link_word::kStopped) return name;
+  }
+  return "";
+}
+
+bool is_fenced(const CommandScene& scene, const RegionsView& view, const std::string& name) {
+  const SeenTopic* source = view.topic(scene.route.from, name);
+  const SeenTopic* copy = scene.before.topic(scene.route.into, name);
+  return source != nullptr && copy != nullptr && source->is_fenced_for(*copy);
+}
+
+std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic& topic,
+                          const std::vector<client::GroupRemark>& left_out, base::Instant older) {
+  if (std::ranges::count(left_out, topic.name, &client::GroupRemark::topic) > 0) return "";
+  for (std::size_t i = 0; i < topic.ends.size(); ++i) {
+    const GroupSpot there{{scene.route.from, topic.name.value()}, i};
+    const GroupSpot here{{scene.route.into, topic.name.value()}, i};
+    const auto committed = scene.before.offsets.find(there);
+    const auto when = scene.group->committed_at.find(there);
+    if (committed == scene.before.offsets.end() || topic.ends[i] < base::Offset(0) ||
+        (when != scene.group->committed_at.end() && when->second >= older)) {
+      continue;
+    }
+    const std::int64_t wanted = std::min(committed->second, topic.ends[i].value());
+    const auto found = scene.after.offsets.find(here);
+    const std::int64_t now = found == scene.after.offsets.end() ? -1 : found->second;
+    // A group that has read further in the mirror is left alone.
+    if (now == wanted || (now > wanted && scene.group->committed_in_mirror.contains(here)))
+      continue;
+    return fmt::format("offsets: the group was at {} of {}-{} at the source, and is at {} here",
+                       wanted, topic.name.value(), i, now);
+  }
+  return "";
+}
+
+std::string loss_in(const CommandScene& scene, const std::string& name, const SeenTopic& copy) {
+  for (const SentRecord& one : scene.racing) {
+    if (name != scene.raced || !one.acknowledged || copy.compacted) continue;
+    if (!copy.has(one.record.value)) return "it lacks " + one.record.value + ", written meanwhile";
+  }
+  const SeenTopic* source = scene.after.topic(scene.route.from, name);
+  if (source == nullptr) return "its source has no such topic";
+  if (scene.settled && source->writable) return "its source takes writes too";
+  std::string wrong = scene.model->lack(*source, copy, name, {}, false);
+  const SeenTopic* earlier = scene.before.topic(scene.route.from, name);
+  if (wrong.empty() && scene.settled && earlier != nullptr) {
+    wrong = scene.model->lack(*earlier, copy, name, {}, false);
+  }
+  return wrong.empty() && !source->fence.empty() ? scene.model->conflict(*source, copy, name)
+                                                 : wrong;
+}
+
+std::string silence_on_topics(const CommandScene& scene) {
+  if (!scene.topics.empty() || !scene.settled) return "";
+  for (const std::string& name : scene.before.links.at(scene.route).pattern) {
+    const SeenTopic* source = scene.after.topic(scene.route.from, name);
+    const SeenTopic* copy = scene.after.topic(scene.route.into, name);
+    const SeenCopy* told = scene.before.copy(scene.route, name);
+    if (source == nullptr || !source->writable) continue;
+    if (copy == nullptr || !copy->writable || (told != nullptr && told->is_halted())) {
+      return "left out: nothing was lost, it says, but " + name + " is still written at the source";
+    }
+  }
+  return "";
+}
+
+std::string judge_switched(const CommandScene& scene, const client::SwitchoverClaims& claims) {
+  for (const client::PromotedTopic& topic : claims.promoted) {
+    if (topic.earlier) continue;
+    const std::string& name = topic.name.value();
+    const SeenTopic* copy = scene.after.topic(scene.route.into, name);
+    if (copy == nullptr || (scene.settled && !copy->writable)) {
+      return "not promoted: " + name + " takes no writes after its switchover";
+    }
+    std::string wrong = claims.nothing_lost ? loss_in(scene, name, *copy) : "";
+    if (!wrong.empty()) return "lost: nothing of " + name + " was lost, it says, but " + wrong;
+    if (claims.offsets_carried && scene.settled) {
+      wrong = wrong_offsets(scene, topic, claims.groups_left_out, base::kNever);
+    }
+    if (!wrong.empty()) return wrong;
+  }
+  return claims.nothing_lost ? silence_on_topics(scene) : "";
+}
+
+std::string wrong_count(const CommandScene& scene, const client::FailedOverTopic& told,
+                        const SeenTopic& source) {
+  for (std::size_t i = 0; i < std::min(told.lost.size(), source.logs.size()); ++i) {
+    const std::optional<std::int64_t>& lost = told.lost[i];
+    if (!lost) continue;
+    const std::int64_t end = *lost + (i < told.topic.ends.size() ? told.topic.ends[i].value() : 0);
+    const std::int64_t least =
+        told.source_heard_ago
+            ? scene.model->end_at(source, i, scene.began - *told.source_heard_ago - kClaimSlack)
+            : 0;
+    if (end >= least && end <= source.logs[i].end) continue;
+    return fmt::format(
+        "count: {} records of {}-{} are lost, it says, so the source ended at {}; "
+        "it ended between {} and {}",
+        *lost, told.topic.name.value(), i, end, least, source.logs[i].end);
+  }
+  return "";
+}
+
+}  // namespace
+
+bool is_refusal(const client::ClientError& error) {
+  return error.code == wire::ErrorCode::kInvalidRequest ||
+         error.code == wire::ErrorCode::kResourceNotFound;
+}
+
+std::string judge_no_change(const CommandScene& scene) {
+  if (!scene.settled) return "";
+  for (const auto& [name, told] : concerned(scene)) {
+    const SeenTopic* source = scene.before.topic(scene.route.from, name);
+    const bool refused = name == scene.raced && source != nullptr && source->writable &&
+                         std::ranges::any_of(scene.racing, &SentRecord::refused);
+    if (refused || (is_fenced(scene, scene.after, name) && !is_fenced(scene, scene.before, name))) {
+      return "fenced: a command that was to change nothing has fenced " + name;
+    }
+    const SeenTopic* was = scene.before.topic(scene.route.into, name);
+    const SeenTopic* is = scene.after.topic(scene.route.into, name);
+    if (was != nullptr && is != nullptr && is->writable && !was->writable) {
+      return "promoted: a command that was to change nothing has promoted " + name;
+    }
+  }
+  return "";
+}
+
+std::string judge_switchover(const CommandScene& scene,
+                             const client::ClientResult<client::SwitchoverClaims>& claims) {
+  const bool done = claims && claims->outcome == client::PromotionOutcome::kDone;
+  if (!done && has_no_obstacle(scene)) {
+    return "hindered: a switchover of current mirrors has failed: " +
+           (claims ? claims->trouble : claims.error().message);
+  }
+  if (!claims) return is_refusal(claims.error()) ? judge_no_change(scene) : "";
+  if (done) return judge_switched(scene, *claims);
+  if (const std::string name = known_stop(scene); !name.empty() && !scene.crashed) {
+    return "blind: a switchover has begun, although " + name + " had stopped";
+  }
+  return judge_cancel(scene, claims->cancelled);
+}
+
+std::string judge_look(const CommandScene& scene, const client::SwitchoverLook& look) {
+  if (!look.obstacles.empty() && has_no_obstacle(scene)) {
+    return "hindered: a dry run sees an obstacle that is none: " + look.obstacles.front().reason;
+  }
+  const std::string name = known_stop(scene);
+  if (look.obstacles.empty() && !name.empty() && !scene.crashed &&
+      std::ranges::count(look.topics, base::TopicName(name)) > 0) {
+    return "blind: a dry run sees no obstacle, although " + name + " has stopped";
+  }
+  return judge_no_change(scene);
+}
+
+std::string judge_cancel(const CommandScene& scene, const client::CancelClaims& claims) {
+  for (const base::TopicName& name : claims.topics) {
+    if (std::ranges::count(claims.unconfirmed, name) == 0 &&
+        is_fenced(scene, scene.at_end, name.value())) {
+      return "still fenced: the source takes writes again, it says, but not to " + name.value();
+    }
+    const SeenTopic* copy = scene.after.topic(scene.route.into, name.value());
+    if (copy != nullptr && copy->writable) {
+      return "promoted: " + name.value() + " is a mirror again, it says, but takes writes";
+    }
+  }
+  return "";
+}
+
+std::string judge_failover(const CommandScene& scene, const client::FailoverClaims& claims) {
+  for (const client::FailedOverTopic& told : claims.promoted) {
+    if (told.topic.earlier || !scene.settled) continue;
+    const std::string& name = told.topic.name.value();
+    const SeenTopic* copy = scene.after.topic(scene.route.into, name);
+    const SeenTopic* source = scene.before.topic(scene.route.from, name);
+    if (copy == nullptr) return "not promoted: " + name + " is gone after its failover";
+    if (source == nullptr || !scene.model->follows(*copy, *source)) continue;
+    std::string wrong = wrong_count(scene, told, *source);
+    if (wrong.empty() && told.offsets_age && source->writable) {
+      wrong = wrong_offsets(scene, told.topic, claims.groups_left_out,
+                            scene.began - *told.offsets_age - kClaimSlack);
+    }
+    if (!wrong.empty()) return wrong;
+  }
+  return "";
+}
+
+std::string judge_verdict(const CommandScene& scene, const std::string& topic, bool equal) {
+  const SeenTopic* source = scene.before.topic(scene.route.from, topic);
+  const SeenTopic* copy = scene.before.topic(scene.route.into, topic);
+  const SeenCopy* told = scene.before.copy(scene.route, topic);
+  if (source == nullptr || copy == nullptr || told == nullptr) {
+    return equal ? "verify: " + topic + " is equal, it says, but one side lacks it" : "";
+  }
+  if (scene.before.links.at(scene.route).merges) {
+    return !equal && source->table() == copy->table()
+               ? "verify: the tables of " + topic + " differ, it says, but they are equal"
+               : "";
+  }
+  const std::string wrong = scene.model->conflict(*source, *copy, topic);
+  if (equal && !wrong.empty() && !copy->compacted) {
+    return "verify: " + topic + " is equal, it says, but " + wrong;
+  }
+  const bool same = std::ranges::equal(source->records, copy->records, {}, &SeenRecord::value,
+                                       &SeenRecord::value);
+  return !equal && same && told->is_current()
+             ? "verify: " + topic + " differs, it says, but both have the same records"
+             : "";
+}
+
+}  // namespace moldau::sim

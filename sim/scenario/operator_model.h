@@ -1,0 +1,115 @@
+// OperatorModel is the memory of an operator of three linked regions: what was written where, and
+// what the operator has destroyed, allowed or promoted. From that it judges a view of regions that
+// have come to rest. It knows nothing of how links plan; it tells histories apart by their records.
+// Outside the seam: no clock, no chance.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "sim/scenario/operator_view.h"
+
+namespace moldau::sim {
+
+struct SentRecord {
+  SeenRecord record;  // with its offset once it is acknowledged
+  std::optional<base::Instant> acknowledged;
+  bool refused = false;  // because the topic takes no writes
+};
+
+class OperatorModel {
+ public:
+  // --- What the operator did; `view` is from just before.
+  void wrote(const RegionsView& view, const TopicAt& place, const std::vector<SentRecord>& sent);
+  void trimmed(const RegionsView& view, const TopicAt& place, std::size_t partition,
+               std::int64_t upto);
+  void deleted(const RegionsView& view, const TopicAt& place);
+  void undeleted(const TopicAt& place);
+  // An unclean election: the region may have lost any record.
+  void harmed(const RegionsView& view, std::size_t region);
+  void restored(const RegionsView& view, std::size_t region);
+  void forked(const TopicAt& place, const std::string& from);
+  void compacted(const std::string& topic) { compacted_.insert(topic); }
+  void changed_residency(const std::string& topic);
+  // A link into the region may copy these from now on.
+  void allowed(std::size_t region, const TopicSet& topics);
+  // By a switchover or a failover, which may still be under way unless it is `done`.
+  void promoted(const TopicAt& place, bool done);
+  void rejoined(const TopicAt& place);
+
+  // --- Regions at rest
+  // The first rule that the view breaks; empty when it keeps all.
+  [[nodiscard]] std::string judge(const RegionsView& view) const;
+  // The next view is judged against this one.
+  void accept(const RegionsView& view);
+
+  // --- For the claims of commands
+  // A record of the source that the copy should have and has not; empty without one.
+  [[nodiscard]] std::string lack(const SeenTopic& source, const SeenTopic& copy,
+                                 const std::string& name, const SeenCopy& told, bool merges) const;
+  // Where a mirror has something else than its source, among the offsets that both have.
+  [[nodiscard]] std::string conflict(const SeenTopic& source, const SeenTopic& copy,
+                                     const std::string& name) const;
+  // The copy was current once, and neither has lost records or been promoted since.
+  [[nodiscard]] bool follows(const SeenTopic& copy, const SeenTopic& source) const;
+  // Of what was written to that very topic and acknowledged before `time`.
+  [[nodiscard]] std::int64_t end_at(const SeenTopic& topic, std::size_t partition,
+                                    base::Instant time) const;
+  [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_; }
+
+ private:
+  using Stamp = std::uint64_t;  // orders what the model is told
+
+  struct Origin {
+    TopicAt place;
+    std::string topic_id;
+    Stamp stamp = 0;
+    std::string residency;  // that nobody has changed since
+  };
+  // One topic in one region; a topic that is created again is another one.
+  struct Life {
+    TopicAt place;
+    std::map<std::string, SeenRecord> held;  // by value
+    std::vector<SentRecord> written;
+    std::vector<SeenRecord> trimmed;
+    std::map<std::string, Stamp> follows;  // by the id of a source: since when
+    std::string residency;                 // at the last rest
+    bool deleted_as_writer = false;
+    bool restored = false;
+  };
+
+  Life& life_of(const RegionsView& view, const TopicAt& place);
+  [[nodiscard]] const Life& life(const SeenTopic& topic) const;
+  [[nodiscard]] bool holds(const SeenTopic& topic, const std::string& name,
+                           const SeenRecord& record) const;
+  [[nodiscard]] Stamp promoted_at(const TopicAt& place) const;
+  void forget_following(const std::string& topic);
+
+  [[nodiscard]] std::string vanished(const RegionsView& view) const;
+  [[nodiscard]] std::string misplaced(const RegionsView& view, const TopicAt& place) const;
+  [[nodiscard]] std::string came_back(const RegionsView& view, const TopicAt& place) const;
+  [[nodiscard]] std::string wrong_copy(const RegionsView& view, LinkRoute route,
+                                       const std::string& name) const;
+  [[nodiscard]] std::string tables_differ(const RegionsView& view, LinkRoute route,
+                                          const std::string& name) const;
+  [[nodiscard]] std::string two_writers(const RegionsView& view, LinkRoute route,
+                                        const std::string& name) const;
+
+  Stamp stamp_ = 0;
+  std::uint64_t acknowledged_ = 0;
+  std::map<std::string, Origin> origins_;  // by value
+  std::map<std::string, Life> lives_;      // by topic id
+  std::set<std::string> destroyed_;        // values that the operator has taken from some topic
+  TopicSet compacted_;                     // at some time, in some region
+  std::set<TopicAt> allowed_;              // at some time since the last rest
+  std::map<TopicAt, Stamp> promoted_;
+  std::set<TopicAt> promoting_;
+  std::map<std::string, int> forks_;  // by their name
+};
+
+}  // namespace moldau::sim
