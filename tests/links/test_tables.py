@@ -127,10 +127,12 @@ def test_http_and_a_continuous_query_wait_for_a_whole_table(folder):
 def test_a_new_mirror_of_a_table_refuses_during_its_first_copy(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", 3) as us:
         eu.create_topic("players", 2, *INDEXED)
-        eu.write("players", [f"p{n}:{'x' * 1000}" for n in range(3000)], "-K", ":")
-        us.link_from(eu, "players")
+        eu.write("players", [f"p{n}:{'x' * 1000}" for n in range(12000)], "-K", ":")
+        us.link_from(eu, "players", "--bytes-per-second", 1000)
         us.wait("the mirror exists", lambda: us.partitions("players"))
-        us.run("get", "players", "p0", "p2998", "p2999")
+        us.refuses(NOT_WHOLE, "get", "players", "p0", "--timeout", 2)
+        us.run("link", "alter", "eu", "--bytes-per-second", "1GB")
+        us.run("get", "players", "p0", "p11998", "p11999")
 
 
 def test_followers_that_miss_a_truncation_notice_it_afterwards(folder):
