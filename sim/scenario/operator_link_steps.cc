@@ -152,7 +152,7 @@ void OperatorWorld::undelete() {
     for (const auto& [name, told] : seen.topics) {
       if (!told.problem.contains("link undelete")) continue;
       model_.undeleted({route.into, name});
-      if (manage(route.into, client::link_request(wire::LinkCommand(14), route.name(),
+      if (manage(route.into, client::link_request(wire::LinkCommand::kUndelete, route.name(),
                                                   {base::TopicName(name)}))) {
         mark("topic undeleted");
       }
