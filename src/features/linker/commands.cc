@@ -9,6 +9,7 @@
 #include "linker/alter_link.h"
 #include "linker/intent.h"
 #include "linker/key_file.h"
+#include "linker/left_out.h"
 #include "linker/promotion_commands.h"
 #include "links/deletions.h"
 #include "links/stops.h"
@@ -130,14 +131,18 @@ Planned<Intent> plan_end_of_stops(const metadata::Image& image,
 }
 
 Planned<Intent> plan_forgetting_all(const metadata::Image& image,
-                                    const wire::ManageLinkRequest& request) {
+                                    const wire::ManageLinkRequest& request,
+                                    const links::LeftOut& left_out) {
   Intent intent;
   for (const links::LocalTopic& topic : links::linked_topics(image)) {
     if (!request.topics.empty() && std::ranges::count(request.topics, topic.topic().name) == 0) {
       continue;
     }
     for (const links::Peer& peer : links::peers_of(topic.settings())) {
-      if (peer.cluster_id != request.name || !links::find_link(image, peer.link)) continue;
+      if (peer.cluster_id != request.name ||
+          !links::copies({.image = &image, .left_out = &left_out}, peer.link, topic)) {
+        continue;
+      }
       return refuse_command("The link " + peer.link + " still merges " + topic.name() +
                             " with that cluster. Delete the link first.");
     }
@@ -184,7 +189,8 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(Home* home, std::string n
 }
 
 Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLinkRequest& request,
-                             const links::LinkSpec& wanted, const SwitchoverFindings& findings) {
+                             const links::LinkSpec& wanted, const SwitchoverFindings& findings,
+                             const links::LeftOut& left_out) {
   switch (static_cast<LinkCommand>(request.command)) {
     case LinkCommand::kCreate:
       return plan_creation(image, wanted);
@@ -203,7 +209,7 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
     case LinkCommand::kUndelete:
       return plan_undeletion(image, request);
     case LinkCommand::kForget:
-      return plan_forgetting_all(image, request);
+      return plan_forgetting_all(image, request, left_out);
     case LinkCommand::kAlter:  // alter_link() plans it
       break;
     case LinkCommand::kSkipGap:
@@ -245,7 +251,9 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
   }
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = home->broker().image();
-    Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings));
+    LeftOutTopics left_out;
+    if (command == LinkCommand::kForget) co_await left_out.update(&home->loop(), image.get());
+    Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings, left_out.get()));
     const std::vector<Home::Result> results = co_await home->store(std::move(intent.changes));
     const auto failed = std::ranges::find_if(
         results, [](const Home::Result& result) { return result.error_code != ErrorCode::kNone; });
