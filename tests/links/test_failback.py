@@ -33,6 +33,7 @@ def test_failing_back_waits_for_the_members_of_a_group_that_must_move_back(folde
         read("audit")
         us.link_from(eu, "orders", "--groups", "")
         us.wait_for_no_lag("eu", "orders")
+        us.run("link", "pause", "eu")
         us.run("link", "failover", "eu")
         eu.write("orders", ["lost-1", "lost-2"])
         read("billing")

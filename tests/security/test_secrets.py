@@ -221,6 +221,8 @@ def test_the_credentials_of_links_are_encrypted(folder):
         east.run(*create)
         expect_copying()
         before = east.link("west")["security"]
+        expect(level() == 3, level())
+        east.run("cluster", "features", "downgrade", "moldau.version=2")
         expect("encrypted with key" in before and level() == 2 and not is_stored(), before)
         east.refuses("moldau link decrypt", "cluster", "features", "downgrade", "moldau.version=1")
 

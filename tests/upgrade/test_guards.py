@@ -47,6 +47,9 @@ def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
         other.process, other.command[0] = None, MOLDAU
         cluster.start(other)
         cluster.run("link", "decrypt", "l", via=broker)
+        if any(each["feature"] == "moldau.version" and each["finalized"] == 3
+               for each in cluster.query("cluster", "features", via=broker)):
+            cluster.run("cluster", "features", "downgrade", "moldau.version=1", via=broker)
         cluster.wait("it has heard", lambda: "encrypted" not in str(
             cluster.query("link", "list", via=other)))
         restart_as(cluster, other, RELEASED)
