@@ -2,7 +2,7 @@
 
 from harness import expect, thorough
 from regions import Region, merge_all, wait_until_merged
-from test_tables import Running
+from test_tables import Running, diverge
 
 AUTO = {"auto.create.topics.enable": "true"}
 
@@ -64,6 +64,18 @@ def test_new_topics_get_the_default_rule_however_they_are_made(folder):
         eu.run("config", "unset", "topic", "created", "moldau.residency")
         expect("lifted the residency rule eu,uk of topic created" in eu[1].log.read_text(),
                "the log does not tell of it")
+
+
+def test_a_side_topic_gets_a_rule_that_comes_later(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        diverge(eu, us)
+        eu.link_from(us, "players")
+        eu.wait_for_no_lag("us", "players")
+        us.run(*set_rule("players", "eu,us"))
+        eu.wait("both topics have the rule", lambda: list(rules(eu).values()) == ["eu,us"] * 2)
+        (side,) = set(rules(eu)) - {"players"}
+        eu.refuses("Change that rule first", *set_rule(side, ""))
+        eu.refuses("Change it at the source first", *set_rule("players", ""))
 
 
 @thorough

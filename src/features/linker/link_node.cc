@@ -9,6 +9,7 @@
 #include "config/tls_settings.h"
 #include "linker/commands.h"
 #include "links/filling_plan.h"
+#include "links/residency_plan.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 
@@ -32,7 +33,7 @@ std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image
 
 bool has_work_for_links(const metadata::Image& image) {
   return !links::links_in(image).empty() || !topics_in_transition(image).empty() ||
-         !links::filling_mirrors(image).empty();
+         !links::filling_mirrors(image).empty() || !links::rules_to_inherit(image).empty();
 }
 
 std::string commands_in(const metadata::Image& image, const links::LinkSpec& link) {
@@ -126,6 +127,9 @@ rt::Task<> LinkNode::follow() {
       if (moving && !std::exchange(in_transitions_, true)) scope_.spawn(run_transitions());
       if (!links::filling_mirrors(*image).empty() && !std::exchange(watching_fillings_, true)) {
         scope_.spawn(watch_fillings());
+      }
+      if (!links::rules_to_inherit(*image).empty() && !std::exchange(passing_rules_on_, true)) {
+        scope_.spawn(pass_rules_on());
       }
     }
     if (changed_) continue;
@@ -225,6 +229,18 @@ rt::Task<> LinkNode::watch_fillings() {
     if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;
   }
   watching_fillings_ = false;
+}
+
+rt::Task<> LinkNode::pass_rules_on() {
+  for (;;) {
+    const broker::ImagePtr image = home_.broker().image();
+    std::vector<links::Change> changes = links::rules_to_inherit(*image);
+    if (changes.empty() || links::manager_in(*image) != home_.broker().node_id()) break;
+    // What is not stored is planned again.
+    static_cast<void>(co_await home_.store(std::move(changes)));
+    if (!co_await rt::sleep_for(home_.loop(), kTransitionRetry, scope_.token())) break;
+  }
+  passing_rules_on_ = false;
 }
 
 void LinkNode::stop() {

@@ -53,6 +53,8 @@ class LinkNode final : public broker::Feature {
   rt::Task<bool> take_transitions();
   // Takes the mark from the mirrors that have become whole, while any is filling.
   rt::Task<> watch_fillings();
+  // Gives derived topics the rules that their origins have got since.
+  rt::Task<> pass_rules_on();
   rt::Task<> stop_all();
 
   Home home_;
@@ -62,6 +64,7 @@ class LinkNode final : public broker::Feature {
   bool changed_ = false;
   bool in_transitions_ = false;
   bool watching_fillings_ = false;
+  bool passing_rules_on_ = false;
   rt::Signal pause_{home_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
   LinkRates rates_;

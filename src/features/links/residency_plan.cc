@@ -2,6 +2,9 @@
 #include "links/residency_plan.h"
 
 #include <string>
+#include <utility>
+
+#include "metadata/derived_topic.h"
 
 namespace moldau::links {
 namespace {
@@ -46,6 +49,16 @@ std::optional<Change> inherit_rule(const LocalTopic& derived, const LocalTopic& 
                         config::Residency::of_topic(origin.settings())));
   if (change.settings.empty()) return std::nullopt;
   return change;
+}
+
+std::vector<Change> rules_to_inherit(const metadata::Image& image) {
+  std::vector<Change> changes;
+  for (const LocalTopic& topic : linked_topics(image)) {
+    const metadata::Topic* origin = metadata::origin_of(image, topic.settings());
+    if (origin == nullptr) continue;
+    if (auto change = inherit_rule(topic, {image, *origin})) changes.push_back(std::move(*change));
+  }
+  return changes;
 }
 
 }  // namespace moldau::links

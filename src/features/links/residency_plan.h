@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "links/plan.h"
 
@@ -15,5 +16,8 @@ void take_rule(Change& change, const LinkSpec& link, const SourceTopic& source,
 // Narrows the rule of a topic that holds records of `origin`; nothing when it is no weaker.
 [[nodiscard]] std::optional<Change> inherit_rule(const LocalTopic& derived,
                                                  const LocalTopic& origin);
+
+// The same for all side topics and conflict topics, whose origin may have got a rule later.
+[[nodiscard]] std::vector<Change> rules_to_inherit(const metadata::Image& image);
 
 }  // namespace moldau::links

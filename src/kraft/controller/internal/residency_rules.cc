@@ -5,6 +5,7 @@
 #include "base/planted.h"
 #include "config/link_settings.h"
 #include "controller/internal/decisions.h"
+#include "metadata/derived_topic.h"
 #include "wire/link_commands.h"
 
 namespace moldau::controller {
@@ -81,6 +82,12 @@ ApiError check_wider_residency(const View& view, const metadata::Topic& topic,
                                const config::Values& settings) {
   const config::Residency rule = config::Residency::of_topic(settings);
   if (residency_of(view, topic).covers(rule)) return {};
+  const metadata::Topic* origin = metadata::origin_of(view.image(), settings);
+  if (origin != nullptr && !residency_of(view, *origin).covers(rule)) {
+    return against_residency("The topic holds records that have the rule " +
+                             residency_of(view, *origin).rule_of(origin->name.view()) +
+                             ". Change that rule first.");
+  }
   for (auto at = settings.lower_bound(config::kSourceRulePrefix);
        at != settings.end() && at->first.starts_with(config::kSourceRulePrefix); ++at) {
     const std::string link = at->first.substr(config::kSourceRulePrefix.size());
