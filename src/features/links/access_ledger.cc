@@ -54,7 +54,7 @@ std::string encode_ledger(const Ledger& ledger) {
     std::array<std::byte, kLedgerEntryBytes> one{};
     base::store_be(one.data(), id);
     base::store_be(one.data() + sizeof id, entry.print);
-    one.back() = static_cast<std::byte>(entry.copied);
+    one.back() = static_cast<std::byte>((2 * entry.turn) + (entry.copied ? 1 : 0));
     bytes += base::as_text(one);
   }
   return bytes;
@@ -65,9 +65,11 @@ Ledger decode_ledger(std::string_view bytes) {
   if (bytes.size() % kLedgerEntryBytes != 0) return ledger;
   for (; !bytes.empty(); bytes.remove_prefix(kLedgerEntryBytes)) {
     const std::byte* one = base::as_bytes(bytes).data();
+    const auto last = static_cast<std::uint8_t>(bytes[kLedgerEntryBytes - 1]);
     ledger[base::load_be<AccessId>(one)] = {
         .print = base::load_be<AccessPrint>(one + sizeof(AccessId)),
-        .copied = bytes[kLedgerEntryBytes - 1] == 1};
+        .copied = last % 2 == 1,
+        .turn = static_cast<std::uint8_t>(last / 2)};
   }
   return ledger;
 }

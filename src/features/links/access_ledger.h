@@ -23,6 +23,7 @@ inline constexpr std::string_view kLedgerSourceSetting = "ledger.source";
 using AccessId = std::uint64_t;     // of an item's identity
 using AccessPrint = std::uint64_t;  // of its bytes
 inline constexpr AccessPrint kNoItem = 0;
+inline constexpr int kLedgerTurns = 128;
 
 [[nodiscard]] AccessId id_of(const metadata::AccessItem& item);
 
@@ -42,6 +43,9 @@ struct AccessSet {
 struct LedgerEntry {
   AccessPrint print = kNoItem;  // of what the source was last seen to have
   bool copied = false;          // the link has stored that here
+  // Of a copy: how often the item has changed sides, modulo kLedgerTurns. When each of two clusters
+  // has noted a copy from the other, the later turn counts.
+  std::uint8_t turn = 0;
 
   friend bool operator==(const LedgerEntry&, const LedgerEntry&) = default;
 };

@@ -17,6 +17,8 @@ struct Versions {
   AccessPrint here = kNoItem;
   std::optional<LedgerEntry> noted;
   std::optional<AccessPrint> taken;
+  bool remembered = false;  // the source has noted a copy from here, if only an outdated one
+  std::uint8_t turn = 0;    // that a copy gets now
   bool reserved = false;
 
   [[nodiscard]] bool was_copied() const { return noted && noted->copied; }
@@ -31,20 +33,21 @@ struct AccessVerdict {
 
 // That the source lacks an item is worth an entry only while its own link remembers the item.
 std::optional<LedgerEntry> entry_for(const Versions& item, bool copied) {
-  if (item.source != kNoItem) return LedgerEntry{.print = item.source, .copied = copied};
-  return item.taken ? std::optional(LedgerEntry()) : std::nullopt;
+  if (item.source == kNoItem && !item.remembered) return std::nullopt;
+  if (!copied) return LedgerEntry{.print = item.source};
+  return LedgerEntry{.print = item.source, .copied = true, .turn = item.turn};
 }
 
 // Whether the source has changed the item, and this cluster has not.
 bool passes_on(const Versions& item) {
   if (item.reserved || !item.is_news()) return false;
-  if (item.here == kNoItem) return !item.taken;
-  return item.here == item.taken || (item.was_copied() && item.here == item.noted->print);
+  return item.here == item.taken.value_or(kNoItem) ||
+         (item.was_copied() && item.here == item.noted->print);
 }
 
 AccessVerdict judge_conflict(const Versions& item) {
   if (item.source == kNoItem) {
-    return {.entry = item.taken ? LedgerEntry() : LedgerEntry{.print = item.here},
+    return {.entry = item.remembered ? LedgerEntry() : LedgerEntry{.print = item.here},
             .conflict = "is gone at the source, and stays because it was made or changed here"};
   }
   const bool copied = item.was_copied() && !item.is_news();
@@ -55,11 +58,7 @@ AccessVerdict judge_conflict(const Versions& item) {
 }
 
 AccessVerdict judge_item(const Versions& item, bool follows) {
-  if (item.here == item.source) {
-    // What the source has taken over from here is this cluster's own from now on.
-    const bool handed_over = item.taken == item.source && item.is_news();
-    return {.entry = entry_for(item, item.was_copied() && !handed_over)};
-  }
+  if (item.here == item.source) return {.entry = entry_for(item, item.was_copied())};
   // The source has only what it copied from here, and has not seen the newest change yet.
   if (item.taken == item.source) {
     return {.entry = item.was_copied() ? item.noted : entry_for(item, false)};
@@ -132,16 +131,30 @@ void keep_denials(AccessPlan& plan, const std::vector<metadata::Acl>& kept) {
   });
 }
 
+std::optional<LedgerEntry> entry_at(const Ledger& ledger, AccessId id) {
+  const auto found = ledger.find(id);
+  return found == ledger.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::uint8_t turn_after(const LedgerEntry& entry) {
+  return static_cast<std::uint8_t>((entry.turn + 1) % kLedgerTurns);
+}
+
 Versions versions_of(const AccessSituation& situation, AccessId id) {
+  const std::optional<LedgerEntry> noted = entry_at(situation.ledger, id);
+  const std::optional<LedgerEntry> taken = entry_at(situation.taken, id);
   Versions item{.source = item_at(*situation.source, id).print,
                 .here = item_at(*situation.here, id).print,
+                .noted = noted,
+                .remembered = taken.has_value(),
+                .turn = noted.value_or(LedgerEntry()).turn,
                 .reserved = situation.reserved.contains(id)};
-  if (const auto at = situation.ledger.find(id); at != situation.ledger.end()) {
-    item.noted = at->second;
-  }
-  if (const auto at = situation.taken.find(id); at != situation.taken.end()) {
-    item.taken = at->second.print;
-  }
+  const bool copied = noted && noted->copied;
+  if (!taken || (copied && noted->turn == turn_after(*taken))) return item;
+  item.taken = taken->print;
+  item.turn = turn_after(*taken);
+  // What the source has taken over from here since is this cluster's own from now on.
+  if (copied) item.noted = LedgerEntry{.print = taken->print};
   return item;
 }
 
@@ -175,10 +188,10 @@ AccessPlan plan_access(const AccessSituation& situation) {
     if (!verdict.conflict.empty()) {
       add_conflict(plan, ours.empty() ? theirs : ours, verdict.conflict);
       if (const auto acl = acl_in(ours); acl && is_permission(acl)) kept.push_back(*acl);
-    } else if (verdict.entry && verdict.entry->copied) {
+    } else if (verdict.entry && verdict.entry->copied && item.source != kNoItem) {
       ++plan.copied;
     }
-    if (!verdict.replaces && verdict.entry == item.noted) continue;
+    if (!verdict.replaces && verdict.entry == entry_at(situation.ledger, id)) continue;
     AccessStep& step = plan.steps.emplace_back(
         AccessStep{.kind = situation.kind, .id = id, .entry = verdict.entry});
     if (!verdict.replaces) continue;
