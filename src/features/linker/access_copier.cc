@@ -8,6 +8,7 @@
 
 #include "apis/api_context.h"
 #include "links/description.h"
+#include "links/stops.h"
 #include "rt/work.h"
 #include "security/digest.h"
 #include "server/logins.h"
@@ -49,8 +50,18 @@ bool follows_source(const metadata::Image& image, const links::LinkSpec& link,
   });
 }
 
-void leave_out(AccessCopier::Note& note, std::span<const links::AccessStep> steps,
-               std::string problem) {
+// As after a restore from a backup, which brings back old ACLs and passwords too.
+bool has_lost_records(const metadata::Image& image, const links::LinkSpec& link) {
+  for (const links::LocalTopic& topic : links::topics_of_link(image, link.name)) {
+    for (const links::StoredNote& stored : links::notes_of(topic, link.name)) {
+      if (stored.note.stop && is_loss(stored.note.stop->kind)) return true;
+    }
+  }
+  return false;
+}
+
+void leave_steps_out(AccessCopier::Note& note, std::span<const links::AccessStep> steps,
+                     std::string problem) {
   for (const links::AccessStep& step : steps) {
     if (step.stage != links::AccessStage::kLedger && !step.after.empty()) --note.copied;
   }
@@ -90,7 +101,8 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   pass.ledger = links::ledger_settings(*pass.image, pass.link.name);
   const std::string_view known = config::text_at(pass.ledger, links::kLedgerSourceSetting);
   const bool same_source = known.empty() || known == pass.source_id;
-  pass.follows = follows_source(*pass.image, pass.link, *topics, same_source);
+  pass.follows = follows_source(*pass.image, pass.link, *topics, same_source) &&
+                 !has_lost_records(*pass.image, pass.link);
   std::string inputs = co_await inputs_of(&pass);
   if (inputs == planned_for_ && loop.now() < retry_at_) co_return;
   std::vector<links::AccessStep> steps = co_await plan(&pass);
@@ -167,7 +179,8 @@ rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessSte
   Note& note = pass->notes[steps.front().kind];
   if (std::ranges::any_of(pass->failed,
                           [stage](links::AccessStage one) { return waits_for(stage, one); })) {
-    co_return leave_out(note, steps, "What would allow more waits until the ACLs are copied.");
+    co_return leave_steps_out(note, steps,
+                              "What would allow more waits until the ACLs are copied.");
   }
   std::size_t size = kAccessStepsInChangeMax;
   for (int refused = 0; !steps.empty() && refused < kRefusedItemsMax;) {
@@ -178,10 +191,11 @@ rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessSte
     const Home::Result& result = results.front();
     if (may_pass(result)) {
       pass->outdated = true;
-      co_return leave_out(note, steps,
-                          "The controller does not take the changes. It needs release 0.4.0, and "
-                          "says: " +
-                              result.error_message);
+      co_return leave_steps_out(
+          note, steps,
+          "The controller does not take the changes. It needs release 0.4.0, and "
+          "says: " +
+              result.error_message);
     }
     if (result.error_code == wire::ErrorCode::kNone) {
       for (const auto& page : changes.front().settings) {
@@ -194,11 +208,11 @@ rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessSte
     } else {
       ++refused;
       pass->failed.push_back(stage);
-      leave_out(note, some, refused_step(some.front(), result.error_message));
+      leave_steps_out(note, some, refused_step(some.front(), result.error_message));
     }
     steps = steps.subspan(some.size());
   }
-  leave_out(note, steps, "");
+  leave_steps_out(note, steps, "");
 }
 
 }  // namespace moldau::linker
