@@ -22,10 +22,10 @@ constexpr const char* kMemoryLimitKey = "moldau.memory.limit.bytes";
 // which counts against a cgroup's limit too.
 constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     // In flight: about half.
-    {MemoryUse::kRequests, 16},
+    {MemoryUse::kRequests, 12},
     {MemoryUse::kLargeRequest, 16},
-    {MemoryUse::kResponses, 16},
-    {MemoryUse::kTailCache, 6},
+    {MemoryUse::kResponses, 12},
+    {MemoryUse::kTailCache, 4},
     {MemoryUse::kCompaction, 4},
     {MemoryUse::kConnections, 16},
     {MemoryUse::kTunnels, 12},

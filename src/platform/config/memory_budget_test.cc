@@ -25,8 +25,8 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
   EXPECT_EQ(free.groups.bytes_max, kGroupBytesDefault);
   const BrokerConfig small = budgeted({}, {.cores = 8, .memory_limit = mebibytes(320)});
   EXPECT_EQ(small.layers.get("moldau.memory.bytes"), std::to_string(mebibytes(192)));
-  EXPECT_EQ(small.network.queued_request_bytes_default, mebibytes(20));
-  EXPECT_EQ(small.network.answer_bytes_max, mebibytes(20) / 8);
+  EXPECT_EQ(small.network.queued_request_bytes_default, mebibytes(15));
+  EXPECT_EQ(small.network.answer_bytes_max, mebibytes(15) / 8);
   EXPECT_EQ(small.log.tail_cache_bytes, mebibytes(1));
   EXPECT_EQ(resolve_cleaner(small.layers).dedupe_bytes, mebibytes(5));
   EXPECT_EQ(small.groups.bytes_max, mebibytes(45));
@@ -36,14 +36,14 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
   EXPECT_EQ(free.controller.metadata_bytes_max, mebibytes(8192));
 }
 
-TEST(MemoryBudget, TheSharesLeaveAnEighthOfAContainer) {
+TEST(MemoryBudget, TheSharesLeaveASixthOfAContainer) {
   const BrokerConfig config = budgeted({}, {.cores = 2, .memory_limit = mebibytes(256)});
   std::int64_t sum = 0;
   for (const MemoryShare& share : memory_shares()) {
     EXPECT_EQ(std::ranges::count(memory_shares(), share.use, &MemoryShare::use), 1);
     sum += limit_for(config.layers, share.use, mebibytes(256));
   }
-  EXPECT_LE(sum, mebibytes(256) / 8 * 7);
+  EXPECT_LE(sum, mebibytes(214));
 }
 
 TEST(MemoryBudget, ProducersGrowFasterThanTheirContainer) {

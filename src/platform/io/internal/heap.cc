@@ -21,7 +21,6 @@ std::atomic<std::size_t>& limit_of_heap() {
 
 }  // namespace
 
-void set_heap_limit(std::size_t bytes) { limit_of_heap() = bytes; }
 std::size_t heap_limit() { return limit_of_heap(); }
 
 #if defined(MOLDAU_TCMALLOC)
@@ -63,6 +62,14 @@ std::size_t heap_resident_bytes() {
   return property("generic.heap_size") - returned;
 }
 
+void set_heap_limit(std::size_t bytes) {
+  limit_of_heap() = bytes;
+  if (bytes == 0) return;
+  constexpr const char* kThreadCaches = "tcmalloc.max_total_thread_cache_bytes";
+  MallocExtension::instance()->SetNumericProperty(kThreadCaches,
+                                                  std::min(property(kThreadCaches), bytes / 32));
+}
+
 void return_pages_at_once(bool on) {
   MallocExtension::instance()->SetNumericProperty("tcmalloc.aggressive_memory_decommit",
                                                   on ? 1 : 0);
@@ -72,6 +79,7 @@ void return_pages_at_once(bool on) {
 
 HeapUse heap_use() { return {}; }
 void trim_heap() {}
+void set_heap_limit(std::size_t bytes) { limit_of_heap() = bytes; }
 std::size_t heap_resident_bytes() { return 0; }
 void return_pages_at_once(bool /*on*/) {}
 
