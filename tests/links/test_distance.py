@@ -36,7 +36,8 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
     own_port = int(eu[1].bootstrap.rpartition(":")[2])
     with DelayRelay(port, own_port, 0) as relay, eu, Region(folder, "us") as us:
         eu.run("topic", "create", *names, "--partitions", 3)
-        eu.run("group", "reset", "readers", "--to", "beginning", "--execute", "-t", *names)
+        eu.run("group", "reset", "readers", "--to", "beginning", "--execute",
+               *(f"--topic={name}" for name in names))
         us.link_from(eu, "t.*", address=f"127.0.0.1:{port}")
         us.wait_for_no_lag("eu", *names)
         wait_until_quiet(us, relay, 3000)
