@@ -19,13 +19,33 @@ def varint(number):
     return encoded + bytes([number])
 
 
+def crc_of_byte(crc):
+    for _ in range(8):
+        crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
+    return crc
+
+
+CRC_TABLE = [crc_of_byte(byte) for byte in range(256)]
+
+
 def crc32c(data):
     crc = 0xFFFFFFFF
     for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
+        crc = (crc >> 8) ^ CRC_TABLE[(crc ^ byte) & 255]
     return crc ^ 0xFFFFFFFF
+
+
+def batch_of(codec, count, body):
+    now = int(time.time() * 1000)
+    covered = struct.pack(">hiqqqhii", codec, count - 1, now, now, -1, -1, -1, count) + body
+    return struct.pack(">qiibI", 0, len(covered) + 9, -1, 2, crc32c(covered)) + covered
+
+
+def plain_batch(records):
+    """Of pairs of key and value."""
+    fields = (b"\0\0" + varint(index) + varint(len(key)) + key + varint(len(value)) + value + b"\0"
+              for index, (key, value) in enumerate(records))
+    return batch_of(0, len(records), b"".join(varint(len(each)) + each for each in fields))
 
 
 def zstd_batch(keys, blocks, window_log=17):
@@ -39,9 +59,7 @@ def zstd_batch(keys, blocks, window_log=17):
         head = varint(len(fields) + blocks * BLOCK + 1) + fields
         frame += block(len(head), head) + block(BLOCK, b"v") * blocks
         frame += block(1, b"\0", last=index == len(keys) - 1)
-    now = int(time.time() * 1000)
-    covered = struct.pack(">hiqqqhii", 4, len(keys) - 1, now, now, -1, -1, -1, len(keys)) + frame
-    return struct.pack(">qiibI", 0, len(covered) + 9, -1, 2, crc32c(covered)) + covered
+    return batch_of(4, len(keys), frame)
 
 
 def produce(cluster, topic, batch):

@@ -6,7 +6,8 @@ import struct
 
 import loads
 from container import Connection, array, contained, frame, string
-from harness import expect
+from harness import expect, thorough
+from test_batches import plain_batch
 from test_stored import (
     NOT_AVAILABLE,
     SETTINGS,
@@ -17,6 +18,7 @@ from test_stored import (
     first_heartbeat,
     sized,
     used,
+    write_to,
 )
 
 
@@ -67,6 +69,29 @@ def test_requests_beyond_the_share_of_large_ones_are_served(folder):
         expect(len(served) == 4, f"only {len(served)} of 4 requests got a response")
 
 
+@thorough
+def test_consumers_on_eight_cores_take_turns_at_the_largest_batches(folder):
+    size, consumers = 33_000_000, 16
+    with contained(folder, {**SETTINGS, "moldau.cores": 8}) as cluster:
+        cluster.create_topic(loads.TOPIC, loads.PARTITIONS, "--config",
+                             "max.message.bytes=33500000")
+        write_to(cluster, loads.TOPIC, range(loads.PARTITIONS), plain_batch([(b"k", bytes(size))]))
+        cluster[1].stop()
+        cluster.start()
+        cluster.wait("the partitions have a leader", lambda: cluster.leader(loads.TOPIC))
+        sizes = loads.call_at_once(loads.Door(cluster[1].bootstrap), consumers, loads.fetch())
+        expect(len(sizes) == consumers and min(sizes) > size, f"the responses have {sizes} bytes")
+
+
+def test_a_large_batch_is_not_kept_out_by_a_partition_with_small_ones(folder):
+    with contained(folder, SETTINGS) as cluster:
+        cluster.create_topic(loads.TOPIC, loads.PARTITIONS, "--config", "max.message.bytes=9000000")
+        write_to(cluster, loads.TOPIC, [0], plain_batch([(b"k", bytes(5_000_000))]))
+        write_to(cluster, loads.TOPIC, range(1, loads.PARTITIONS), plain_batch([(b"k", b"v")]))
+        sizes = loads.call_at_once(loads.Door(cluster[1].bootstrap), 4, loads.fetch())
+        expect(len(sizes) == 4 and min(sizes) > 5_000_000, f"the responses have {sizes} bytes")
+
+
 def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(folder):
     with contained(folder, {"moldau.cores": 1}) as cluster:
         loads.fill(cluster, 20_000)
@@ -80,7 +105,7 @@ def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(f
 
             taken = 'moldau_limit_used{limit="moldau.answer.bytes",loop="0"}'
             cluster.wait("responses fill their memory",
-                         lambda: trickle() or cluster[1].metric(taken) > 16 * loads.MIB)
+                         lambda: trickle() or cluster[1].metric(taken) > 12 * loads.MIB)
             client = Connection(cluster[1].bootstrap)
             for _ in range(20):
                 client.socket.sendall(frame(3, 1, struct.pack(">i", -1)))

@@ -12,8 +12,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "balancers"
 
 import loads
 import ports
+import test_features
+import test_stored
 from balancers import Edge, add_listener, make_certificates, stores
-from container import LIMIT, Watch, contained
+from container import LIMIT, Watch, anonymous_mb, contained, frame
 from harness import MOLDAU, Failure, expect, thorough
 from loads import PARTITIONS, TOPIC, Door, fill
 
@@ -25,8 +27,9 @@ LOADS = {**dict.fromkeys(KAFKA_DOORS, loads.KAFKA_LOADS),
 
 
 @contextlib.contextmanager
-def all_doors(folder):
-    """Two nodes, so that a routed listener has something to relay. The doors are those of one."""
+def all_doors(folder, settings=None, roles=2, first=lambda _: None):
+    """Two nodes, so that a routed listener has something to relay. The doors are those of one.
+    first(cluster) runs before any topic exists."""
     make_certificates(folder, "broker")
     port = {"syslog": ports.free_ports(1)[0]}
 
@@ -37,7 +40,8 @@ def all_doors(folder):
                                      settings={"moldau.edge.principals": "User:ANONYMOUS"})[1]
         cluster[1].settings["moldau.syslog.listeners"] = f"tcp://127.0.0.1:{port['syslog']}"
 
-    with contained(folder, roles=2, prepare=prepare) as cluster:
+    with contained(folder, settings, roles, prepare) as cluster:
+        first(cluster)
         fill(cluster)
         cluster.create_topic("logs")
         edge = Edge(folder, [port["edges"]], {**LIMIT, "socket.listen.backlog.size": 4096})
@@ -86,19 +90,60 @@ def test_each_kind_of_listener_outlives_every_load(folder):
     walk(folder, LOADS.get)
 
 
-@thorough
-def test_all_listeners_under_load_together(folder):
+def load_all_together(doors, *beside):
     def drive(kind, door):
         for load in LOADS[kind]:
             # Others may have taken all connections, so that none of this load is served.
             with contextlib.suppress(loads.Unserved):
                 load(door)
 
-    with all_doors(folder) as (cluster, doors), ThreadPoolExecutor(len(doors)) as pool:
+    with ThreadPoolExecutor(len(doors) + len(beside)) as pool:
+        others = [pool.submit(work) for work in beside]
         list(pool.map(drive, doors, doors.values()))
-        for kind, door in doors.items():
-            cluster.wait(f"{kind} serves again",
-                         lambda kind=kind, door=door: serves_again(cluster, kind, door))
+        for other in others:
+            other.result()
+
+
+def expect_service(cluster, doors):
+    for kind, door in doors.items():
+        cluster.wait(f"{kind} serves again",
+                     lambda kind=kind, door=door: serves_again(cluster, kind, door))
+
+
+@thorough
+def test_all_listeners_under_load_together(folder):
+    with all_doors(folder) as (cluster, doors):
+        load_all_together(doors)
+        expect_service(cluster, doors)
+
+
+@thorough
+def test_all_listeners_under_load_while_stored_state_is_full(folder):
+    def store_on_the_first_node(cluster):
+        cluster[2].stop()
+        connection = test_stored.connect(cluster)
+        test_features.fill_key_indexes(cluster, 50)
+        test_stored.create_topics(connection, ["written"], 200)
+        test_stored.fill_offsets(cluster, connection)
+        test_stored.fill_transactions(connection)
+        cluster.start(cluster[2])
+
+    def list_state():
+        for request in test_stored.LISTINGS.values():
+            loads.call_at_once(doors["plain"], 8, frame(*request))
+
+    settings = {**test_stored.SETTINGS, "moldau.audit.enable": "true",
+                "offsets.topic.replication.factor": 1}
+    with all_doors(folder, settings, ["broker,controller", "broker"],
+                   store_on_the_first_node) as (cluster, doors):
+        connection = test_stored.connect(cluster)
+        expect_service(cluster, doors)
+        test_stored.fill_acls(cluster, connection)
+        test_stored.fill_producers(cluster, connection)
+        print(f"      stored: {anonymous_mb(cluster[1].process)} MB", flush=True)
+        load_all_together(doors, list_state)
+        # The others may need a new producer, for which there is no room.
+        expect_service(cluster, {kind: doors[kind] for kind in KAFKA_DOORS})
 
 
 def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(folder):

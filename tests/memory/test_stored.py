@@ -4,6 +4,7 @@ import itertools
 import select
 import struct
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 from container import Connection, array, contained, frame, string
 from harness import expect, thorough
@@ -256,28 +257,43 @@ def write(connection, topic, partitions, producer):
                for number in range(partitions))
 
 
+def write_to(cluster, topic, partitions, batch):
+    """The same batch to each partition."""
+    def took(partition):
+        data = array([struct.pack(">i", partition) + sized(batch)])
+        response = connection.call(0, 3, struct.pack(">hhi", -1, -1, 60_000)
+                                   + array([string(topic) + data]))
+        return not code(response, 12 + len(string(topic)))
+
+    with closing(Connection(cluster[1].bootstrap)) as connection:
+        for partition in partitions:
+            cluster.wait(f"{topic} takes records", lambda partition=partition: took(partition))
+
+
 def fill_producers(cluster, connection):
     cluster.wait("the topic takes records", lambda: not write(connection, "written", 200, 0))
     fill(lambda number: write(connection, "written", 200, number + 1), THROTTLED)
 
 
+GROUPS = [f"{kind}-{number}" for kind in ("classic", "waiting") for number in range(3_000)]
+LISTINGS = {
+    "Metadata": (3, 1, struct.pack(">i", -1)),
+    "DescribeAcls": (29, 1, ALL_ACLS),
+    "DescribeLogDirs": (35, 1, struct.pack(">i", -1)),
+    "ListGroups": (16, 0, b""),
+    "DescribeGroups": (15, 0, array(map(string, GROUPS))),
+    "ConsumerGroupDescribe": (69, 0, b"\0" + uvarint(len(GROUPS) + 1)
+                              + b"".join(map(compact, GROUPS)) + b"\0\0"),
+    "OffsetFetch": (9, 8, b"\0" + uvarint(201)
+                    + b"".join(compact(f"reader-{n}") + b"\0\0" for n in range(200)) + b"\0\0"),
+    "ListTransactions": list_transactions("writer.*"),
+}
+
+
 def list_everything(cluster):
     """Returns the sizes of the responses."""
-    groups = [f"{kind}-{number}" for kind in ("classic", "waiting") for number in range(3_000)]
     resources = [b"\x10" + string("s0")] * 5_000 + [b"\4" + string("1")] * 5_000
-    requests = {
-        "Metadata": (3, 1, struct.pack(">i", -1)),
-        "DescribeAcls": (29, 1, ALL_ACLS),
-        "DescribeLogDirs": (35, 1, struct.pack(">i", -1)),
-        "ListGroups": (16, 0, b""),
-        "DescribeGroups": (15, 0, array(map(string, groups))),
-        "ConsumerGroupDescribe": (69, 0, b"\0" + uvarint(len(groups) + 1)
-                                  + b"".join(map(compact, groups)) + b"\0\0"),
-        "OffsetFetch": (9, 8, b"\0" + uvarint(201)
-                        + b"".join(compact(f"reader-{n}") + b"\0\0" for n in range(200)) + b"\0\0"),
-        "ListTransactions": list_transactions("writer.*"),
-    }
-    sizes = {name: burst(cluster, request) for name, request in requests.items()}
+    sizes = {name: burst(cluster, request) for name, request in LISTINGS.items()}
     described = array(resource + struct.pack(">i", -1) for resource in resources) + b"\1"
     sizes["DescribeConfigs"] = burst(cluster, (32, 1, described), clients=8)
     return sizes
