@@ -21,11 +21,13 @@ constexpr std::size_t kListedPartitionBytes = 320;
 // resource with their synonyms and documentation.
 constexpr std::size_t kListedEntryBytes = std::size_t{128} << 10;
 constexpr std::size_t kCreatedTopicBytes = std::size_t{8} << 10;  // its settings
+constexpr std::size_t kSourceReadBytes = std::size_t{4} << 20;    // one fetch from a link's source
 // The least that names a resource, or a topic to create, in a request.
 constexpr std::size_t kNamedResourceBytesMin = 5;
 constexpr std::size_t kNamedTopicBytesMin = 11;
-// An estimate up to this is not worth decoding the request for a better one.
-constexpr std::size_t kRoughEstimateMax = std::size_t{64} << 10;
+// A connection may hold so much in any case. Such a request never waits, and needs no closer look.
+constexpr std::size_t kUnchargedBytesMax = kSmallFrameBytes;
+constexpr std::size_t kPeekedBytesMax = std::size_t{64} << 10;
 
 std::size_t metadata_bytes_max(const ApiContext& shard) {
   return static_cast<std::size_t>(shard.broker().config().controller.metadata_bytes_max);
@@ -56,7 +58,7 @@ class ResponseSizes {
   [[nodiscard]] std::size_t metadata() const {
     const std::size_t all = topics();
     wire::MetadataRequest asked;
-    if (all <= kRoughEstimateMax || !peek(asked) || !asked.topics) return all;
+    if (all <= kUnchargedBytesMax || !peek(asked) || !asked.topics) return all;
     if (asked.topics->empty() && request_.context.api_version == 0) return all;
     const ImagePtr image = shard_.image();
     std::size_t bytes = 0;
@@ -73,7 +75,7 @@ class ResponseSizes {
   [[nodiscard]] std::size_t offsets() const {
     const std::size_t all = with_repeats(groups());
     wire::OffsetFetchRequest asked;
-    if (all <= kRoughEstimateMax || !peek(asked) || !asked.topics) return all;
+    if (all <= kUnchargedBytesMax || !peek(asked) || !asked.topics) return all;
     if (std::ranges::any_of(asked.groups, [](const auto& group) { return !group.topics; })) {
       return all;
     }
@@ -86,7 +88,7 @@ class ResponseSizes {
   // False for what is too large to decode twice, or malformed, which the handler will say.
   template <class Message>
   [[nodiscard]] bool peek(Message& message) const {
-    if (body() > kRoughEstimateMax) return false;
+    if (body() > kPeekedBytesMax) return false;
     wire::Reader in(request_.frame.slice(request_.body_from), decoded_bytes_max(request_));
     return static_cast<bool>(decode(message, request_.context.api_version, in));
   }
@@ -181,7 +183,7 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
     case kDescribeLinks:
       return sizes.topics();
     case kReadSource:
-      return record_bytes_max(shard) + AnswerBudget::kBatchBytesUsual;
+      return kSourceReadBytes;
     default:
       return std::nullopt;
   }
@@ -191,10 +193,11 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
 
 std::optional<ResponseEstimate> estimate_of(ApiContext& shard, const Request& request) {
   if (is_charged_elsewhere(request.context.api_key)) return ResponseEstimate{};
-  if (const auto bytes = bytes_from_here(shard, request)) return ResponseEstimate{.bytes = *bytes};
-  const auto bytes = bytes_from_others(shard, request);
+  const auto here = bytes_from_here(shard, request);
+  const auto bytes = here ? here : bytes_from_others(shard, request);
   if (!bytes) return std::nullopt;
-  return ResponseEstimate{.bytes = *bytes, .awaits_nodes = true};
+  return ResponseEstimate{.bytes = *bytes <= kUnchargedBytesMax ? 0 : *bytes,
+                          .awaits_nodes = !here};
 }
 
 std::size_t repeated_bytes_max(const ApiContext& shard) {

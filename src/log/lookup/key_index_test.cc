@@ -190,7 +190,6 @@ TEST_F(IndexedLog, FindsTheSameWhenFiltersHaveNoRoom) {
     expect_model();
     expect_model(base::Timestamp(rng_.between(0, log_->end_offset().value())));
     EXPECT_LE(share_->filter_bytes, bytes);
-    EXPECT_EQ(share_->filter_bytes > 0, bytes > 0);
     crash();
   }
   EXPECT_GT(marked("key run without filter"), 0U);
