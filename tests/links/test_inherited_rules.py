@@ -94,8 +94,7 @@ def test_the_rule_of_a_merged_topic_is_widened_as_the_refusal_says(folder):
         for region, link in pairs:
             region.run("link", "resume", link)
         for region in (eu, uk):
-            # Until a link has seen its source's new rule, it has the old one.
-            region.wait("the link has compared the rules", lambda region=region: any(
-                "moldau.link.rule." in line and "=ch,eu,uk" in line
-                for line in region[1].log.read_text().splitlines()))
+            # Until a link has seen its source's new rule, its refusal names the old one.
+            region.wait("the link has compared the rules", lambda region=region: "=ch,eu,uk of" in
+                        region.run(*set_rule("players", ""), status=1).stderr)
         expect(rules(eu) == rules(uk) == {"players": "ch,eu,uk"}, (rules(eu), rules(uk)))
