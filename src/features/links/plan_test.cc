@@ -58,6 +58,7 @@ class LinkPlan : public testing::Test {
     put(config::kLinkNameKey, link_.name);
     put(config::kLinkSourceKey, source_.id.to_string());
     put(config::kLinkTermKey, source_.id.to_string());
+    put(config::kLineageTermsKey, lineage_of(source_).text());
   }
   LocalTopic local() const { return {delta_.image(), *delta_.image().topic(id_numbered(1))}; }
 
