@@ -75,8 +75,12 @@ Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalT
     std::string text;
     for (std::size_t i = first; i < std::min(first + kCheckpointsInSetting, all.size()); ++i) {
       const PullReport* pull = pull_of(reports.of(topic, i), peer.link);
-      const std::optional<Stop> stop = note_of(topic, peer.topic_id, i).note.stop;
-      if (stop && is_loss(stop->kind)) {
+      const CopyNote note = note_of(topic, peer.topic_id, i).note;
+      if (all[i].rejoins < note.rejoined.count) {
+        all[i] = resume_from(all[i], note, all[i].own_end);
+        moved = true;
+      }
+      if (const std::optional<Stop>& stop = note.stop; stop && is_loss(stop->kind)) {
         moved = take_back(all[i], stop->from) || moved;
       } else if (pull != nullptr && pull->source_id == peer.topic_id) {
         moved = take_checkpoint(all[i], *pull) || moved;

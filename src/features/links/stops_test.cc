@@ -177,10 +177,12 @@ TEST_F(LinkStops, ACheckpointGoesBackOnlyForALoss) {
   EXPECT_TRUE(hears(before));
   EXPECT_EQ(peer_.checkpoint.at(0), Offset(10)) << "the peer has to keep its new tombstones";
   EXPECT_EQ(command(true), "");
-  EXPECT_FALSE(hears(before)) << "a leader that has not heard of the rejoin";
+  EXPECT_TRUE(hears(before));
+  EXPECT_EQ(peer_.checkpoint.at(0), Offset(10)) << "its leader has not heard of the rejoin";
   const Checkpoint after = resume_from(before, note(0), Offset(80));
   EXPECT_EQ(after, (Checkpoint{.rejoins = 1, .last = {.end = Offset(10)}}));
-  EXPECT_TRUE(hears(after));
+  EXPECT_FALSE(hears(after));
+  EXPECT_TRUE(hears({.rejoins = 1, .last = {.end = Offset(20)}}));
 }
 
 TEST(LinkSettlement, APeerTakesBackWhatItHadRead) {
