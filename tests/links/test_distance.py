@@ -50,7 +50,7 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         eu.run("topic", "alter", "t1", "--partitions", 4)
         eu.run("config", "set", "topic", "t2", "max.message.bytes=7654321")
         eu.run("config", "set", "broker", "all", "log.retention.bytes=87654321987")
-        eu.run("config", "set", "topic", "t3", "moldau.residency=eu")
+        eu.run("config", "set", "topic", "t3", "moldau.residency=eu,us")
         eu.run("topic", "delete", "t4", "--yes")
         us.wait_for_no_lag("eu", "t7", "t-new")
         expect(us.values("t7") == ["news"], us.values("t7"))
@@ -58,7 +58,7 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         us.wait("the partition", lambda: len(us.partitions("t1")) == 4)
         us.wait("the setting", lambda: "7654321" in setting(us, "t2", "max.message.bytes"))
         us.wait("the default", lambda: "87654321987" in setting(us, "t5", "retention.bytes"))
-        us.wait_for_state("eu", "t3", "refused", "moldau.residency")
+        us.wait("the rule", lambda: "eu,us" in setting(us, "t3", "moldau.residency"))
         us.wait_for_state("eu", "t4", "stopped")
 
 

@@ -46,10 +46,10 @@ class SlowWay : public ::testing::Test {
       request.topics->push_back(
           {.name = base::TopicName(std::string(200, 't') + std::to_string(i))});
     }
-    const base::Instant began = world_.world.now();
+    const base::Instant began = world_.loop.now();
     auto response = world_.run(channel_->call<wire::MetadataResponse>(
         std::move(request), wire::MetadataRequest::kStableVersion, began + patience));
-    took_ = world_.world.now() - began;
+    took_ = world_.loop.now() - began;
     return response;
   }
 
@@ -105,6 +105,7 @@ TEST_F(SlowWay, ADeadlineEndsACallWhoseResponseHasNotBegun) {
   world_.run(open());
   down_.left = 0;
   EXPECT_FALSE(ask(1, 700ms));
+  EXPECT_GE(took_, 700ms);
   EXPECT_LT(took_, 800ms);
 }
 
@@ -112,6 +113,7 @@ TEST_F(SlowWay, AStrictDeadlineEndsAResponseThatIsArriving) {
   world_.run(open(true));
   down_.piece = 100;
   EXPECT_FALSE(ask(50, 1s));
+  EXPECT_GE(took_, 1s);
   EXPECT_LT(took_, 1100ms);
 }
 
