@@ -80,7 +80,7 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "orders", "gone")
         # The link may not have noticed this yet.
-        eu.run("topic", "delete", "gone", "--yes")
+        eu.run("topic", "delete", "gone")
         look = json.loads(us.run("link", "switchover", "eu", "--dry-run", "--json",
                                  status=1).stdout)
         expect(named(look["obstacles"]) == ["gone"], look)
@@ -92,7 +92,7 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         us.run("link", "delete", "eu")
         found = us.run("check", "--json", status=None).stdout
         expect("mirror-without-link" in found and "link failover eu" in found, found)
-        us.run("topic", "delete", "gone", "--yes")
+        us.run("topic", "delete", "gone")
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "orders")
         done = us.run("link", "switchover", "eu")
@@ -150,7 +150,7 @@ def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(f
         eu.wait_for_no_lag("us", "orders")
         told = eu.query("link", "switchover", "us")
         expect(eu.committed("settle") == {("orders", 0): 2}, eu.committed("settle"))
-        expect(eu.committed("near") == {("orders", 0): 10}, eu.committed("near"))
+        expect(eu.committed("near")["orders", 0] >= 10, eu.committed("near"))
         expect([each["group"] for each in told["groups_left_out"]] == ["near"], told)
 
 

@@ -125,6 +125,11 @@ rt::Task<ClientResult<AwaitedLink>> await_promotion(Cluster* cluster, const Prom
 rt::Task<CancelClaims> await_confirmation(Cluster* cluster, std::string name, Steps steps) {
   CancelClaims claims;
   for (const auto& [topic, step] : steps) claims.topics.push_back(topic);
+  // Now, since an interrupted command closes its client while it waits.
+  if (!steps.empty() && cluster->cluster_id().empty()) {
+    static_cast<void>(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
+  }
+  claims.cluster_id = cluster->cluster_id();
   const base::Instant deadline = cluster->loop().now() + kConfirmationTimeMax;
   while (!steps.empty()) {
     const ClientResult<ToldLink> link = co_await describe_one_link(cluster, name, false);
@@ -142,10 +147,6 @@ rt::Task<CancelClaims> await_confirmation(Cluster* cluster, std::string name, St
     }
   }
   for (const auto& [topic, step] : steps) claims.unconfirmed.push_back(topic);
-  if (!steps.empty() && cluster->cluster_id().empty()) {
-    static_cast<void>(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
-  }
-  claims.cluster_id = cluster->cluster_id();
   co_return claims;
 }
 
