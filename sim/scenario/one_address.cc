@@ -108,6 +108,7 @@ bool stall_a_tunnel(ClusterWorld& world) {
     if (!world.trial().run_for(draw_stall(rng))) return false;
     if (rng.chance(1, 2)) net.reset_connections(edge, server);
   }
+  for (const Node* server : world.servers().machines()) net.heal(edge, *server);
   return true;
 }
 

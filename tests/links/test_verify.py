@@ -52,7 +52,8 @@ def test_verify_names_the_first_difference_of_a_mirror(folder):
         eu.write("orders", ["c", "d", "e"])
         said = us.run("link", "verify", "eu", "-t", "orders", status=1).stdout
         expect("partition 0, offset 10 at the source, offset 10 here" in said, said)
-        us.refuses("has no topic absent", "link", "verify", "eu", "-t", "absent")
+        said = us.run("link", "verify", "eu", "-t", "absent", status=2).stderr
+        expect("has no topic absent" in said, said)
 
 
 def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
