@@ -66,6 +66,7 @@ def test_new_topics_get_the_default_rule_however_they_are_made(folder):
                "the log does not tell of it")
 
 
+@thorough
 def test_a_side_topic_gets_a_rule_that_comes_later(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us)

@@ -76,8 +76,9 @@ def diverge(eu, us, *settings):
     eu.write("players", ["ann:allowed", "bob:barred"], "-K", ":")
     us.link_from(eu, "players", "--groups", "")
     us.wait_for_no_lag("eu", "players")
-    us.run("link", "failover", "eu")
+    us.run("link", "pause", "eu")
     eu.write("players", ["cid:lost", "dan:lost"], "-K", ":")
+    us.run("link", "failover", "eu")
     us.write("players", ["ann:barred", "eve:allowed", "fay:allowed"], "-K", ":")
 
 
