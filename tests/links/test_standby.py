@@ -156,24 +156,24 @@ def test_links_both_ways_keep_a_revocation_through_a_failover(folder):
             main.run("acl", "allow", name, "read", "topic:t")
         standby.link_from(main, "t", *ALL)
         main.link_from(standby, "t", *ALL)
-        pass_marker(main, standby, "one")
+        pass_marker(main, standby, "mark-one")
         standby.run("link", "pause", "main")
         main.run("acl", "remove", "early", "read", "topic:t", "--allow")
         standby.run("link", "resume", "main")
-        pass_marker(main, standby, "two")
+        pass_marker(main, standby, "mark-two")
 
         main[1].kill()
         standby.run("link", "failover", "main")
         standby.run("acl", "remove", "late", "read", "topic:t", "--allow")
         main.start()
-        pass_marker(standby, main, "three")
+        pass_marker(standby, main, "mark-three")
         main.wait("the revocation has come back", lambda: not main.has("acl", "late"))
         main.run("link", "switchover", "standby")
-        pass_marker(main, standby, "four")
+        pass_marker(main, standby, "mark-four")
         for cluster in (main, standby):
             expect(not cluster.has("acl", "early") and not cluster.has("acl", "late"), cluster.name)
-        main.run("acl", "remove", "three", "read", "topic:marker", "--allow")
-        standby.wait("the standby follows again", lambda: not standby.has("acl", "three"))
+        main.run("acl", "remove", "mark-three", "read", "topic:marker", "--allow")
+        standby.wait("the standby follows again", lambda: not standby.has("acl", "mark-three"))
 
 
 def test_alter_changes_topics_and_credentials_in_place(folder):
@@ -221,14 +221,11 @@ def test_a_full_cluster_pauses_and_limits_a_link(folder):
         main.create_topic("t", 1)
         standby.link_from(main, "t")
         standby.wait_for_state("main", "t", "mirroring")
+        for number in range(10):
+            standby.run("quota", "set", "--user", str(number) * 30_000, "produce=1MB")
         standby[1].stop()
         standby[1].settings["moldau.metadata.bytes"] = 1 << 20
         standby.start()
-        for size in (30_000, 3_000, 300, 1):
-            for number in range(100):
-                if standby.run("quota", "set", "--user", f"{number}-{size}".ljust(size, "u"),
-                               "produce=1MB", status=None).returncode:
-                    break
         standby.refuses("moldau.metadata.bytes", "quota", "set", "--user", "last", "produce=1MB")
         standby.run("link", "pause", "main")
         standby.run("link", "alter", "main", "--bytes-per-second", "1MB")
