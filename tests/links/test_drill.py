@@ -68,7 +68,8 @@ class Site:
 
     def committed(self):
         groups = self.query("group", "describe", "billing") or []
-        return sum(each["committed"] or 0 for group in groups for each in group["partitions"])
+        return sum(each["committed"] or 0 for group in groups
+                   for each in group.get("partitions", []))
 
 
 def test_drill(folder):
