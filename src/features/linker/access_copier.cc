@@ -103,6 +103,11 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   const bool same_source = known.empty() || known == pass.source_id;
   pass.follows = follows_source(*pass.image, pass.link, *topics, same_source) &&
                  !has_lost_records(*pass.image, pass.link);
+  // The next round shows whether the link mirrors. Until then its first notes would mislead.
+  const auto starts = [](const auto& one) {
+    return one.second.state == wire::link_word::kStarting && !one.second.changes.empty();
+  };
+  if (!pass.follows && notes_.empty() && std::ranges::any_of(*topics, starts)) co_return;
   std::string inputs = co_await inputs_of(&pass);
   if (inputs == planned_for_ && loop.now() < retry_at_) co_return;
   std::vector<links::AccessStep> steps = co_await plan(&pass);

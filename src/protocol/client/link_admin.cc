@@ -24,8 +24,9 @@ rt::Task<ClientResult<Response>> ask_about_links(Cluster* cluster, Request reque
   std::string message = wire::to_string(response->error_code);
   if (response->error_code == wire::ErrorCode::kClusterAuthorizationFailed) {
     message += "; this needs the permission " + right + " on the cluster";
-  } else if constexpr (requires { response->error_message; }) {
-    message = response->error_message;
+  }
+  if constexpr (requires { response->error_message; }) {
+    if (!response->error_message.empty()) message = response->error_message;
   }
   co_return fail(response->error_code, std::move(message));
 }
