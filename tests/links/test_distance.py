@@ -51,7 +51,7 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         eu.run("config", "set", "topic", "t2", "max.message.bytes=7654321")
         eu.run("config", "set", "broker", "all", "log.retention.bytes=87654321987")
         eu.run("config", "set", "topic", "t3", "moldau.residency=eu,us")
-        eu.run("topic", "delete", "t4", "--yes")
+        eu.run("topic", "delete", "t4")
         us.wait_for_no_lag("eu", "t7", "t-new")
         expect(us.values("t7") == ["news"], us.values("t7"))
         us.wait("the offset", lambda: us.committed("readers")["t7", 0] == 1)
