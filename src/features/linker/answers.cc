@@ -26,7 +26,9 @@ rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link) {
   if (!options) co_return links::EndsByTopic();
   options->patience = base::Duration(0);
   BriefSource source(home->loop(), std::move(*options), kAskTimeMax);
-  static_cast<void>(co_await source.get()->refresh(names, source.get()->default_deadline()));
+  if (co_await source.get()->refresh(names, source.get()->default_deadline())) {
+    source.allow(kAskTimeMax);
+  }
   links::EndsByTopic ends = co_await offsets_at(source.get(), std::move(names),
                                                 link.merges() ? Edge::kStableEnd : Edge::kEnd);
   co_await source.close();

@@ -138,12 +138,14 @@ rt::Task<> OwnCluster::close() {
 }
 
 BriefSource::BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time)
-    : cluster_(loop, std::move(options)), scope_(loop) {
-  scope_.spawn(close_after(time));
+    : cluster_(loop, std::move(options)), deadline_(loop.now() + time), scope_(loop) {
+  scope_.spawn(close_at_deadline());
 }
 
-rt::Task<> BriefSource::close_after(base::Duration time) {
-  co_await rt::sleep_for(cluster_.loop(), time, scope_.token());
+rt::Task<> BriefSource::close_at_deadline() {
+  while (cluster_.loop().now() < deadline_ && !scope_.stop_requested()) {
+    co_await rt::sleep_until(cluster_.loop(), deadline_, scope_.token());
+  }
   co_await cluster_.close();
 }
 

@@ -46,12 +46,15 @@ class BriefSource {
   BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time);
 
   [[nodiscard]] client::Cluster* get() { return &cluster_; }
+  // The source has responded: the next step gets its own time.
+  void allow(base::Duration time) { deadline_ = cluster_.loop().now() + time; }
   rt::Task<> close();
 
  private:
-  rt::Task<> close_after(base::Duration time);
+  rt::Task<> close_at_deadline();
 
   client::Cluster cluster_;
+  base::Instant deadline_;
   rt::Scope scope_;  // last: its frame uses the cluster
 };
 
