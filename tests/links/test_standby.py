@@ -254,3 +254,34 @@ def test_acls_and_quotas_come_from_apache_kafka(folder):
         new.told("kafka", "users", "problem", "Only Moldau")
         at_kafka("acl", "remove", "ann", "read", "topic:t*", "--allow")
         new.wait("the ACL is revoked", lambda: not new.has("acl", "ann"))
+
+
+@thorough
+def test_no_permission_comes_while_a_denial_has_no_room(folder):
+    with (Guarded(folder, "main") as main,
+          Guarded(folder, "standby", {"moldau.acls.max": 2500}) as standby):
+        def many(prefix, count):
+            return [f"topic:{prefix}{number}" for number in range(count)]
+
+        main.create_topic("t", 1)
+        main.run("acl", "allow", "old", "read", *many("old", 2499))
+        standby.link_from(main, "t", "--copy", "acls")
+        standby.told("main", "acls", "copied", "2499")
+        standby.run("link", "pause", "main")
+        main.run("acl", "deny", "eve", "read", *many("secret", 3))
+        main.run("acl", "allow", "newcomer", "read", "topic:*")
+        standby.run("link", "resume", "main")
+        standby.told("main", "acls", "problem", "refuses the ACL 'deny User:eve")
+        standby.run("link", "pause", "main")
+        main.run("acl", "remove", "old", "read", "topic:old0")
+        standby.run("link", "resume", "main")
+        standby.wait("a second denial fits",
+                     lambda: standby.run("acl", "list").stdout.count("eve") == 2)
+        expect(not standby.has("acl", "newcomer"), "a permission came before the denials")
+
+        # The ledger holds for the same source at another address.
+        standby.run("link", "alter", "main", "--source",
+                    main.bootstrap.replace("127.0.0.1", "localhost"))
+        main.run("acl", "remove", "old", "any", "any")
+        standby.wait("all is copied",
+                     lambda: standby.query("acl", "list") == main.query("acl", "list"))
