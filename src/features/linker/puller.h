@@ -91,6 +91,7 @@ class Puller {
   struct Doubt {
     base::BrokerId leader{-1};
     links::Shown shown;
+    base::Offset began{0};  // a source that began as a mirror never had the records below
   };
 
   struct Pull {
@@ -175,7 +176,7 @@ class Puller {
   void take_note(Pull& pull, const links::StoredNote& stored);
   // Ends the proof, unless a stop holds.
   [[nodiscard]] bool go_on(Pull& pull, links::Continuity found);
-  void meet_gap(Pull& pull, base::Offset start);
+  void meet_gap(Pull& pull, const Doubt& asked);
   void stop_at(Pull& pull, const links::Stop& stop);
   void halt_as_stored(Pull& pull);
   void note_epochs(Pull& pull, const links::Batches& batches);

@@ -91,15 +91,18 @@ bool Puller::go_on(Pull& pull, links::Continuity found) {
   return true;
 }
 
-void Puller::meet_gap(Pull& pull, base::Offset start) {
+void Puller::meet_gap(Pull& pull, const Doubt& asked) {
+  const base::Offset start = asked.shown.start;
   links::CopyNote note = intended(pull);
-  const bool owes = pull.last.end > base::Offset(0) || note.owed_from >= base::Offset(0);
+  const bool owes =
+      pull.last.end > base::Offset(0) || (note.owed_from >= base::Offset(0) && start > asked.began);
   if (owes && !link_.settings.empty()) {
     return stop_at(pull, {.kind = links::StopKind::kGap,
                           .from = {.end = pull.last.end},
                           .to = {.end = start},
                           .time = loop_->wall_now()});
   }
+  note.stop.reset();
   note.owed_from = start;
   note.partitions = pull.target.partitions;
   want(pull, std::move(note));

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "linker/home.h"
 #include "linker/puller.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
@@ -60,6 +61,22 @@ rt::Task<EpochEnds> ask_epoch_ends(client::Cluster* cluster, base::BrokerId lead
     }
   }
   co_return ends;
+}
+
+// Apache Kafka tells nothing. After a failure the link stops at a gap, and asks again.
+rt::Task<links::EndsByTopic> ask_beginnings(client::Cluster* cluster,
+                                            wire::VisitSourceRequest request) {
+  links::EndsByTopic began;
+  if (request.topics.empty()) co_return began;
+  const auto told = co_await cluster->call_any<wire::VisitSourceResponse>(
+      std::move(request), cluster->default_deadline());
+  if (!told) co_return began;
+  for (const auto& topic : told->topics) {
+    for (const auto& setting : topic.settings) {
+      if (setting.name == links::kBeganKey) began[topic.name] = config::offsets_of(setting.value);
+    }
+  }
+  co_return began;
 }
 
 // The batch that holds the offset, or the next one. Nothing on any trouble.
@@ -183,15 +200,23 @@ rt::Task<> Puller::examine() {
 rt::Task<std::vector<Puller::Doubt>> Puller::ask_about(const std::vector<PullRef>* pulls) {
   std::vector<Doubt> doubts;
   std::vector<base::TopicName> names;
+  wire::VisitSourceRequest visit;
+  visit.cluster_id = home_->broker().cluster_id();
   for (const PullRef& pull : *pulls) {
     doubts.push_back(pull->doubt.value_or(Doubt()));
     const base::TopicName& name = pull->target.source_name;
     if (names.empty() || names.back() != name) names.push_back(name);
+    const bool was_empty =
+        pull->last.end == base::Offset(0) && intended(*pull).owed_from >= base::Offset(0);
+    if (was_empty && (visit.topics.empty() || visit.topics.back().name != name)) {
+      visit.topics.push_back({.name = name, .topic_id = pull->target.source_id, .copies = false});
+    }
   }
   client::Cluster* source = examiner_.get();
   if (!co_await source->refresh(names, source->default_deadline())) co_return doubts;
   const links::EndsByTopic starts = co_await offsets_at(source, names, Edge::kStart);
   const links::EndsByTopic ends = co_await offsets_at(source, names, Edge::kEnd);
+  const links::EndsByTopic began = co_await ask_beginnings(source, std::move(visit));
   std::map<base::BrokerId, wire::OffsetForLeaderEpochRequest> requests;
   for (const PullRef& pull : *pulls) {
     const client::PartitionInfo* info = leader_of(*source, pull->target);
@@ -218,6 +243,7 @@ rt::Task<std::vector<Puller::Doubt>> Puller::ask_about(const std::vector<PullRef
     const bool told = pull.last.epoch == base::kNoLeaderEpoch || epoch_end != epoch_ends.end();
     // All that is shown has to come from the leader that has responded to the fetch.
     if (info == nullptr || info->leader_epoch != pull.leader_epoch || !told) continue;
+    doubts[i].began = offset_of(began, pull.target);
     links::Shown& shown = doubts[i].shown;
     shown.start = offset_of(starts, pull.target);
     shown.end = offset_of(ends, pull.target);
@@ -247,7 +273,7 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
   } else if (has_loss && (found == Continuity::kLost || found == Continuity::kGap)) {
     halt_as_stored(pull);
   } else if (found == Continuity::kGap) {
-    meet_gap(pull, shown.start);
+    meet_gap(pull, asked);
   } else if (go_on(pull, found)) {
     loop_->mark("continuity shown without the last batch");
     join_lane(pull, asked.leader);

@@ -237,6 +237,18 @@ std::vector<StoredNote> notes_of(const LocalTopic& topic, std::string_view link)
   return notes;
 }
 
+std::string beginnings_of(const LocalTopic& topic) {
+  if (topic.link().empty()) return {};
+  Offsets began;
+  for (std::size_t i = 0; i < topic.partitions(); ++i) {
+    const CopyNote note = read_note(topic, {}, i, false).note;
+    // What it has skipped is a gap for its own mirrors too.
+    began.emplace_back(note.skips.empty() ? std::max<std::int64_t>(note.owed_from.value(), 0) : 0);
+  }
+  const bool above = std::ranges::any_of(began, [](base::Offset one) { return one.value() > 0; });
+  return above ? config::offsets_text(began).value_or("") : "";
+}
+
 bool ends_by_itself(const Stop& stop, Continuity found) {
   const bool goes_on = found == Continuity::kSameBatch || found == Continuity::kSameEpoch;
   switch (stop.kind) {

@@ -25,6 +25,8 @@ inline constexpr std::string_view kCopyNotePrefix = "moldau.link.copy.note.";
 inline constexpr std::string_view kNotesFromKey = "moldau.link.copy.since";
 // What moldau.link.ends was before a rejoin borrowed it, behind a "=".
 inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
+// Never stored: a source tells other clusters by it at which offsets it began as a mirror.
+inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
 
 // Of each partition. Older ranges are only counted.
 inline constexpr std::size_t kSkipsKeptMax = 32;
@@ -116,6 +118,9 @@ struct StoredNote {
                                  std::size_t partition);
 // Of all partitions that the link copies, or has copied, into the topic.
 [[nodiscard]] std::vector<StoredNote> notes_of(const LocalTopic& topic, std::string_view link);
+
+// The value of kBeganKey. Empty unless a partition began above offset 0.
+[[nodiscard]] std::string beginnings_of(const LocalTopic& topic);
 
 // Whether the source has shown that the cause of the stop is gone.
 [[nodiscard]] bool ends_by_itself(const Stop& stop, Continuity found);

@@ -156,6 +156,14 @@ TEST_F(LinkStops, APartitionThatIsAddedLaterOwesAllItsRecords) {
   EXPECT_EQ(note(1).owed_from, Offset(0));
 }
 
+TEST_F(LinkStops, AMirrorTellsWhereItBeganAndNotWhatItSkipped) {
+  make_mirror();
+  keep(1, {.owed_from = Offset(9), .skips = {{.from = Offset(0), .to = Offset(9)}}});
+  EXPECT_EQ(beginnings_of(local()), "");
+  keep(0, {.owed_from = Offset(7)});
+  EXPECT_EQ(beginnings_of(local()), "7,0");
+}
+
 TEST_F(LinkStops, ALossEndsByItselfOnlyWithTheVeryBatch) {
   EXPECT_TRUE(ends_by_itself({.kind = StopKind::kLost}, Continuity::kSameBatch));
   EXPECT_FALSE(ends_by_itself({.kind = StopKind::kLost}, Continuity::kSameEpoch));

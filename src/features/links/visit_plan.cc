@@ -137,6 +137,9 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
     setting.name = key;
     setting.value = value;
   }
+  if (std::string began = beginnings_of(topic); !began.empty()) {
+    answer.settings.push_back({.name = std::string(kBeganKey), .value = std::move(began)});
+  }
   const bool fenced = topic.state() == config::LinkState::kFenced;
   for (const PartitionReport* report : reports.all_of(topic)) {
     if (fenced && (report->high_watermark != report->end || report->open_transactions > 0)) {
