@@ -140,11 +140,15 @@ std::string wrong_count(const CommandScene& scene, const client::FailedOverTopic
         told.source_heard_ago
             ? scene.model->end_at(source, i, scene.began - *told.source_heard_ago - kClaimSlack)
             : 0;
-    if (end >= least && end <= source.logs[i].end) continue;
+    // A source that is a mirror may have grown meanwhile.
+    const SeenTopic* later = scene.after.topic(scene.route.from, told.topic.name.value());
+    const std::int64_t most = std::max(
+        source.logs[i].end, later != nullptr && i < later->logs.size() ? later->logs[i].end : 0);
+    if (end >= least && end <= most) continue;
     return fmt::format(
         "count: {} records of {}-{} are lost, it says, so the source ended at {}; "
         "it ended between {} and {}",
-        *lost, told.topic.name.value(), i, end, least, source.logs[i].end);
+        *lost, told.topic.name.value(), i, end, least, most);
   }
   return "";
 }

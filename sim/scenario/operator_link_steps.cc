@@ -373,6 +373,10 @@ bool OperatorWorld::remedy(LinkRoute route, const std::string& topic, const std:
       mark("rejoined");
     }
   } else if (!merges && rng().chance(1, 2)) {
+    for (std::size_t from = 0; from < kRegions; ++from) {
+      if (problem.contains("link failover " + LinkRoute{route.into, from}.name()))
+        route.from = from;
+    }
     fail_over_at(route, {topic});
   } else if (!merges) {
     remove(place);

@@ -229,7 +229,9 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
         continue;
       }
     } else if (source.has(one.value) && destroyed_.contains(one.value) &&
-               one.offset < copy.logs[one.partition].start) {
+               std::ranges::none_of(copy.records, [&](const SeenRecord& own) {
+                 return own.partition == one.partition && own.offset < one.offset;
+               })) {
       continue;  // The copy began with a source that did not have it.
     }
     return "it lacks " + record_text(one);
@@ -270,7 +272,7 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
         const auto& [place, seen] = other;
         if (place.topic == name) return afresh && holds(seen, name, record);
         return place.region == known.place.region && place.topic.starts_with(name + ".") &&
-               seen.has(record.value);
+               holds(seen, name, record);
       });
       if (kept || (afresh && destroyed_.contains(value))) continue;
       return fmt::format("vanished: {} had {}, and no side topic has it", known.place.text(),
