@@ -139,7 +139,8 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
       continue;
     }
     for (const links::Peer& peer : links::peers_of(topic.settings())) {
-      if (peer.cluster_id != request.name ||
+      const std::optional<links::LinkSpec> link = links::find_link(image, peer.link);
+      if (peer.cluster_id != request.name || !link || !link->merges() ||
           !links::copies({.image = &image, .left_out = &left_out}, peer.link, topic)) {
         continue;
       }

@@ -51,6 +51,17 @@ std::string_view word_of(const LocalTopic& topic, bool merges) {
   return word::kStandby;
 }
 
+std::string other_mode_text(const LocalTopic& topic, const std::string& link) {
+  const std::string why =
+      "An earlier link of this name has copied it in the other mode, so this one does not. ";
+  const std::string which = " --topic " + topic.name();
+  if (const std::optional<Peer> peer = topic.peer(link)) {
+    return why + "If that is for good, run: moldau link forget " + peer->cluster_id + which;
+  }
+  return why + "It stays read-only until you delete it, or run: moldau link failover " + link +
+         which;
+}
+
 class LinkTeller {
  public:
   LinkTeller(const metadata::Image& image, const LinkSpec& link, const Reports& reports,
@@ -67,7 +78,9 @@ class LinkTeller {
   [[nodiscard]] ToldTopic tell(const LocalTopic& topic, const TopicNote* note) const {
     ToldTopic told;
     told.name = topic.topic().name;
-    const bool merges = topic.link() != link_->name;
+    // The link may have been created again in the other mode.
+    const bool merges =
+        topic.link() != link_->name || (link_->merges() && topic.peer(link_->name).has_value());
     told.state = word_of(topic, merges);
     // A producer that came to such a leader would get an error that ends it.
     if (told.state == word::kPromoted && reports_->lag_behind(topic)) told.state = word::kPromoting;
@@ -94,6 +107,11 @@ class LinkTeller {
     if (told.state == word::kPromoted) tell_boundary(told, topic);
     const auto side = side_topics_.find(tail_mark(topic));
     if (side != side_topics_.end()) told.side_topic = side->second;
+    if (pulls && !link_->settings.empty() && merges != link_->merges()) {
+      told.state = word::kRefused;
+      told.problem = other_mode_text(topic, link_->name);
+      if (note == nullptr || note->state != word::kRefused) return told;
+    }
     // The manager knows the cause where a leader sees only an error code.
     if (note == nullptr || note->problem.empty()) return told;
     // Another note is from before the promotion.

@@ -223,12 +223,18 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
           .drained = true};
 }
 
+// By the link that has copied the mirror, which need not be the one that finds the trouble.
+std::string failover_of(const LocalTopic& mirror) {
+  return "moldau link failover " + std::string(mirror.link()) + " --topic " + mirror.name();
+}
+
 Plan report_circle(const Situation& situation, const LocalTopic& local, const SourceTopic& source,
                    bool same_topic) {
   Plan plan = mirror_ends_in(
       wire::link_word::kStopped,
       "The source has the topic from this mirror, so the mirrors form a circle and no cluster "
-      "writes the topic. Promote one with moldau link failover, or link it to the writer.");
+      "writes the topic. Link one to the writer, or promote it with: " +
+          failover_of(local));
   // So that each mirror of the circle finds it.
   Change change = local.change();
   if (same_topic) take_chain(change, situation, &local, source);
@@ -247,8 +253,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
     return mirror_ends_in(
         wire::link_word::kStopped,
         "The source's topic is not the one that was mirrored: it was deleted and created again, or "
-        "this is another cluster. Delete the mirror to copy it afresh, or keep it with moldau link "
-        "failover.");
+        "this is another cluster. Delete the mirror to copy it afresh, or keep it with: " +
+            failover_of(local));
   }
   if (!same_topic && verdict.action == Action::kStandBy) {
     return mirror_ends_in(wire::link_word::kStopped,

@@ -5,6 +5,7 @@
 
 #include "config/lineage_settings.h"
 #include "links/deletions.h"
+#include "links/stops.h"
 
 namespace moldau::links {
 namespace {
@@ -86,13 +87,23 @@ void take_lineage(Change& change, const Situation& situation, const LocalTopic* 
 }
 
 void note_new_term(Change& change, const Situation& situation, const LocalTopic& topic) {
-  const std::string_view ends = topic.get(config::kLinkEndsKey);
+  const bool whole = keeps_lineages(*situation.image);
+  Offsets starts = config::offsets_of(topic.get(config::kLinkEndsKey));
+  // A source that has lost records has written others at their offsets. When it fails back it has
+  // to save those too, or a table that is copied afresh would lose them.
+  const std::vector<StoredNote> notes = notes_of(topic, topic.link());
+  for (std::size_t i = 0; whole && i < std::min(starts.size(), notes.size()); ++i) {
+    const std::optional<Stop>& stop = notes[i].note.stop;
+    if (stop && is_loss(stop->kind)) starts[i] = std::min(starts[i], stop->from.end);
+  }
   lineage_of(situation, topic)
       .followed_by({.id = topic.id().to_string() + "/" + std::to_string(topic.step()),
                     .writer = situation.cluster_id,
                     .began = situation.now,
-                    .starts = config::offsets_of(ends)})
-      .store(change, topic.settings(), keeps_lineages(*situation.image));
+                    .starts = std::move(starts)})
+      .store(change, topic.settings(), whole);
+  // That setting goes on telling where the mirror ended.
+  std::erase_if(change.settings, [](const auto& one) { return one.name == config::kLinkEndsKey; });
   update(change, topic.settings(), config::kLineageChainKey, "");
 }
 
