@@ -8,7 +8,7 @@ import sys
 import time
 
 from harness import ROOT, expect, thorough
-from regions import Region, free_ports
+from regions import Region, balancers, free_ports
 
 sys.path.append(str(ROOT / "tests" / "bench"))
 
@@ -60,6 +60,34 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         us.wait("the default", lambda: "87654321987" in setting(us, "t5", "retention.bytes"))
         us.wait("the rule", lambda: "eu,us" in setting(us, "t3", "moldau.residency"))
         us.wait_for_state("eu", "t4", "stopped")
+
+
+@thorough
+def test_an_idle_link_hears_of_its_rights_and_of_its_region(folder):
+    (folder / "password").write_text("secret")
+    with (Region(folder, "eu", start=False, settings={
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS"}) as eu, Region(folder, "us") as us):
+        (port,) = balancers.add_listener(eu, "WAN", "SASL_PLAINTEXT", settings={
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512"}).values()
+        eu.format()
+        eu.start()
+        eu.run("user", "set", "alice", text="secret")
+        eu.create_topic("hidden", 1)
+        eu.create_topic("orders", 20, "--config", "moldau.residency=eu,us")
+        eu.run("acl", "allow", "alice", "describe", "topic:orders")
+        us.link_from(eu, ".*", "--source-sasl-user", "alice", "--source-sasl-password-file",
+                     folder / "password", address=f"127.0.0.1:{port}")
+        us.wait_for_state("eu", "orders", "refused", "lacks Read")
+        eu.run("acl", "allow", "alice", "read", "topic:orders")
+        us.wait_for_state("eu", "orders", "refused", "bind its principal")
+        eu.run("config", "set", "broker", "all", "moldau.residency.principals=User:alice=us")
+        us.wait_for_state("eu", "orders", "refused", "lacks DescribeConfigs")
+        eu.run("acl", "allow", "alice", "describe-configs", "topic:orders")
+        us.wait_for_no_lag("eu", "orders")
+        expect([each["name"] for each in us.link("eu")["topics"]] == ["orders"], us.link("eu"))
+        eu.run("acl", "deny", "alice", "read", "topic:orders")
+        us.wait_for_state("eu", "orders", "refused", "lacks Read")
 
 
 @thorough
