@@ -368,15 +368,17 @@ std::string OperatorModel::two_writers(const RegionsView& view, LinkRoute route,
   const SeenTopic* own = view.topic(route.into, name);
   const SeenTopic* theirs = view.topic(route.from, name);
   if (own == nullptr || theirs == nullptr || !own->writable || !theirs->writable) return "";
+  // Every region writes a merged topic.
+  if (own->merged || theirs->merged) return "";
   const TopicAt here{route.into, name};
   for (const SeenRecord& one : theirs->records) {
     const Origin& origin = origins_.at(one.value);
     if (one.imported || origin.place.topic != name || !own->has(one.value)) continue;
     // The other one has copied what this one wrote, and has been promoted since; this one has not.
-    if (origin.topic_id == own->id && promoted_at(here) < origin.stamp && !own->merged) {
+    if (origin.topic_id == own->id && promoted_at(here) < origin.stamp) {
       return "two writers: " + here.text() + " takes writes, although it has met its successor";
     }
-    if (view.copy(route, name)->problem.empty() && !own->merged) {
+    if (view.copy(route, name)->problem.empty()) {
       return fmt::format("two writers: both take writes after {}, and {} does not say so",
                          one.value, route.text());
     }

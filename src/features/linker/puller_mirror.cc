@@ -64,6 +64,15 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
                    .time = loop_->wall_now()});
     return false;
   }
+  // An empty log has no batch to prove, so this may be the first sign of another history.
+  if (const base::Offset own = partition->log()->end_offset();
+      !batches.empty() && batches.front().header().base_offset < own &&
+      own == partition->log()->log_start_offset()) {
+    halt(pull, "The mirror ends at offset " + std::to_string(own.value()) +
+                   ", inside of a batch of the source: their logs have parted, as after a restore. "
+                   "Delete the mirror to copy it afresh, or keep it with moldau link failover.");
+    return false;
+  }
   if (!batches.empty()) note_epochs(pull, batches);
   // Compaction may soon leave only the epoch to go by, so that is stored before the batch.
   if (partition->config().cleanup_compact && !batches.empty() &&

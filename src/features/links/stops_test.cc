@@ -4,8 +4,11 @@
 #include <gtest/gtest.h>
 
 #include "links/checkpoints.h"
+#include "links/description.h"
 #include "links/plan.h"
+#include "links/succession.h"
 #include "metadata/delta.h"
+#include "metadata/moldau_version.h"
 
 namespace moldau::links {
 namespace {
@@ -116,6 +119,41 @@ TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
   EXPECT_EQ(told.earlier_skipped_offsets, 8);
   ASSERT_EQ(told.stops.size(), 1U);
   EXPECT_TRUE(told.problem.starts_with("Partition 1: The source has lost"));
+}
+
+TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
+  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
+                               .feature_level = metadata::kLineageLevel});
+  make_mirror();
+  put(config::kLinkTermKey, source_.to_string());
+  keep(0, {.stop = stop_between(StopKind::kLost, 10, 60)});
+  keep(1, {.stop = stop_between(StopKind::kGap, 4, 9)});
+  store(local().step_to(LinkState::kClosing));
+  put(config::kLinkEndsKey, "60,4");
+  const Situation situation{.image = &delta_.image()};
+  Change change = local().step_to(LinkState::kOpen);
+  note_new_term(change, situation, local());
+  store(change);
+  const Verdict verdict =
+      verdict_on(Lineage::of(source_, {}, ""), Lineage::of(id_, local().settings(), ""));
+  EXPECT_EQ(verdict.boundary, (Offsets{Offset(10), Offset(4)}));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
+}
+
+TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
+  make_mirror();
+  const auto told = [&](const std::string& mode) {
+    return describe_link(delta_.image(), {.name = "eu", .settings = {{"mode", mode}}}, {}, {})
+        .topics.at(0);
+  };
+  EXPECT_EQ(told("mirror").state, "mirroring");
+  EXPECT_EQ(told("merge").state, "refused");
+  EXPECT_TRUE(told("merge").problem.ends_with("moldau link failover eu --topic bets"));
+  store(local().step_to(LinkState::kOpen));
+  make_merged();
+  EXPECT_EQ(told("merge").state, "merging");
+  put(config::kLinkNameKey, std::nullopt);
+  EXPECT_EQ(told("mirror").state, "refused");
 }
 
 TEST_F(LinkStops, AMirrorThatRejoinsKeepsItsLineageAndItsOtherNotes) {
