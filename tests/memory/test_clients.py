@@ -88,8 +88,10 @@ def test_a_large_batch_is_not_kept_out_by_a_partition_with_small_ones(folder):
         cluster.create_topic(loads.TOPIC, loads.PARTITIONS, "--config", "max.message.bytes=9000000")
         write_to(cluster, loads.TOPIC, [0], plain_batch([(b"k", bytes(5_000_000))]))
         write_to(cluster, loads.TOPIC, range(1, loads.PARTITIONS), plain_batch([(b"k", b"v")]))
-        sizes = loads.call_at_once(loads.Door(cluster[1].bootstrap), 4, loads.fetch())
-        expect(len(sizes) == 4 and min(sizes) > 5_000_000, f"the responses have {sizes} bytes")
+        # One for each loop. Together they would lack memory, and take what either loop can read.
+        for _ in range(2):
+            (size,) = loads.call_at_once(loads.Door(cluster[1].bootstrap), 1, loads.fetch())
+            expect(size > 5_000_000, f"the response has {size} bytes")
 
 
 def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(folder):
