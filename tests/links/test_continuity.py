@@ -34,6 +34,10 @@ def restore(region):
     region.start()
 
 
+def earliest(region, topic):
+    return region.query("topic", "describe", topic, "--offsets")[0]["partitions"][0]["earliest"]
+
+
 def ranges(entries):
     return [(each["partition"], each["kind"], each["first_offset"], each["last_offset"])
             for each in entries]
@@ -199,3 +203,26 @@ def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
         both = names("a", 10) + names("us", 5) + names("new", 40)
         us.wait("us has all", lambda: sorted(us.values("chat")) == sorted(both + names("lost", 20)))
         eu.wait("eu has the records of us again", lambda: sorted(eu.values("chat")) == sorted(both))
+
+
+@thorough
+def test_what_a_mirror_never_had_is_no_gap_for_its_own_mirror(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        eu.create_topic("bets", 1)
+        eu.write("bets", names("a", 10))
+        eu.run("topic", "trim", "bets", "--before", 10, "--execute")
+        # The large batch uses up the link's limit, so the mirror of bets stays empty at offset 0.
+        eu.create_topic("bulk", 1)
+        eu.write("bulk", ["x" * 100_000])
+        uk.link_from(eu, "bulk", "--bytes-per-second", 1024)
+        uk.wait_for_no_lag("eu", "bulk")
+        uk.run("link", "alter", "eu", "--topics", "bulk|bets")
+        uk.wait_for_state("eu", "bets", "mirroring")
+        us.link_from(uk, "bets")
+        us.wait_for_no_lag("uk", "bets")
+        us.run("link", "pause", "uk")
+        uk.run("link", "alter", "eu", "--bytes-per-second", 0)
+        eu.write("bets", ["b"])
+        uk.wait("the mirror begins at 10", lambda: earliest(uk, "bets") == 10)
+        us.run("link", "resume", "uk")
+        us.wait("the record arrives", lambda: us.values("bets") == ["b"])
