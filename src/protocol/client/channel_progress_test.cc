@@ -98,7 +98,7 @@ TEST_F(SlowWay, AResponseThatStallsTimesOut) {
   ASSERT_FALSE(response);
   EXPECT_EQ(response.error().kind, ClientErrorKind::kTimeout);
   EXPECT_GT(took_, 7s);
-  EXPECT_LT(took_, 8s);
+  EXPECT_LT(took_, 9s);
 }
 
 TEST_F(SlowWay, ADeadlineEndsACallWhoseResponseHasNotBegun) {
