@@ -155,6 +155,20 @@ def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(f
 
 
 @thorough
+def test_a_switchover_names_a_copied_offset_that_the_source_no_longer_tells(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        for group in ("deleted", "kept"):
+            reset(eu, group, "orders", 7)
+        us.link_from(eu, "orders")
+        wait_for_offset(us, "deleted", "orders", 7)
+        reset(us, "near", "orders", 3)
+        eu.run("group", "delete", "deleted")
+        told = us.query("link", "switchover", "eu")
+        expect([each["group"] for each in told["groups_left_out"]] == ["deleted"], told)
+
+
+@thorough
 def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")

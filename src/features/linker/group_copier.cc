@@ -219,6 +219,38 @@ rt::Task<> GroupCopier::settle(client::Cluster* own, Pass* pass) const {
   }
 }
 
+// They are named and not deleted: a source also keeps silent about a group that the link may not
+// see any more, or whose coordinator is gone.
+rt::Task<> GroupCopier::name_untold(client::Cluster* own, Pass* pass) const {
+  const auto listed = co_await list_consumer_groups(own, &groups_);
+  ReadOffsets here;
+  if (listed) here = co_await read_offsets(own, *listed, OffsetReading::kOrigins);
+  if (!listed) here.failure = listed.error();
+  std::string problem = here.failure ? here.failure->message : "";
+  for (const auto& [group, error] : here.group_errors) problem = group_error_text(group, error);
+  for (const auto& [name, topic] : pass->topics) {
+    if (!topic.last || problem.empty()) continue;
+    pass->hold(name, "The offsets here cannot be read: " + problem, false);
+  }
+  for (const auto& [group, offsets] : here.offsets) {
+    const auto told = pass->offsets.find(group);
+    for (const auto& [id, offset] : offsets) {
+      const auto topic = pass->topics.find(id.topic);
+      if (topic == pass->topics.end() || !topic->second.last ||
+          !pass->standings[id.topic].complete || !offset.origin ||
+          (!offset.origin->copied && offset.origin->committed_at >= topic->second.since) ||
+          (told != pass->offsets.end() && told->second.contains(id))) {
+        continue;
+      }
+      pass->standings[id.topic].left.try_emplace(
+          group, "Partition " + std::to_string(id.partition.value()) + " is at " +
+                     std::to_string(offset.committed.offset.value()) +
+                     " here, and the source tells no offset any more: it was deleted there, the "
+                     "link may not see the group, or its coordinator is down.");
+    }
+  }
+}
+
 void GroupCopier::finish(Pass& pass) {
   for (const auto& [group, offsets] : pass.offsets) {
     for (const auto& [id, offset] : offsets) {
@@ -284,6 +316,7 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   }
   take_source(pass, std::move(at_source));
   co_await settle(own, &pass);
+  if (last) co_await name_untold(own, &pass);
   finish(pass);
   co_return std::move(pass.problem);
 }

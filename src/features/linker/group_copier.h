@@ -67,6 +67,8 @@ class GroupCopier {
 
   void take_source(Pass& pass, ReadOffsets at_source) const;
   rt::Task<> settle(client::Cluster* own, Pass* pass) const;
+  // Before a promotion: the offsets here that came from the source, and that it does not tell now.
+  rt::Task<> name_untold(client::Cluster* own, Pass* pass) const;
   GroupOffsets judge(Pass& pass, const base::GroupId& group, const ReadOffsets& here) const;
   [[nodiscard]] const Known* known(const base::GroupId& group,
                                    const base::TopicPartition& id) const;
