@@ -76,6 +76,24 @@ void warn_of_remarks(const Claims& claims) {
   }
 }
 
+using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
+
+rt::Task<LinkAccess> access_of_link(client::Cluster* cluster, std::string name) {
+  auto link = co_await client::describe_one_link(cluster, std::move(name), false);
+  co_return link ? std::move(link->access) : LinkAccess();
+}
+
+void warn_of_access(const LinkOptions& options, const LinkAccess& all) {
+  for (const auto& access : all) {
+    if (!access.problem.empty()) {
+      print_error("the " + access.kind + " of the source may not all be copied. " + access.problem);
+    }
+    if (access.conflict_count <= 0) continue;
+    print_error(std::to_string(access.conflict_count) + " of the " + access.kind +
+                " here differ from the source's; see: moldau link describe " + options.name);
+  }
+}
+
 boost::json::value seconds_or_null(std::optional<base::Milliseconds64> time) {
   if (!time) return nullptr;
   return static_cast<double>(time->count()) / 1000;
@@ -125,6 +143,7 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
     print_error("topic " + one.topic.value() + " cannot go. " + one.reason);
   }
   warn_of_remarks(*look);
+  if (possible) warn_of_access(*options, co_await access_of_link(cluster, options->name));
   co_return possible ? kExitDone : kExitFailed;
 }
 
@@ -238,8 +257,8 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
 
 rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
                           rt::StopToken interrupted) {
-  if (options->dry_run) co_return co_await show_switchover_look(cluster, options);
   if (options->flag) co_return co_await cancel_running_switchover(cluster, options);
+  if (options->dry_run) co_return co_await show_switchover_look(cluster, options);
   const auto claims = co_await client::switch_over(cluster, order_of(*options), interrupted);
   if (!claims) co_return failed(claims.error());
   if (claims->outcome == PromotionOutcome::kUnderWay) {
@@ -254,6 +273,7 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
   }
   print_switched(*options, *claims);
   warn_of_remarks(*claims);
+  warn_of_access(*options, co_await access_of_link(cluster, options->name));
   co_return claims->outcome == PromotionOutcome::kDone ? kExitDone : kExitFailed;
 }
 
@@ -265,6 +285,13 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
   }
   print_failed_over(*options, *claims);
   warn_of_remarks(*claims);
+  const LinkAccess access = co_await access_of_link(cluster, options->name);
+  warn_of_access(*options, access);
+  if (!access.empty()) {
+    print_error(
+        "an ACL or a password that the source has revoked since it was last heard of still holds "
+        "here. Revoke it here too.");
+  }
   co_return kExitDone;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "links/access_witness.h"
 #include "links/description.h"
 #include "links/stops.h"
 #include "rt/work.h"
@@ -36,20 +37,6 @@ std::set<links::AccessId> reserved_users(const Home& home) {
   return ids;
 }
 
-// Its topics show that the source is the writer of what this cluster has. That is not so after a
-// promotion here, nor when the source was set up anew. A link without topics follows the cluster
-// that it has met first.
-bool follows_source(const metadata::Image& image, const links::LinkSpec& link,
-                    const AccessCopier::TopicPlans& topics, bool same_source) {
-  if (topics.empty()) return same_source && links::topics_of_link(image, link.name).empty();
-  return std::ranges::any_of(topics, [&](const auto& one) {
-    const auto local = links::LocalTopic::find(image, one.first.view());
-    return local && config::is_copying(local->state()) &&
-           (one.second.state == wire::link_word::kMirroring ||
-            one.second.state == wire::link_word::kDraining);
-  });
-}
-
 // As after a restore from a backup, which brings back old ACLs and passwords too.
 bool has_lost_records(const metadata::Image& image, const links::LinkSpec& link) {
   for (const links::LocalTopic& topic : links::topics_of_link(image, link.name)) {
@@ -77,7 +64,7 @@ std::string refused_step(const links::AccessStep& step, const std::string& why) 
 }  // namespace
 
 rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
-                              const TopicPlans* topics) {
+                              const TopicPlans* topics, const links::LeftOut* left_out) {
   rt::Loop& loop = home_->loop();
   // A switchover ends with this round, and takes the newest state along.
   bool asks = loop.now() >= ask_at_ ||
@@ -89,6 +76,7 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   if (source_.empty()) {
     notes_.clear();
     planned_for_.clear();
+    outdated_passes_ = 0;
     co_return;
   }
   if (asks) {
@@ -101,8 +89,7 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   pass.ledger = links::ledger_settings(*pass.image, pass.link.name);
   const std::string_view known = config::text_at(pass.ledger, links::kLedgerSourceSetting);
   const bool same_source = known.empty() || known == pass.source_id;
-  pass.follows = follows_source(*pass.image, pass.link, *topics, same_source) &&
-                 !has_lost_records(*pass.image, pass.link);
+  co_await decide_following(&pass, topics, left_out, same_source);
   // The next round shows whether the link mirrors. Until then its first notes would mislead.
   const auto starts = [](const auto& one) {
     return one.second.state == wire::link_word::kStarting && !one.second.changes.empty();
@@ -111,7 +98,7 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   std::string inputs = co_await inputs_of(&pass);
   if (inputs == planned_for_ && loop.now() < retry_at_) co_return;
   std::vector<links::AccessStep> steps = co_await plan(&pass);
-  if (!same_source && !pass.follows) steps.clear();
+  if ((!same_source && !pass.follows) || !pass.doubt.empty()) steps.clear();
   for (auto first = steps.begin(); first != steps.end() && !pass.outdated;) {
     const auto last = std::find_if(first, steps.end(), [&first](const links::AccessStep& step) {
       return step.stage != first->stage || step.kind != first->kind;
@@ -127,8 +114,36 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   for (auto& [kind, note] : pass.notes) notes_.push_back(std::move(note));
 }
 
+std::string AccessCopier::trouble() const {
+  for (const Note& note : notes_) {
+    if (!note.problem.empty()) return links::access_trouble(note.kind, note.problem);
+  }
+  return outdated_passes_ > 0 ? "It waits for the controller to store ACLs, quotas or users." : "";
+}
+
+// Its topics show that the source is the writer of what this cluster has. That is not so after a
+// promotion here, nor when the source was set up anew. A link without topics follows the cluster
+// that it has met first.
+rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
+                                          const links::LeftOut* left_out, bool same_source) {
+  const links::Testimony heard = links::hear_witnesses(
+      *pass->image, pass->link.name, *topics, *left_out,
+      config::text_at(pass->ledger, links::kLedgerWitnessesSetting), same_source);
+  pass->doubt = heard.doubt;
+  const bool has_topics =
+      !topics->empty() || !links::topics_of_link(*pass->image, pass->link.name).empty();
+  pass->follows = (has_topics ? heard.mirrors && heard.doubt.empty() : same_source) &&
+                  !has_lost_records(*pass->image, pass->link);
+  if (!pass->follows || !heard.witnesses) co_return;
+  std::vector<links::Change> changes = {
+      links::access_change(pass->link, pass->ledger, pass->source_id, {})};
+  links::set(changes.front(), links::kLedgerWitnessesSetting, *heard.witnesses);
+  // If that fails, the next round tries again; a revocation does not wait for it.
+  static_cast<void>(co_await home_->store(std::move(changes)));
+}
+
 rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
-  std::string inputs = pass->follows ? "follows" : "waits";
+  std::string inputs = pass->follows ? "follows" : "waits" + pass->doubt;
   for (const auto& [kind, access] : source_) {
     const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
     inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
@@ -143,7 +158,7 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
     Note& note = pass->notes[kind];
     note.kind = links::name_of(kind);
     note.waits = !pass->follows;
-    note.problem = access.problem;
+    note.problem = access.problem.empty() ? pass->doubt : access.problem;
     if (access.items == nullptr) {
       const links::Ledger ledger = links::ledger_in(pass->ledger, kind);
       note.copied = static_cast<std::int32_t>(

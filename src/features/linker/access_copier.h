@@ -21,7 +21,10 @@ class AccessCopier {
   explicit AccessCopier(Home& home) : home_(&home) {}
 
   // `topics`: what the round has planned for the link's topics.
-  rt::Task<> copy(client::Cluster* source, links::LinkSpec link, const TopicPlans* topics);
+  rt::Task<> copy(client::Cluster* source, links::LinkSpec link, const TopicPlans* topics,
+                  const links::LeftOut* left_out);
+  // Empty when the latest copy() has stored all that it should.
+  [[nodiscard]] std::string trouble() const;
   // One for each kind that the link copies.
   [[nodiscard]] const std::vector<Note>& notes() const { return notes_; }
 
@@ -33,11 +36,14 @@ class AccessCopier {
     broker::ImagePtr image;
     config::Values ledger;
     bool follows = false;
+    std::string doubt;  // that the source is the cluster of the ledger
     std::map<metadata::AccessKind, Note> notes;
     std::vector<links::AccessStage> failed;
     bool outdated = false;
   };
 
+  rt::Task<> decide_following(Pass* pass, const TopicPlans* topics, const links::LeftOut* left_out,
+                              bool same_source);
   rt::Task<std::string> inputs_of(const Pass* pass);
   rt::Task<std::vector<links::AccessStep>> plan(Pass* pass);
   rt::Task<> take_stage(Pass* pass, std::span<const links::AccessStep> steps);

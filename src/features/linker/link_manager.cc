@@ -120,7 +120,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   round->reports = co_await home_->gather({});
   plan(*round);
-  co_await access_.copy(source_.get(), link_, &round->plans);
+  co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
   co_await carry_out(round);
   co_await look_for_late_records(round);

@@ -40,6 +40,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   } else if (!topics.empty()) {
     problem = groups_problem_;
   }
+  // A link without mirrors copies no revocation any more, so none may be left behind.
+  const std::string access_trouble = access_.trouble();
   for (const links::Switchover& switchover : drained) {
     // Null where the offsets are not copied.
     const auto standing = [&](const links::LocalTopic& topic) -> const GroupCopier::Standing* {
@@ -52,7 +54,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
     for (const links::LocalTopic& topic : switchover) {
       links::Plan& planned = round->plans[topic.topic().name];
       const GroupCopier::Standing* of_topic = standing(topic);
-      if (!ends) planned.changes.clear();
+      if (!ends || !access_trouble.empty()) planned.changes.clear();
+      if (!access_trouble.empty()) planned.problem = access_trouble;
       if (!ends && of_topic != nullptr) planned.problem = of_topic->problem;
       for (links::Change& change : planned.changes) {
         links::record_promotion(change, topic, wire::LinkCommand::kSwitchover,

@@ -227,11 +227,15 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   }
   for (const auto& access : told.access) {
     if (!told.problem.empty() || access.problem.empty() || link.paused()) continue;
-    told.problem = "The " + access.kind + " of the source are not all copied. " + access.problem;
+    told.problem = access_trouble(access.kind, access.problem);
   }
 }
 
 }  // namespace
+
+std::string access_trouble(const std::string& kind, const std::string& problem) {
+  return "The " + kind + " of the source are not all copied. " + problem;
+}
 
 std::vector<LocalTopic> topics_of_link(const metadata::Image& image, std::string_view link) {
   std::vector<LocalTopic> topics = linked_topics(image);

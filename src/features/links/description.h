@@ -33,4 +33,7 @@ using EndsByTopic = std::map<base::TopicName, Offsets>;
 [[nodiscard]] std::vector<wire::DescribeResidencyResponse::Topic> describe_copies(
     const metadata::Image& image, bool all_topics);
 
+// `kind`: as --copy names it.
+[[nodiscard]] std::string access_trouble(const std::string& kind, const std::string& problem);
+
 }  // namespace moldau::links

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "links/description.h"
 #include "links/plan.h"
 #include "wire/link_commands.h"
 
@@ -51,6 +52,16 @@ std::string obstacle_of(const LocalTopic& mirror, const ShownTopic& shown, const
   return fence_refusal(seen.linked, own_cluster_id, mirror.id(), seen.may_alter);
 }
 
+// After the switchover the link would not bring a revocation that is missing now.
+std::string access_obstacle(const wire::DescribeLinksResponse::Link& told) {
+  for (const auto& access : told.access) {
+    if (access.problem.empty()) continue;
+    return access_trouble(access.kind, access.problem) +
+           " To go on without them, change --copy with moldau link alter.";
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<Remark> switchover_obstacles(const std::vector<LocalTopic>& mirrors,
@@ -70,6 +81,8 @@ std::vector<Remark> switchover_obstacles(const std::vector<LocalTopic>& mirrors,
     if (reason.empty() && noted != notes.end() && mirror.state() == config::LinkState::kMirror) {
       reason = noted->second->groups_problem;
     }
+    if (reason.empty() && mirror.state() == config::LinkState::kMirror)
+      reason = access_obstacle(told);
     if (!reason.empty()) obstacles.push_back({.topic = name, .reason = std::move(reason)});
   }
   return obstacles;

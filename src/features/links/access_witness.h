@@ -1,0 +1,30 @@
+// Whether a link's source is still the cluster that its ledger is about. A cluster that was set up
+// anew may have the old address and the old id, and lacks every ACL and user; but it has none of
+// the old topics. So the ledger names some mirrors as its witnesses. Pure; any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "links/plan.h"
+
+namespace moldau::links {
+
+// The ids that the witnesses have in this cluster, with commas between (frozen).
+inline constexpr std::string_view kLedgerWitnessesSetting = "ledger.topics";
+
+struct Testimony {
+  bool mirrors = false;                  // the link mirrors some topic
+  std::string doubt;                     // why the source may be another cluster all the same
+  std::optional<std::string> witnesses;  // to be stored, if the link follows the source
+};
+
+// `plans`: of the link's round. `same_id`: the source has the cluster id that the ledger names.
+[[nodiscard]] Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
+                                       const std::map<base::TopicName, Plan>& plans,
+                                       const LeftOut& left_out, std::string_view witnesses,
+                                       bool same_id);
+
+}  // namespace moldau::links
