@@ -168,3 +168,31 @@ def test_a_query_forgets_a_trimmed_start_and_ends_at_another_topic(folder):
                 create("ann:barred", "bob:barred")
             query.bet("bob")
             query.fails("deleted and created again")
+
+
+@thorough
+def test_a_mirror_that_fails_back_with_its_source_is_not_whole_before_it(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
+        diverge(eu, us, *INDEXED)
+        ap.link_from(eu, "players", "--groups", "")
+        expect(ap.wait("ap is whole", lambda: ap.run("get", "players", "dan").stdout) == "lost\n",
+               "the tail is not there")
+        with truncated_without_a_source(eu, us):
+            pass
+        ap.wait("ap is truncated", lambda: ap.values("players") == [])
+        ap.wait_for_no_lag("eu", "players")
+        for _ in range(2):
+            ap.refuses(NOT_WHOLE, "get", "players", "bob", "--timeout", 2)
+        us.start()
+        expect(ap.run("get", "players", "ann", "bob").stdout == "barred\nbarred\n", "old values")
+
+
+@thorough
+def test_a_busy_partition_keeps_no_large_batch_from_a_consumer(folder):
+    with Region(folder, "eu") as eu:
+        eu.create_topic("orders", 8, "--config", "max.message.bytes=4000000")
+        eu.write("orders", ["x" * 600_000] * 60, "--partition", 0)
+        for partition in range(1, 8):
+            eu.write("orders", ["y" * 1_200_000], "--partition", partition)
+        read = eu.run("consume", "orders", "--from", "beginning", "--count", 50).stdout
+        expect(read.count("y\n") == 7, read.count("y\n"))

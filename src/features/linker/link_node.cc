@@ -221,9 +221,10 @@ rt::Task<> LinkNode::watch_fillings() {
     if (topics.empty() || links::manager_in(*image) != home_.broker().node_id()) break;
     wire::ReportLinksRequest asked;
     for (const links::LocalTopic& topic : topics) asked.topics.push_back(topic.id());
+    const base::Instant now = home_.loop().now();
     const links::Reports reports = co_await home_.gather(std::move(asked));
     // What is not stored is planned again.
-    static_cast<void>(co_await home_.store(goals.plan(topics, reports)));
+    static_cast<void>(co_await home_.store(goals.plan(topics, reports, now)));
     const auto pause = std::clamp<base::Duration>((home_.loop().now() - began) / kFillingLookShare,
                                                   kTransitionLook, kFillingLookMax);
     if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;

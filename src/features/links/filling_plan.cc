@@ -1,7 +1,7 @@
 // Marks a new mirror of a table as filling, and finds when it is whole.
 #include "links/filling_plan.h"
 
-#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "config/link_filling.h"
@@ -9,43 +9,72 @@
 namespace moldau::links {
 namespace {
 
-// The first end that was heard stays, or a busy source would never be reached.
-bool reaches_goal(base::Offset& goal, const LocalTopic& topic, const PartitionReport* report) {
-  const PullReport* pull = pull_of(report, topic.link());
-  if (pull != nullptr && !pull->stopped && pull->source_end >= base::Offset(0) &&
-      pull->source_id == topic_id_of(topic.get(config::kLinkSourceKey))) {
-    goal = goal == base::kNoOffset ? pull->source_end : std::min(goal, pull->source_end);
-  }
-  return report != nullptr && goal != base::kNoOffset && report->high_watermark >= goal;
-}
+// The mark's values (frozen).
+constexpr std::string_view kCopiesWholeSource = "true";
+constexpr std::string_view kAwaitsWholeSource = "source";
+// An end stays the goal for a while, or a busy source would never be reached. But not for long:
+// compaction at the source removes a key's record for the sake of one beyond that end.
+constexpr base::Duration kGoalKept = std::chrono::seconds(15);
 
 }  // namespace
 
 void mark_if_table(Change& change, const SourceTopic& source) {
   if (source.compacted() || config::text_at(source.settings, "moldau.lookup") == "true") {
-    set(change, config::kLinkFillingKey, "true");
+    set(change, config::kLinkFillingKey, std::string(kCopiesWholeSource));
+  }
+}
+
+void mark_truncated(Change& change) {
+  set(change, config::kLinkFillingKey, std::string(kAwaitsWholeSource));
+}
+
+void note_source_filling(Change& change, const LocalTopic& topic, const SourceTopic& source) {
+  if (!config::is_filling(topic.settings())) return;
+  const std::string_view mark =
+      config::is_filling(source.linked) ? kAwaitsWholeSource : kCopiesWholeSource;
+  if (topic.get(config::kLinkFillingKey) != mark) {
+    set(change, config::kLinkFillingKey, std::string(mark));
   }
 }
 
 std::vector<LocalTopic> filling_mirrors(const metadata::Image& image) {
   std::vector<LocalTopic> topics = linked_topics(image);
   std::erase_if(topics, [](const LocalTopic& topic) {
-    return !config::is_copying(topic.state()) || !config::is_filling(topic.settings());
+    return !config::is_copying(topic.state()) ||
+           topic.get(config::kLinkFillingKey) != kCopiesWholeSource;
   });
   return topics;
 }
 
+bool FillingGoals::reaches(End& end, const LocalTopic& topic, const PartitionReport* report,
+                           base::Instant since, base::Instant now) {
+  if (report == nullptr) return false;
+  if (!end.reached && now - end.heard_at > kGoalKept) end = {};
+  const PullReport* pull = pull_of(report, topic.link());
+  // Without the proof it may be the end of a source that has been truncated.
+  if (pull != nullptr && !pull->stopped && !pull->unproved && pull->source_end >= base::Offset(0) &&
+      pull->source_id == topic_id_of(topic.get(config::kLinkSourceKey))) {
+    const base::Instant heard_at = now - base::Milliseconds64(pull->source_end_age_ms);
+    if (heard_at >= since &&
+        (end.offset == base::kNoOffset || pull->source_end <= report->high_watermark)) {
+      end = {.offset = pull->source_end, .heard_at = heard_at};
+    }
+  }
+  end.reached = end.offset != base::kNoOffset && report->high_watermark >= end.offset;
+  return end.reached;
+}
+
 std::vector<Change> FillingGoals::plan(const std::vector<LocalTopic>& topics,
-                                       const Reports& reports) {
+                                       const Reports& reports, base::Instant now) {
   std::map<base::TopicId, Goal> before = std::exchange(goals_, {});
   std::vector<Change> changes;
   for (const LocalTopic& topic : topics) {
     Goal& goal = goals_[topic.id()] = std::move(before[topic.id()]);
-    if (goal.step != topic.step()) goal = {.step = topic.step()};
-    goal.ends.resize(topic.partitions(), base::kNoOffset);
+    if (goal.step != topic.step()) goal = {.step = topic.step(), .since = now};
+    goal.ends.resize(topic.partitions());
     bool whole = true;
     for (std::size_t i = 0; i < goal.ends.size(); ++i) {
-      whole = reaches_goal(goal.ends[i], topic, reports.of(topic, i)) && whole;
+      whole = reaches(goal.ends[i], topic, reports.of(topic, i), goal.since, now) && whole;
     }
     if (whole) set(changes.emplace_back(topic.change()), config::kLinkFillingKey, std::nullopt);
   }

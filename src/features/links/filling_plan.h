@@ -1,5 +1,5 @@
-// When a mirror that is filling (config/link_filling.h) is whole: each partition has committed an
-// end that its source had after the filling began. Pure; any loop.
+// When a mirror that is filling (config/link_filling.h) is whole: each partition has committed a
+// recent end of its source, which was whole itself. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,12 @@ namespace moldau::links {
 // For the change that creates a mirror. Only a table needs the mark: a stream is right at any end.
 void mark_if_table(Change& change, const SourceTopic& source);
 
-// Those that are marked, and copy.
+// For the change that truncates a mirror. No end counts until note_source_filling() has followed.
+void mark_truncated(Change& change);
+// The ends of a source that is not whole mean nothing, so the mark says whether it is.
+void note_source_filling(Change& change, const LocalTopic& topic, const SourceTopic& source);
+
+// Those that are marked, copy, and have a whole source.
 [[nodiscard]] std::vector<LocalTopic> filling_mirrors(const metadata::Image& image
                                                       [[clang::lifetimebound]]);
 
@@ -21,14 +26,24 @@ void mark_if_table(Change& change, const SourceTopic& source);
 class FillingGoals {
  public:
   // Of all filling mirrors. Yields the changes that take the mark from those that are whole.
+  // `now`: before the reports were asked for.
   [[nodiscard]] std::vector<Change> plan(const std::vector<LocalTopic>& topics,
-                                         const Reports& reports);
+                                         const Reports& reports, base::Instant now);
 
  private:
+  struct End {
+    base::Offset offset{-1};  // until the source has told one
+    base::Instant heard_at;
+    bool reached = false;
+  };
   struct Goal {
     std::int64_t step = -1;
-    Offsets ends;  // -1 until the source has told one
+    base::Instant since;
+    std::vector<End> ends;
   };
+
+  static bool reaches(End& end, const LocalTopic& topic, const PartitionReport* report,
+                      base::Instant since, base::Instant now);
 
   std::map<base::TopicId, Goal> goals_;
 };

@@ -1,4 +1,6 @@
 // When a mirror of a table is whole, and which residency rule a linked topic gets.
+#include <chrono>
+
 #include <gtest/gtest.h>
 
 #include "config/link_filling.h"
@@ -58,13 +60,17 @@ class MirroredTable : public testing::Test {
       report.leader_epoch = base::LeaderEpoch(0);
       report.step = local().step();
       report.end = report.high_watermark = base::Offset(own);
-      report.pulls.push_back(
-          {.link = link_.name, .source_id = source_.id, .source_end = base::Offset(theirs)});
+      report.pulls.push_back({.link = link_.name,
+                              .source_id = source_.id,
+                              .source_end = base::Offset(theirs),
+                              .source_end_age_ms = age_ms_,
+                              .unproved = unproved_});
     }
     Reports reports;
     reports.add(std::move(response));
-    for (const Change& change : goals_.plan(filling_mirrors(delta_.image()), reports))
+    for (const Change& change : goals_.plan(filling_mirrors(delta_.image()), reports, now_)) {
       store(change);
+    }
     return !config::is_filling(local().settings());
   }
 
@@ -83,6 +89,9 @@ class MirroredTable : public testing::Test {
   base::TopicId id_{base::Uuid{.msb = 9, .lsb = 1}};
   metadata::Delta delta_{metadata::Image()};
   FillingGoals goals_;
+  base::Instant now_{std::chrono::hours(1)};
+  std::int64_t age_ms_ = 0;
+  bool unproved_ = false;
   LinkSpec link_{.name = "eu"};
   SourceTopic source_{.name = base::TopicName("players"),
                       .id = base::TopicId(base::Uuid{.msb = 9, .lsb = 2}),
@@ -95,6 +104,40 @@ TEST_F(MirroredTable, IsWholeAtTheFirstEndsOfABusySource) {
   EXPECT_FALSE(whole_with({{5, 10}, {0, 0}}));
   EXPECT_FALSE(whole_with({{10, 20}})) << "a leader has not reported";
   EXPECT_TRUE(whole_with({{10, 30}, {0, 7}}));
+}
+
+TEST_F(MirroredTable, IsNotWholeAtAnEndThatCompactionMayHavePassed) {
+  put(config::kLinkFillingKey, "true");
+  EXPECT_FALSE(whole_with({{5, 10}, {0, 0}}));
+  now_ = now_ + std::chrono::hours(1);
+  EXPECT_FALSE(whole_with({{10, 500}, {0, 7}}));
+  EXPECT_TRUE(whole_with({{500, 510}, {0, 9}}));
+}
+
+TEST_F(MirroredTable, TakesNoEndOfASourceThatIsNotWhole) {
+  const auto hear = [this] {
+    Change change = local().change();
+    note_source_filling(change, local(), source_);
+    store(change);
+  };
+  Change cut = local().change();
+  mark_truncated(cut);
+  store(cut);
+  EXPECT_FALSE(whole_with({{0, 0}, {0, 0}})) << "the link has not looked at the source";
+  source_.linked = local().settings();
+  hear();
+  EXPECT_FALSE(whole_with({{0, 0}, {0, 0}}));
+  source_.linked.clear();
+  hear();
+  age_ms_ = 100;
+  EXPECT_FALSE(whole_with({{0, 0}, {0, 0}})) << "those ends are from before";
+  age_ms_ = 0;
+  unproved_ = true;
+  EXPECT_FALSE(whole_with({{5, 0}, {0, 0}}));
+  unproved_ = false;
+  EXPECT_TRUE(whole_with({{5, 5}, {0, 0}}));
+  hear();
+  EXPECT_FALSE(config::is_filling(local().settings()));
 }
 
 TEST_F(MirroredTable, NeedsNewEndsInANewStep) {

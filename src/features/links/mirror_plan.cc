@@ -306,6 +306,7 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
   } else {
     take_history(change);
     take_settings(change, link, source, local.settings());
+    note_source_filling(change, local, source);
     if (draining && change.settings.empty()) return drain(situation, local, source);
     if (change.settings.empty()) note_synced(change, situation, local, source);
   }

@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "config/link_filling.h"
+#include "links/filling_plan.h"
 #include "links/group_plan.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
@@ -96,7 +97,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   Change change = topic.step_to(config::LinkState::kRewinding);
   set(change, config::kLinkCutKey, config::offsets_text(cut));
   if (!with_tail.empty()) {
-    set(change, config::kLinkFillingKey, "true");
+    mark_truncated(change);
     note_rewind(change, situation, topic);
   }
   return {std::move(change)};
