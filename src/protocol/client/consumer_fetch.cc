@@ -24,6 +24,13 @@ base::LeaderEpoch known_leader_epoch(const Cluster& cluster, const base::TopicPa
   return info->partitions[index].leader_epoch;
 }
 
+// Below `count`, and without a period whatever the sizes of the batches are.
+std::ptrdiff_t scattered(base::Offset offset, std::size_t count) {
+  constexpr std::uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
+  const std::uint64_t mixed = static_cast<std::uint64_t>(offset.value()) * kGoldenRatio;
+  return static_cast<std::ptrdiff_t>(((mixed >> 32) * count) >> 32);
+}
+
 }  // namespace
 
 void Consumer::start_fetches() {
@@ -49,6 +56,12 @@ void Consumer::start_fetches() {
     bool& busy = busy_[leader];
     if (busy) continue;
     busy = true;
+    // Only the first partition with records may exceed the limits (KIP-74). A busy one that has no
+    // end would keep another's large batch out for ever, so each comes first now and then.
+    if (const Partition& first = partitions_[list.front()];
+        !first.ends_there && first.fetched_epoch != base::kNoLeaderEpoch) {
+      std::ranges::rotate(list, list.begin() + scattered(first.fetch_from, list.size()));
+    }
     for (const base::TopicPartition& id : list) partitions_[id].fetching = true;
     scope_.spawn(fetch(leader, std::move(list)));
   }
