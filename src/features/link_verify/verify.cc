@@ -171,6 +171,12 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied) 
   } else {
     outcome = CO_TRY(co_await compare_logs(std::move(first)));
   }
+  if (told_.merged && copied < base::Offset(0) && outcome.behind > 0) {
+    co_return client::fail(client::ClientErrorKind::kUsage,
+                           "Keys of " + partition_.to_string() +
+                               " differ, and its leader has not told how far the link has copied. "
+                               "Try again.");
+  }
   if (!told_.merged) copied = copy_.end;
   if (outcome.difference || copied <= source_.end) co_return outcome;
   // The source was read first, and may have grown since.
