@@ -197,7 +197,8 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
   } else if (!claims.offsets_carried) {
     std::cout << "The offsets of their groups were not checked.\n";
   } else if (claims.groups_left_out.empty()) {
-    std::cout << "The groups that the link copies have the offsets that they had at the source.\n";
+    std::cout << "The groups that the link chooses, and may describe at the source, have the "
+                 "offsets that they had there.\n";
   }
 }
 
