@@ -45,6 +45,28 @@ def test_a_new_topic_of_a_source_that_was_set_up_anew_wipes_nothing(folder):
 
 
 @thorough
+def test_a_main_region_that_is_rebuilt_with_its_old_id_gets_its_access_back(folder):
+    with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
+        main.create_topic("orders", 1)
+        for name in ("ann", "bob"):
+            main.set_user(name, "first")
+            main.run("acl", "allow", name, "read", "topic:orders")
+        standby.link_from(main, "orders", *ALL)
+        standby.told("main", "users", "copied", "2")
+        set_up_anew(main)
+        standby.run("link", "failover", "main")
+        main.link_from(standby, "orders", *ALL)
+        pass_marker(standby, main, "mark-one")
+        main.wait_for_no_lag("standby", "orders")
+        main.run("link", "switchover", "standby")
+        main.run("user", "delete", "bob", status=None)
+        pass_marker(main, standby, "mark-two")
+        for cluster in (main, standby):
+            expect(cluster.admits("ann", "first") and cluster.has("acl", "ann"), cluster.name)
+        expect(not standby.has("user", "bob"), "the standby does not follow the new main region")
+
+
+@thorough
 def test_revocations_go_on_when_the_first_topics_leave_the_link(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.run("topic", "create", "first", "second", "--partitions", 1)

@@ -134,6 +134,11 @@ rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
       !topics->empty() || !links::topics_of_link(*pass->image, pass->link.name).empty();
   pass->follows = (has_topics ? heard.mirrors && heard.doubt.empty() : same_source) &&
                   !has_lost_records(*pass->image, pass->link);
+  pass->anew =
+      pass->follows &&
+      std::ranges::any_of(source_, [](const auto& one) { return !one.second.taken.empty(); }) &&
+      links::replaces_a_writer(*pass->image, pass->link.name, home_->broker().cluster_id(),
+                               pass->source_id);
   if (!pass->follows || !heard.witnesses) co_return;
   std::vector<links::Change> changes = {
       links::access_change(pass->link, pass->ledger, pass->source_id, {})};
@@ -144,6 +149,7 @@ rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
 
 rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
   std::string inputs = pass->follows ? "follows" : "waits" + pass->doubt;
+  if (pass->anew) inputs += " anew";
   for (const auto& [kind, access] : source_) {
     const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
     inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
@@ -175,6 +181,7 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
                                      .here = here.get(),
                                      .taken = access.taken,
                                      .reserved = reserved_users(*home_),
+                                     .anew = pass->anew,
                                      .follows = pass->follows};
     links::AccessPlan planned =
         co_await rt::run_work(home_->loop(), [with = std::move(situation), ledger = pass->ledger,

@@ -36,6 +36,7 @@ class AccessCopier {
     broker::ImagePtr image;
     config::Values ledger;
     bool follows = false;
+    bool anew = false;
     std::string doubt;  // that the source is the cluster of the ledger
     std::map<metadata::AccessKind, Note> notes;
     std::vector<links::AccessStage> failed;

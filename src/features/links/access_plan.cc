@@ -155,6 +155,11 @@ Versions versions_of(const AccessSituation& situation, AccessId id) {
   item.turn = turn_after(*taken);
   // What the source has taken over from here since is this cluster's own from now on.
   if (copied) item.noted = LedgerEntry{.print = taken->print};
+  // This cluster has never had it, so its absence is no revocation.
+  if (situation.anew && item.here == kNoItem) {
+    item.taken = kNoItem;
+    item.noted.reset();
+  }
   return item;
 }
 

@@ -50,6 +50,7 @@ struct AccessSituation {
   Ledger ledger;
   Ledger taken;                 // what the source has copied from this cluster
   std::set<AccessId> reserved;  // users whom this cluster's own settings name
+  bool anew = false;            // `taken` is from an earlier cluster with this one's id
   bool follows = true;          // else only the ledger changes
 };
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "links/description.h"
+#include "links/lineage.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -60,6 +61,27 @@ Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
   }
   testimony.witnesses = next_witnesses(std::move(kept), std::move(others));
   return testimony;
+}
+
+bool replaces_a_writer(const metadata::Image& image, std::string_view link, std::string_view own_id,
+                       std::string_view source_id) {
+  bool had_a_term = false;
+  for (const LocalTopic& topic : topics_of_link(image, link)) {
+    const Lineage lineage = Lineage::of(topic.id(), topic.settings(), "");
+    for (const Term& term : lineage.terms()) {
+      if (term.topic_id() == topic.id()) return false;
+      had_a_term = had_a_term || term.writer == own_id;
+    }
+  }
+  if (!had_a_term) return false;
+  // The former writer's topics may only have been deleted, and copied afresh.
+  for (const auto& [id, stored] : image.topics()) {
+    const LocalTopic topic(image, *stored);
+    for (const config::LinkReader& reader : config::link_readers_of(topic.settings())) {
+      if (reader.cluster_id == source_id) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace moldau::links

@@ -27,4 +27,9 @@ struct Testimony {
                                        const LeftOut& left_out, std::string_view witnesses,
                                        bool same_id);
 
+// Whether this cluster was set up anew under the id of one that wrote the link's topics. What the
+// source has copied "from here" is then of that predecessor, and nobody has revoked it here.
+[[nodiscard]] bool replaces_a_writer(const metadata::Image& image, std::string_view link,
+                                     std::string_view own_id, std::string_view source_id);
+
 }  // namespace moldau::links
