@@ -152,20 +152,28 @@ void OperatorWorld::rest() {
     wrong = wrong.empty() ? model_.judge(view_) : "no rest: " + wrong;
     if (wrong.empty() || waited > kRestMax) break;
     wait = std::max<base::Duration>(std::chrono::milliseconds(500), waited / 4);
-    // An open transaction may hold a switchover whose command has ended.
-    for (const auto& [route, seen] : view_.links) {
-      const bool drains = std::ranges::any_of(seen.topics, [&](const auto& one) {
-        const SeenTopic* copy = view_.topic(route.into, one.first);
-        return copy != nullptr && copy->draining;
-      });
-      if (!drains || seen.merges || waited < kDrainingMax) continue;
-      manage(route.into, client::link_request(wire::LinkCommand::kCancelSwitchover, route.name()));
-    }
+    if (waited >= kDrainingMax) clear_the_way();
   }
   for (const std::string& line : view_.lines()) world_.note("at rest: " + line);
   expect(wrong);
   model_.accept(view_);
   settled_ = true;
+}
+
+void OperatorWorld::clear_the_way() {
+  for (const auto& [route, seen] : view_.links) {
+    for (const auto& [name, told] : seen.topics) {
+      const SeenTopic* copy = view_.topic(route.into, name);
+      if (copy != nullptr && copy->draining) {
+        manage(route.into,
+               client::link_request(wire::LinkCommand::kCancelSwitchover, route.name()));
+      }
+      if (told.state == wire::link_word::kFailingBack &&
+          group_.in_transaction.contains({route.into, name})) {
+        desk_.abort_any_transaction(route.into);
+      }
+    }
+  }
 }
 
 void OperatorWorld::look() {

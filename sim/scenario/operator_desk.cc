@@ -216,6 +216,12 @@ void OperatorDesk::end_transaction(std::size_t region, bool commit) {
   world_->run(open->role.close());
 }
 
+void OperatorDesk::abort_any_transaction(std::size_t region) {
+  end_transaction(region, false);
+  begin_transaction({.region = region}, {}, {});
+  end_transaction(region, false);
+}
+
 void OperatorDesk::join(const TopicAt& place) {
   leave(place.region);
   auto& member = members_.at(place.region);

@@ -56,6 +56,8 @@ class OperatorDesk {
   void begin_transaction(const TopicAt& place, const std::vector<SentRecord>& records,
                          std::vector<client::GroupOffset> offsets);
   void end_transaction(std::size_t region, bool commit);
+  // Also one that a restore has brought back.
+  void abort_any_transaction(std::size_t region);
   // A member of the group, until leave().
   void join(const TopicAt& place);
   void leave(std::size_t region);

@@ -310,7 +310,7 @@ void OperatorWorld::abandon_switchover() {
   if (claims && !claims->topics.empty()) mark("switchover cancelled by hand");
 }
 
-void OperatorWorld::fail_over_at(LinkRoute route, TopicSet topics) {
+bool OperatorWorld::fail_over_at(LinkRoute route, TopicSet topics) {
   CommandScene scene = scene_of(route, std::move(topics));
   world_.note("failover of " + route.text() + " " + pattern_of(scene.topics));
   client::ClientResult<client::FailoverClaims> claims;
@@ -318,9 +318,13 @@ void OperatorWorld::fail_over_at(LinkRoute route, TopicSet topics) {
     claims = world_.run(client::fail_over(cluster, order_for(scene)));
   });
   world_.note("the failover ends: " + (claims ? claims->trouble : claims.error().message));
-  if (!claims && is_refusal(claims.error())) return expect(judge_no_change(scene));
+  if (!claims && is_refusal(claims.error())) {
+    expect(judge_no_change(scene));
+    return false;
+  }
   if (!claims || claims->outcome != client::PromotionOutcome::kDone) {
-    return note_promotion(scene, nullptr);
+    note_promotion(scene, nullptr);
+    return true;
   }
   expect(judge_failover(scene, *claims));
   std::vector<client::PromotedTopic> done;
@@ -330,6 +334,7 @@ void OperatorWorld::fail_over_at(LinkRoute route, TopicSet topics) {
   }
   note_promotion(scene, &done);
   mark("failed over");
+  return true;
 }
 
 void OperatorWorld::fail_over() {
@@ -366,7 +371,7 @@ bool OperatorWorld::remedy(LinkRoute route, const std::string& topic, const std:
   const TopicAt place{route.into, topic};
   const bool merges = view_.links.at(route).merges;
   const std::optional<Remedy> named = remedy_in(problem);
-  if (problem.contains("residency")) return false;
+
   if (named && (merges || rng().chance(3, 4))) {
     if (manage(route.into, remedy_request(*named, route, topic)) && named == Remedy::kRejoin) {
       model_.rejoined(place);
@@ -377,7 +382,8 @@ bool OperatorWorld::remedy(LinkRoute route, const std::string& topic, const std:
       if (problem.contains("link failover " + LinkRoute{route.into, from}.name()))
         route.from = from;
     }
-    fail_over_at(route, {topic});
+    // A rival whose clock is ahead may make it a mirror again.
+    return !fail_over_at(route, {topic});
   } else if (!merges) {
     remove(place);
   } else if (view_.topic(route.from, topic) == nullptr) {
@@ -391,21 +397,22 @@ void OperatorWorld::end_stops() {
   std::string last;
   for (int round = 0; round < kRemedyRounds; ++round) {
     rest();
-    std::string now;
+    std::optional<std::string> now;
     const auto links = view_.links;
     for (const auto& [route, seen] : links) {
       for (const auto& [name, told] : seen.topics) {
-        if (world_.failed() || !now.empty() || seen.paused) break;
+        if (world_.failed() || now || seen.paused) break;
+        if (told.problem.contains("residency")) continue;
         if (told.state != wire::link_word::kStopped || !view_.topic(route.into, name)) continue;
         const std::string stop = fmt::format("{} has stopped {} ({}): {}", route.text(), name,
                                              view_.topic(route.into, name)->id, told.problem);
         if (stop == last) return expect("endless stop: " + stop);
-        if (remedy(route, name, told.problem)) now = stop;
+        now = remedy(route, name, told.problem) ? stop : "";
       }
     }
     if (!last.empty()) mark("stop ended");
-    if (now.empty()) return;
-    last = now;
+    if (!now) return;
+    last = *now;
     // A partition that has stopped looks at its source only now and then.
     static_cast<void>(world_.recover() && world_.run_for(std::chrono::seconds(6)));
   }

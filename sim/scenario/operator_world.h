@@ -28,6 +28,8 @@ class OperatorWorld {
   void take_steps();
   // Heals all cuts, and waits until all links are at rest and the model is content.
   void rest();
+  // An open transaction may hold a switchover whose command has ended, or a topic that fails back.
+  void clear_the_way();
   // Brings `view_` up to date.
   void look();
   void pause(base::Duration longest);
@@ -74,8 +76,9 @@ class OperatorWorld {
   void play(CommandScene& scene, bool troubled,
             const std::function<void(client::Cluster*)>& command);
   void note_promotion(const CommandScene& scene, const std::vector<client::PromotedTopic>* done);
-  void fail_over_at(LinkRoute route, TopicSet topics);
-  // False when the stop is none that the operator can end.
+  // False when it is refused.
+  bool fail_over_at(LinkRoute route, TopicSet topics);
+  // False when the stop may be there again with good reason.
   bool remedy(LinkRoute route, const std::string& topic, const std::string& problem);
   void link_anew(LinkRoute route, bool merges, const TopicSet& pattern);
   // What follows a promotion: the other regions turn to the new writer.
