@@ -72,9 +72,9 @@ std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic
     const std::int64_t wanted = std::min(committed->second, topic.ends[i].value());
     const auto found = scene.after.offsets.find(here);
     const std::int64_t now = found == scene.after.offsets.end() ? -1 : found->second;
-    // A group that has read further in the mirror is left alone.
-    if (now == wanted || (now > wanted && scene.group->committed_in_mirror.contains(here)))
-      continue;
+    // A group that has read further in the mirror is left alone, and so is any by a failover.
+    const bool own = scene.group->committed_in_mirror.contains(here);
+    if (now == wanted || (own && (now > wanted || older != base::kNever))) continue;
     return fmt::format("offsets: the group was at {} of {}-{} at the source, and is at {} here",
                        wanted, topic.name.value(), i, now);
   }

@@ -87,6 +87,9 @@ void OperatorWorld::delete_topic() {
   if (!place) return;
   remove(*place);
   mark("topic deleted");
+  if (rng().chance(1, 2)) return;
+  rest();
+  undelete();
 }
 
 void OperatorWorld::grow() {
