@@ -359,7 +359,11 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   if (!config::is_copying(local->state()) || local->link() != link.name ||
       local->get(config::kLinkSourceKey) != source.id.to_string()) {
     const Lineage lineage = Lineage::of(local->id(), local->settings(), "");
-    if (!link.merges() && lineage.last().began > base::Timestamp(0)) {
+    // A mirror that rejoins a restored source may know a later term, and is not its successor.
+    const bool follows =
+        local->get(config::kLinkSourceKey) == source.id.to_string() &&
+        (local->state() == LinkState::kSaving || local->state() == LinkState::kRewinding);
+    if (!link.merges() && !follows && lineage.last().began > base::Timestamp(0)) {
       visit.lineage = lineage.without_offsets().text();
     }
     return visit;

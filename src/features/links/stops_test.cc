@@ -140,6 +140,23 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
 }
 
+TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
+  make_mirror();
+  Change change;
+  Lineage(Term{.id = source_.to_string()})
+      .followed_by({.id = id_.to_string() + "/1"})
+      .store(change, local().settings(), true);
+  store(change);
+  const auto told = [&](LinkState state) {
+    store(local().step_to(state));
+    return visit_for(delta_.image(), {.name = "eu"},
+                     {.name = base::TopicName("bets"), .id = source_})
+        .lineage;
+  };
+  EXPECT_EQ(told(LinkState::kSaving), "");
+  EXPECT_NE(told(LinkState::kOpen), "");
+}
+
 TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
   make_mirror();
   const auto told = [&](const std::string& mode) {
