@@ -53,12 +53,12 @@ struct Group {
   bool answered = false;
 };
 
-// The memory that a fetch waits for, before it tries again.
+// The memory that a fetch waits for, before it tries again: for the first of its partitions that
+// has lacked some. If any loop could use it, the quickest would starve the others.
 struct BatchWanted {
-  std::size_t bytes = AnswerBudget::kBatchBytesUsual;
-  // Of a batch that was withheld.
-  std::optional<std::size_t> loop;
-  std::size_t position = SIZE_MAX;
+  std::size_t bytes = 0;
+  std::size_t loop = 0;
+  std::size_t position = 0;
 };
 
 rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
@@ -97,11 +97,10 @@ class FetchOperation {
     if (groups_.empty()) co_return;
     granted_ = granted;
     if (granted) deadline_ = shard_.loop().now();
-    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_,
-                                            granted && !granted->loop);
+    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_, false);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
-      keep(group,
+      keep(group, *poll,
            co_await fetch_here(shard_, std::move(group.items), terms_of(group), poll, token_));
       co_return settle(*poll);
     }
@@ -125,12 +124,12 @@ class FetchOperation {
     if (wakes) {
       for (const SessionPlace& place : changed_) session->wake(place);
     }
-    // Records behind a withheld batch do not count, or a busy partition would keep it out for ever.
-    const std::size_t withheld = wanted_ && !token_.stop_requested() ? wanted_->position : SIZE_MAX;
-    for (std::size_t i = 0; i < items_.size(); ++i) {
+    // Errors, and records behind the wanted batch, do not count: they could keep it out for ever.
+    const bool wants = wanted_ && !token_.stop_requested();
+    for (std::size_t i = 0; i < (wants ? wanted_->position : items_.size()); ++i) {
       const PartitionData& data = items_[i].data;
-      if (data.error_code != wire::ErrorCode::kNone) return std::nullopt;
-      if (i < withheld && data.records && !data.records->empty()) return std::nullopt;
+      if (!wants && data.error_code != wire::ErrorCode::kNone) return std::nullopt;
+      if (data.records && !data.records->empty()) return std::nullopt;
     }
     FetchPlan again = std::move(plan_);
     if (wakes) again.targets = session->targets();
@@ -230,9 +229,10 @@ class FetchOperation {
   rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
     ApiContext& target = shard_.broker().shard(group.loop);
     const rt::StopToken token = &target == &shard_ ? token_ : rt::StopToken{};
-    keep(group, co_await rt::call(shard_.loop(), target.loop(),
-                                  fetch_here(target, std::move(group.items), terms_of(group),
-                                             std::move(poll), token)));
+    keep(group, *poll,
+         co_await rt::call(
+             shard_.loop(), target.loop(),
+             fetch_here(target, std::move(group.items), terms_of(group), poll, token)));
     group.answered = true;
     first_.set();
   }
@@ -262,7 +262,6 @@ class FetchOperation {
       const FetchPoll::Place& place = poll.place(group.loop);
       waited_ = std::max(waited_, place.waited);
       complete = complete || place.complete;
-      if (place.starved && !granted_ && !wanted_) wanted_ = BatchWanted{};
       changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
     }
     if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
@@ -271,12 +270,16 @@ class FetchOperation {
     shard_.tell_parks_too_many();
   }
 
-  void keep(const Group& group, std::vector<FetchItem> items) {
+  void keep(const Group& group, FetchPoll& poll, std::vector<FetchItem> items) {
+    const bool starved = poll.place(group.loop).starved && !granted_;
     for (FetchItem& item : items) {
       const bool read_nothing = !item.data.records || item.data.records->empty();
       if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
-      if (item.withheld_bytes > 0 && (!wanted_ || item.position < wanted_->position)) {
-        wanted_ = {.bytes = item.withheld_bytes, .loop = group.loop, .position = item.position};
+      const bool lacks = item.withheld_bytes > 0 || (starved && read_nothing && item.full);
+      if (lacks && (!wanted_ || item.position < wanted_->position)) {
+        wanted_ = {.bytes = std::max(item.withheld_bytes, AnswerBudget::kBatchBytesUsual),
+                   .loop = group.loop,
+                   .position = item.position};
       }
       item.data.partition_index = item.id.partition;
       items_[item.position].data = std::move(item.data);
