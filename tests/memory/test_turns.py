@@ -4,7 +4,7 @@ import contextlib
 import struct
 
 import loads
-from container import Connection, array, contained, frame, string
+from container import Connection, array, contained, string
 from harness import expect, thorough
 from test_batches import plain_batch
 from test_stored import SETTINGS, write_to
