@@ -8,8 +8,8 @@
 #include "base/endian.h"
 #include "config/lineage_settings.h"
 #include "config/topic_config.h"
+#include "linker/abort_markers.h"
 #include "links/plan.h"
-#include "record/control.h"
 #include "replication/route.h"
 
 namespace moldau::linker {
@@ -237,20 +237,10 @@ void LoopLinks::end_transactions(broker::Partition& partition) {
   const logstate::ProducerState& producers = partition.log()->producers();
   if (producers.producers().empty()) return;
   const base::Timestamp now = loop().wall_now();
-  base::Offset offset = partition.log()->end_offset();
-  std::vector<record::StoredBatch> batches;
-  for (const auto& [first, id] : producers.open_transactions()) {
-    const logstate::ProducerEntry& entry = *producers.find(id);
-    batches.push_back(
-        record::end_txn_batch({.committed = false,
-                               .coordinator_epoch = std::max(entry.coordinator_epoch, 0),
-                               .producer_id = id,
-                               .producer_epoch = entry.epoch,
-                               .timestamp = now}));
-    batches.back().header.base_offset = std::exchange(offset, offset + 1);
-    loop().mark("transaction aborted by a promotion");
-  }
-  batches.push_back(links::reset_batch(offset, now));
+  const base::Offset end = partition.log()->end_offset();
+  std::vector<record::StoredBatch> batches = abort_markers(producers, end, now);
+  if (!batches.empty()) loop().mark("transaction aborted by a promotion");
+  batches.push_back(links::reset_batch(end + std::ssize(batches), now));
   // After a refusal the producers are still there, and the next look tries again.
   static_cast<void>(partition.append_copied(std::move(batches)));
 }

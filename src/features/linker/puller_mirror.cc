@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "linker/abort_markers.h"
 #include "linker/puller.h"
 #include "links/plan.h"
 
@@ -50,6 +51,27 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
   return links::has_holes(later, std::max(pull.cursor, accepted.to));
 }
 
+// The marker of an open transaction may have been in a skipped gap. Readers of committed records
+// would then wait for ever, or take the outcome of the producer's next transaction for this one's.
+bool Puller::abort_before_gap(Pull& pull, broker::Partition& partition) {
+  const storage::Log& log = *partition.log();
+  const std::int64_t open = std::ssize(log.producers().open_transactions());
+  const std::int64_t room = pull.cursor - log.end_offset();
+  if (open == 0 || room <= 0) return true;
+  if (room < open) {
+    halt(pull, "The skipped gap may have ended any of " + std::to_string(open) +
+                   " open transactions, and has too few offsets to abort them all. Delete the "
+                   "mirror to copy it afresh, or keep it with moldau link failover.");
+    return false;
+  }
+  log_.write(base::LogLevel::kWarn,
+             "link {link} aborts the transactions that are open in {topic}-{partition} at the "
+             "skipped offset {offset}",
+             {link_.name, pull.target.source_name, pull.target.id.partition, log.end_offset()});
+  return append(pull, partition,
+                abort_markers(log.producers(), pull.cursor - open, loop_->wall_now()));
+}
+
 bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end) {
   ASSERT(kind_ == PullKind::kMirror);
   broker::Partition* partition = writable(pull);
@@ -80,6 +102,7 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
     retry(pull);
     return false;
   }
+  if (!abort_before_gap(pull, *partition)) return false;
   const base::Offset end = partition->log()->end_offset();
   std::vector<record::StoredBatch> stored;
   stored.reserve(batches.size());
