@@ -2,6 +2,7 @@
 // makes a former writer a mirror again.
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <utility>
 
 #include "config/link_filling.h"
@@ -50,6 +51,32 @@ bool is_at_rest(const SourceTopic& source) {
   return !is_in_transition(config::topic_link_of(source.linked).state);
 }
 
+// When the topic last had all that its writer had; nothing for a writer.
+std::optional<base::Timestamp> synced_at(const config::Values& settings) {
+  return config::whole_number_of(text_at(settings, config::kLinkSyncedKey))
+      .transform([](std::int64_t time) { return base::Timestamp(time); });
+}
+
+// A mirror that has all of another mirror is only as new as that one.
+base::Timestamp no_newer_than(const SourceTopic& source, base::Timestamp time) {
+  return std::min(time, synced_at(source.linked).value_or(time));
+}
+
+// The topic has missed all deletions of keys since the first term that it has not heard of.
+void note_missed_terms(Change& change, const Situation& situation, const LocalTopic& local,
+                       const SourceTopic& source) {
+  const Lineage own = lineage_of(situation, local);
+  const Lineage theirs = lineage_of(source);
+  base::Timestamp since(0);
+  for (const Term& term : theirs.terms() | std::views::reverse) {
+    if (own.place_of(term.id)) break;
+    if (term.began > base::Timestamp(0)) since = term.began;
+  }
+  if (since == base::Timestamp(0)) return;
+  since = std::min(since, synced_at(local.settings()).value_or(situation.now));
+  update(change, local.settings(), config::kLinkSyncedKey, std::to_string(since.value()));
+}
+
 void take_settings(Change& change, const LinkSpec& link, const SourceTopic& source,
                    const config::Values& own) {
   const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
@@ -94,7 +121,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   set(change, config::kLinkStateKey, to_string(LinkState::kMirror));
   set(change, config::kLinkNameKey, link.name);
   set(change, config::kLinkSourceKey, source.id.to_string());
-  set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
+  set(change, config::kLinkSyncedKey, std::to_string(no_newer_than(source, situation.now).value()));
   return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
 }
 
@@ -104,6 +131,7 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   Change change = local.step_to(LinkState::kSaving);
   take_lineage(change, situation, &local, source);
   take_chain(change, situation, &local, source);
+  note_missed_terms(change, situation, local, source);
   // Until the topic is a mirror again and takes the source's value.
   set(change, config::kLinkEndsKey, boundary);
   set(change, config::kLinkNameKey, link.name);
@@ -179,19 +207,20 @@ void note_synced(Change& change, const Situation& situation, const LocalTopic& l
                  const SourceTopic& source) {
   const std::int64_t retention =
       config::whole_number_of(text_at(source.settings, "delete.retention.ms")).value_or(0);
-  const std::int64_t synced =
-      config::whole_number_of(local.get(config::kLinkSyncedKey)).value_or(0);
-  const std::int64_t then = situation.now.value() - kSyncedWithinMs;
-  if (!source.compacted() || then - synced < std::max(retention, kTombstoneWindowMin.count()) / 4) {
-    return;
+  if (!source.compacted()) return;
+  const base::Timestamp synced = synced_at(local.settings()).value_or(base::Timestamp(0));
+  if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {
+    return set(change, config::kLinkSyncedKey, std::to_string(older.value()));
   }
+  const base::Timestamp then = no_newer_than(source, situation.now - kSyncedWithinMs);
+  if (then - synced < std::max(retention, kTombstoneWindowMin.count()) / 4) return;
   const auto reports = situation.reports->all_of(local);
   const bool all = !reports.empty() && std::ranges::all_of(reports, [&](const auto* report) {
     const PullReport* pull = pull_of(report, local.link());
-    return pull != nullptr && pull->source_end >= base::Offset(0) &&
+    return pull != nullptr && !pull->unproved && pull->source_end >= base::Offset(0) &&
            pull->position >= pull->source_end && pull->behind_ms < kSyncedWithinMs;
   });
-  if (all) set(change, config::kLinkSyncedKey, std::to_string(then));
+  if (all) set(change, config::kLinkSyncedKey, std::to_string(then.value()));
 }
 
 Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {
@@ -302,6 +331,7 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
     change = local.step_to(LinkState::kMirror);
     set(change, config::kLinkNameKey, link.name);
     set(change, config::kLinkSourceKey, source.id.to_string());
+    note_missed_terms(change, situation, local, source);
     take_history(change);
   } else {
     take_history(change);

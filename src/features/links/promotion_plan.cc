@@ -66,6 +66,14 @@ Change create_side_topic(const LocalTopic& topic) {
   return change;
 }
 
+// Another topic has the side topic's name, such as the mirror of another cluster's side topic. The
+// next step has the next name.
+Change pass_over_name(const LocalTopic& topic) {
+  Change change = topic.change();
+  set(change, config::kLinkStepKey, std::to_string(topic.step() + 1));
+  return change;
+}
+
 std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topic,
                               const LeaderReports& reports, bool compacted) {
   const Offsets boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
@@ -82,10 +90,8 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   if (!with_tail.empty()) {
     const std::optional<LocalTopic> side =
         LocalTopic::find(*situation.image, side_topic_name(topic));
-    // When somebody else's topic has the name, the controller's refusal tells the operator.
-    if (!side || side->get(config::kLinkTailOfKey) != tail_mark(topic)) {
-      return {create_side_topic(topic)};
-    }
+    if (!side) return {create_side_topic(topic)};
+    if (side->get(config::kLinkTailOfKey) != tail_mark(topic)) return {pass_over_name(topic)};
     if (config::is_copying(side->state())) {
       for (const std::size_t i : with_tail) {
         const PartitionReport* saved = situation.reports->of(*side, i);
@@ -111,7 +117,10 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   }
   Change change = topic.step_to(config::LinkState::kMirror);
   set(change, config::kLinkCutKey, std::nullopt);
-  set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
+  // A partition that has kept its records still lacks what was deleted while it was away.
+  if (topic.get(config::kLinkSyncedKey).empty()) {
+    set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
+  }
   set(change, kMirrorSinceKey, std::to_string(situation.now.value()));
   change.new_leader_epochs = true;
   return {std::move(change)};
