@@ -3,7 +3,7 @@
 import json
 import shutil
 
-from harness import expect
+from harness import expect, thorough
 from regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
@@ -75,3 +75,23 @@ def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
         eu.write("scores", ["both:later", "eu0:"], *KEYED)
         expect(counts(verified(us, "eu")["scores"]) == ("equal", 9, 2, 0), "two keys are behind")
         expect(verified(eu, "us")["scores"]["newer_here"] == 2, "two keys are newer in eu")
+
+
+@thorough
+def test_verify_tells_of_a_gap_before_and_after_it_is_skipped(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        eu.write("orders", range(10))
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        us.run("link", "pause", "eu")
+        eu.write("orders", range(70))
+        eu.run("topic", "trim", "orders", "--before", 60, "--execute")
+        us.run("link", "resume", "eu")
+        us.wait_for_state("eu", "orders", "stopped")
+        told = verified(us, "eu", status=1)["orders"]
+        expect(told["result"] == "failed" and "has stopped" in told["problem"], told)
+        us.run("link", "resume", "eu", "--skip-gap")
+        us.wait_for_no_lag("eu", "orders")
+        told = verified(us, "eu")["orders"]
+        expect(counts(told) == ("equal", 20, 0, 60) and "skipped" in told["problem"], told)

@@ -61,8 +61,9 @@ boost::json::object verdict_document(const TopicVerdict& verdict) {
 std::string verdict_sentence(const TopicVerdict& verdict) {
   constexpr std::size_t kKeyBytesShownMax = 200;
   const std::optional<link_verify::Difference>& found = verdict.outcome.difference;
-  if (!found && verdict.why.empty() && verdict.outcome.newer_here > 0) {
-    return std::to_string(verdict.outcome.newer_here) +
+  if (!found && verdict.kind == TopicVerdict::Kind::kEqual && verdict.outcome.newer_here > 0) {
+    return printable(verdict.why) + (verdict.why.empty() ? "" : " ") +
+           std::to_string(verdict.outcome.newer_here) +
            " key(s) have a later write here than at the source. The link in the other direction "
            "copies those: verify it there.";
   }

@@ -262,6 +262,17 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
   co_return verdict;
 }
 
+// What the source has deleted, and what is behind, was not compared. The link knows more of it.
+void qualify_equal(TopicVerdict& verdict, const LinkedTopic& topic) {
+  if (topic.state == wire::link_word::kStopped) {
+    verdict.kind = TopicVerdict::Kind::kFailed;
+    verdict.why = "No difference was found, but the link has stopped. " + topic.problem;
+  } else if (!topic.skipped.empty()) {
+    verdict.why =
+        "The link has skipped records, which the copy lacks. moldau link describe lists them.";
+  }
+}
+
 }  // namespace
 
 rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
@@ -287,6 +298,7 @@ rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
     progress.topic = topic.name;
     std::optional<TopicVerdict> verdict = verdict_by_state(topic);
     if (!verdict) verdict = co_await verify_topic(cluster, link, &topic, &progress, &on_progress);
+    if (verdict->kind == TopicVerdict::Kind::kEqual) qualify_equal(*verdict, topic);
     verdicts.push_back(std::move(*verdict));
     progress.partitions_done = done;
   }

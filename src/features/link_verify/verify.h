@@ -22,7 +22,7 @@ struct TopicVerdict {
 
   base::TopicName name;
   Kind kind = Kind::kEqual;
-  std::string why;        // it has failed, or is left out
+  std::string why;        // it has failed, is left out, or lacks skipped records
   bool is_table = false;  // the outcome counts keys
   Outcome outcome;        // of all partitions up to the first difference
   // Of the difference; the key only in a table, and if its record could be read again.
