@@ -43,6 +43,7 @@ start compaction worlds compaction 200
 start groups worlds groups 150
 start consumer-protocol worlds consumer-protocol 60
 start damage worlds damage 150
+start operator worlds operator 100
 start cluster worlds cluster 50
 start swarm worlds swarm 40
 start transfers worlds transfers 20
