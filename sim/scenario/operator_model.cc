@@ -248,7 +248,10 @@ std::string OperatorModel::conflict(const SeenTopic& source, const SeenTopic& co
       return other.partition == one.partition && other.offset == one.offset;
     });
     if (there == source.records.end()) {
-      if (source.has(one.value) || !holds(source, name, one)) {
+      // A source that is a mirror may have skipped what this one has from elsewhere.
+      const bool hole =
+          destroyed_.contains(one.value) && one.offset < source.logs[one.partition].end;
+      if (source.has(one.value) || (!hole && !holds(source, name, one))) {
         return "its source lacks " + record_text(one);
       }
     } else if (there->value != one.value) {

@@ -72,7 +72,11 @@ std::string RegionsView::unrest() const {
       const SeenTopic* own = topic(route.into, name);
       const bool waits =
           link.merges && own != nullptr && own->compacted && own->has_open_transaction();
-      if (idle || told.is_current() || ((told.is_halted() || waits) && !told.problem.empty())) {
+      // No mirror begins while its source is a mirror that is not whole.
+      const SeenTopic* source = topic(route.from, name);
+      const bool unborn = own == nullptr && source != nullptr && !source->writable;
+      if (idle || told.is_current() ||
+          ((told.is_halted() || waits || unborn) && !told.problem.empty())) {
         continue;
       }
       return fmt::format("{} says that {} is {} with a lag of {}. {}", route.text(), name,

@@ -157,6 +157,34 @@ TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
   EXPECT_NE(told(LinkState::kOpen), "");
 }
 
+TEST_F(LinkStops, ATailAvoidsTheSideTopicOfADeletedNamesake) {
+  store(local().step_to(LinkState::kSaving));
+  put(config::kLinkEndsKey, "0,0");
+  const std::string taken = side_topic_name(local());
+  add(wire::TopicRecord{.name = base::TopicName(taken), .topic_id = source_});
+  add(wire::ConfigRecord{.resource_type = std::to_underlying(metadata::ResourceType::kTopic),
+                         .resource_name = taken,
+                         .name = std::string(config::kLinkTailOfKey),
+                         .value = "bets;gone"});
+  const auto next = [&] {
+    wire::ReportLinksResponse response;
+    for (const int index : {0, 1}) {
+      response.partitions.push_back({.topic_id = id_,
+                                     .partition = base::PartitionIndex(index),
+                                     .leader_epoch = base::LeaderEpoch(0),
+                                     .step = local().step(),
+                                     .end = Offset(5),
+                                     .high_watermark = Offset(5)});
+    }
+    Reports reports;
+    reports.add(std::move(response));
+    return plan_transition({.image = &delta_.image(), .reports = &reports}, local(), false).at(0);
+  };
+  store(next());
+  EXPECT_EQ(local().state(), LinkState::kSaving);
+  EXPECT_EQ(next().name, "bets.diverged-2");
+}
+
 TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
   make_mirror();
   const auto told = [&](const std::string& mode) {
