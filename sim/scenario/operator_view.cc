@@ -75,8 +75,10 @@ std::string RegionsView::unrest() const {
       // No mirror begins while its source is a mirror that is not whole.
       const SeenTopic* source = topic(route.from, name);
       const bool unborn = own == nullptr && source != nullptr && !source->writable;
+      // A restore may open a transaction again, behind which the source shows a merge nothing.
+      const bool hidden = link.merges && source != nullptr && source->has_open_transaction();
       if (idle || told.is_current() ||
-          ((told.is_halted() || waits || unborn) && !told.problem.empty())) {
+          ((told.is_halted() || waits || unborn || hidden) && !told.problem.empty())) {
         continue;
       }
       return fmt::format("{} says that {} is {} with a lag of {}. {}", route.text(), name,
