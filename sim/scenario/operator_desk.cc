@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
@@ -212,7 +213,7 @@ void OperatorDesk::begin_transaction(const TopicAt& place, const std::vector<Sen
 void OperatorDesk::end_transaction(std::size_t region, bool commit) {
   const auto open = std::move(transactions_.at(region));
   if (open == nullptr) return;
-  static_cast<void>(world_->run(commit ? open->role.commit() : open->role.abort()));
+  std::ignore = world_->run(commit ? open->role.commit() : open->role.abort());
   world_->run(open->role.close());
 }
 
@@ -230,13 +231,13 @@ void OperatorDesk::join(const TopicAt& place) {
       client::GroupMemberOptions{.group = base::GroupId(std::string(kOperatorsGroup)),
                                  .topics = {base::TopicName(place.topic)},
                                  .session_timeout = std::chrono::seconds(10)});
-  static_cast<void>(world_->run(member->role.join()));
+  std::ignore = world_->run(member->role.join());
 }
 
 void OperatorDesk::leave(std::size_t region) {
   const auto member = std::move(members_.at(region));
   if (member == nullptr) return;
-  static_cast<void>(world_->run(member->role.leave()));
+  std::ignore = world_->run(member->role.leave());
   world_->run(member->role.close());
 }
 

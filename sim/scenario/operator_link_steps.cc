@@ -1,6 +1,7 @@
 // The steps of the scenario "operator" that give commands to links, and have their claims judged.
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
@@ -140,8 +141,7 @@ void OperatorWorld::skip_or_rejoin() {
 void OperatorWorld::forget() {
   const std::size_t region = rng().below(kRegions);
   BriefClient other(world_, (region + 1 + rng().below(kRegions - 1)) % kRegions);
-  static_cast<void>(
-      world_.run(other.get()->refresh(std::nullopt, other.get()->default_deadline())));
+  std::ignore = world_.run(other.get()->refresh(std::nullopt, other.get()->default_deadline()));
   if (manage(region, client::link_request(wire::LinkCommand::kForget, other.get()->cluster_id()))) {
     mark("cluster forgotten");
   }

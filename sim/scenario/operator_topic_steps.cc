@@ -1,6 +1,7 @@
 // The steps of the scenario "operator" that concern topics, clients and machines.
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
@@ -56,7 +57,7 @@ void OperatorWorld::create(const TopicAt& place, std::size_t partitions, bool co
   world_.note(place.text() + " is created");
   BriefClient client(world_, place.region);
   client::Admin admin(*client.get());
-  static_cast<void>(world_.run(admin.create_topics({topic})));
+  std::ignore = world_.run(admin.create_topics({topic}));
   static_cast<void>(world_.run_for(kMetadataTime));
   settled_ = false;
 }

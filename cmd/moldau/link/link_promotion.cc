@@ -123,21 +123,20 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
   const auto look = co_await client::look_at_switchover(cluster, order_of(*options));
   if (!look) co_return failed(look.error());
   const bool possible = look->obstacles.empty();
+  const std::optional<std::int64_t> lag = look->lag_records;
   if (options->client.json) {
     boost::json::object document{{"link", options->name},
                                  {"possible", possible},
                                  {"topics", names_document(look->topics)},
                                  {"lag_records", nullptr},
                                  {"obstacles", remarks_document(look->obstacles)}};
-    if (look->lag_records) document["lag_records"] = *look->lag_records;
+    if (lag) document["lag_records"] = *lag;
     print_json(with_remarks(std::move(document), *look));
     co_return possible ? kExitDone : kExitFailed;
   }
   std::cout << "A switchover of " << look->topics.size() << " topic(s) would "
             << (possible ? "begin" : "be refused") << ". The lag is "
-            << (look->lag_records
-                    ? human_count(static_cast<std::uint64_t>(*look->lag_records)) + " record(s)"
-                    : "not known")
+            << (lag ? human_count(static_cast<std::uint64_t>(*lag)) + " record(s)" : "not known")
             << ". Nothing has changed.\n";
   for (const client::TopicRemark& one : look->obstacles) {
     print_error("topic " + one.topic.value() + " cannot go. " + one.reason);

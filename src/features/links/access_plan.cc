@@ -42,7 +42,7 @@ std::optional<LedgerEntry> entry_for(const Versions& item, bool copied) {
 bool passes_on(const Versions& item) {
   if (item.reserved || !item.is_news()) return false;
   return item.here == item.taken.value_or(kNoItem) ||
-         (item.was_copied() && item.here == item.noted->print);
+         (item.noted && item.noted->copied && item.here == item.noted->print);
 }
 
 AccessVerdict judge_conflict(const Versions& item) {
