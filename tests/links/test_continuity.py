@@ -123,7 +123,9 @@ def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "empty", "old")
         told = us.wait_for_state("eu", "old", "mirroring")
-        expect(us.values("old") == ["a9"] and not told["skipped"], "it owed more than there was")
+        expect(not told["skipped"], "it owed more than there was")
+        # The whole batch arrives, and the start moves only once that is committed.
+        us.wait("the mirror starts where its source does", lambda: us.values("old") == ["a9"])
         trim_while_paused("empty", 8)
         expect(stops(us, "eu", "empty") == [(0, "gap", 0, 7)], us.link("eu"))
         us.refuses("has not stopped old", "link", "resume", "eu", "--skip-gap", "--topic", "old")
