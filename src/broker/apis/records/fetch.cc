@@ -97,7 +97,7 @@ class FetchOperation {
     if (groups_.empty()) co_return;
     granted_ = granted;
     if (granted) deadline_ = shard_.loop().now();
-    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_, false);
+    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
       keep(group, *poll,

@@ -104,13 +104,9 @@ class LoopReads {
   // Who has begun to read may go on while memory lasts; who has the turn, to the end of its bytes.
   [[nodiscard]] bool has_memory_for(const Partition& partition, const FetchItem& item) {
     if (has_turn_ || hold_.budget().has_room()) return true;
-    if (partition.check_read(item.current_leader_epoch, leader_only(partition)) !=
-            wire::ErrorCode::kNone ||
-        partition.readable_end(terms_.committed) <= item.next_offset) {
-      return true;
-    }
-    has_turn_ = poll_.use_turn();
-    return has_turn_;
+    return partition.check_read(item.current_leader_epoch, leader_only(partition)) !=
+               wire::ErrorCode::kNone ||
+           partition.readable_end(terms_.committed) <= item.next_offset;
   }
 
   [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {

@@ -59,12 +59,7 @@ struct FetchTerms {
 
 class FetchPoll {
  public:
-  // `has_turn`: the fetch has waited in line for memory, which any loop may use.
-  FetchPoll(std::size_t loops, std::size_t bytes_min, bool has_turn)
-      : places_(loops), bytes_min_(bytes_min), has_turn_(has_turn) {}
-
-  // Any loop: true for the one that may read although memory is short.
-  [[nodiscard]] bool use_turn() { return has_turn_.exchange(false, std::memory_order_relaxed); }
+  FetchPoll(std::size_t loops, std::size_t bytes_min) : places_(loops), bytes_min_(bytes_min) {}
 
   // Any loop: so much more is to be had. True when that completes the answer.
   [[nodiscard]] bool add(std::size_t bytes) {
@@ -91,7 +86,6 @@ class FetchPoll {
   std::vector<Place> places_;
   std::size_t bytes_min_;
   std::atomic<std::size_t> bytes_ = 0;
-  std::atomic<bool> has_turn_;
 };
 
 // The items with their data. `token` must belong to this loop; it ends the wait.
