@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "linker/table_proof.h"
 #include "links/link_keys.h"
 #include "wire/link_commands.h"
 
@@ -120,6 +121,15 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   round->reports = co_await home_->gather({});
   plan(*round);
+  for (const links::SourceTopic& topic : round->topics) {
+    const auto planned = round->plans.find(topic.name);
+    if (planned == round->plans.end() || planned->second.state != wire::link_word::kFailingBack) {
+      continue;
+    }
+    if (const auto local = links::LocalTopic::find(*round->image, topic.name.view())) {
+      co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second);
+    }
+  }
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
   co_await carry_out(round);

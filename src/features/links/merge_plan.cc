@@ -6,6 +6,7 @@
 
 #include "config/lineage_settings.h"
 #include "links/checkpoints.h"
+#include "links/inheritance.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
@@ -43,6 +44,7 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
     auto checkpoint = first_checkpoint(change, situation, link, local, source);
     if (!checkpoint) return std::move(checkpoint.error());
     peer.checkpoint = std::move(*checkpoint);
+    note_inherited(change, local, source, peer.checkpoint);
   }
   set(change, config::kLinkMergedKey, merge_kind_of(source));
   set(change, peer.key(), peer.value());
@@ -106,11 +108,13 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
     hear_peer(settlement, local, source);
     settlement.have_read(peer.checkpoint);
   }
+  Change change = local.change();
+  note_rejoin_floor(change, local, source);
+  if (!change.settings.empty()) return merge_goes_on(std::move(change));
   base::Timestamp& last = memory.checkpointed[peer.link];
   if (situation.now >= last && situation.now - last < kCheckpointPeriodMs) {
     return {.state = wire::link_word::kMerging};
   }
-  Change change = local.change();
   peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
   // Release 0.3.0 has not noted it.
   update(change, local.settings(), config::kLinkMergedKey, merge_kind_of(source));

@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "config/link_filling.h"
+#include "links/common_batch.h"
 #include "links/filling_plan.h"
 #include "links/group_plan.h"
 #include "links/merge_history.h"
@@ -74,6 +75,22 @@ Change pass_over_name(const LocalTopic& topic) {
   return change;
 }
 
+// A table is cut to nothing, so its tail begins where the source has not shown the same log.
+// Nothing when the boundary is there already.
+std::optional<Change> lower_boundary(const LocalTopic& topic,
+                                     const std::vector<std::size_t>& with_tail) {
+  const Offsets shown = config::offsets_of(topic.get(kShownKey));
+  const Offsets before = config::offsets_of(topic.get(config::kLinkEndsKey));
+  Offsets boundary = before;
+  for (const std::size_t i : with_tail) {
+    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(shown, i));
+  }
+  if (boundary == before) return std::nullopt;
+  Change change = topic.change();
+  set(change, config::kLinkEndsKey, config::offsets_text(boundary));
+  return change;
+}
+
 std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topic,
                               const LeaderReports& reports, bool compacted) {
   const Offsets boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
@@ -90,7 +107,10 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   if (!with_tail.empty()) {
     const std::optional<LocalTopic> side =
         LocalTopic::find(*situation.image, side_topic_name(topic));
-    if (!side) return {create_side_topic(topic)};
+    if (!side) {
+      std::optional<Change> lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
+      return {lowered ? std::move(*lowered) : create_side_topic(topic)};
+    }
     if (side->get(config::kLinkTailOfKey) != tail_mark(topic)) return {pass_over_name(topic)};
     if (config::is_copying(side->state())) {
       for (const std::size_t i : with_tail) {
@@ -102,6 +122,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   }
   Change change = topic.step_to(config::LinkState::kRewinding);
   set(change, config::kLinkCutKey, config::offsets_text(cut));
+  update(change, topic.settings(), kShownKey, "");
   if (!with_tail.empty()) {
     mark_truncated(change);
     note_rewind(change, situation, topic);

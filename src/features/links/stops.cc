@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/result.h"
+#include "links/common_batch.h"
+#include "links/inheritance.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -81,14 +83,27 @@ bool is_pulled_by(const LocalTopic& topic, std::string_view link) {
   return config::is_copying(topic.state()) && topic.link() == link;
 }
 
+// Of a merge with a promoted mirror; else empty.
+Offsets rejoin_floor_of(const LocalTopic& topic, std::string_view link) {
+  const std::optional<Peer> peer = topic.peer(link);
+  return peer ? config::offsets_of(topic.get(rejoin_floor_key(peer->topic_id))) : Offsets();
+}
+
+// Where the link goes on after the command that ends the stop of a loss.
+Mark rejoin_point(const Stop& stop, base::Offset floor) {
+  return is_loss(stop.kind) && stop.from.end < floor ? Mark{.end = floor} : stop.from;
+}
+
 // The steps of failing back save what the source has lost, and cut it off.
-void begin_cutting(Change& change, const LocalTopic& topic, const Offsets& boundary) {
+void begin_cutting(Change& change, const LocalTopic& topic, const Offsets& boundary,
+                   const Offsets& shown) {
   for (const auto& setting : topic.step_to(config::LinkState::kSaving).settings) {
     // The other partitions' notes still hold.
     if (setting.name != kNotesFromKey) set(change, setting.name, setting.value);
   }
   set(change, kEndsBeforeKey, "=" + std::string(topic.get(config::kLinkEndsKey)));
   set(change, config::kLinkEndsKey, config::offsets_text(boundary));
+  set(change, kShownKey, config::offsets_text(shown));
 }
 
 Change skip_gaps(const LocalTopic& topic, std::string_view link) {
@@ -106,17 +121,24 @@ Change skip_gaps(const LocalTopic& topic, std::string_view link) {
 std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::string_view link) {
   const bool merges = topic.state() == config::LinkState::kOpen;
   Change change = topic.change();
+  const Offsets floor = rejoin_floor_of(topic, link);
   Offsets boundary;
+  Offsets shown;
   for (const StoredNote& stored : notes_of(topic, link)) {
     const std::optional<Stop>& stop = stored.note.stop;
     const bool lost = stop && is_loss(stop->kind);
-    boundary.push_back(lost ? stop->from.end : kBeyondAnyLog);
+    const Mark from =
+        lost ? rejoin_point(*stop, offset_at(floor, boundary.size())) : Mark{.end = kBeyondAnyLog};
+    boundary.push_back(from.end);
+    // Without a common batch or epochs it is merely where the source's log begins.
+    const bool proved = lost && (from.identifies() || !stored.note.epochs.empty());
+    shown.push_back(proved ? from.end : base::Offset(0));
     if (!lost) continue;
     CopyNote next = stored.note;
     next.stop.reset();
-    next.owed_from = std::min(next.owed_from, stop->from.end);
-    std::erase_if(next.epochs, [&](const auto& one) { return one.from >= stop->from.end; });
-    if (merges) next.rejoined = {next.rejoined.count + 1, stop->from, stop->own_end};
+    next.owed_from = std::min(next.owed_from, from.end);
+    std::erase_if(next.epochs, [&](const auto& one) { return one.from >= from.end; });
+    if (merges) next.rejoined = {next.rejoined.count + 1, from, stop->own_end};
     stored.replace(change, next);
   }
   if (merges || change.settings.empty()) return change;
@@ -125,7 +147,7 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
                            " has too many partitions to note where they are cut. Delete it to "
                            "copy it afresh, or keep it with moldau link failover.");
   }
-  begin_cutting(change, topic, boundary);
+  begin_cutting(change, topic, boundary, shown);
   return change;
 }
 
@@ -292,6 +314,7 @@ std::string stop_text(const Stop& stop, std::string_view link, bool merges) {
 void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                 std::string_view link) {
   const bool pulled = is_pulled_by(topic, link);
+  const Offsets floor = rejoin_floor_of(topic, link);
   std::int32_t number = 0;
   for (const StoredNote& stored : notes_of(topic, link)) {
     const base::PartitionIndex partition(number++);
@@ -305,8 +328,9 @@ void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topi
     told.earlier_skips += std::min<std::int64_t>(stored.note.earlier_skips, INT32_MAX);
     told.earlier_skipped_offsets +=
         std::min(stored.note.earlier_skipped_offsets, kBeyondAnyLog.value());
-    const std::optional<Stop>& stop = stored.note.stop;
+    std::optional<Stop> stop = stored.note.stop;
     if (!stop || !pulled) continue;
+    stop->from = rejoin_point(*stop, offset_at(floor, static_cast<std::size_t>(partition.value())));
     told.stops.push_back({.partition = partition,
                           .kind = std::string(stop_word(stop->kind)),
                           .from_offset = stop->from.end,

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "links/checkpoints.h"
+#include "links/common_batch.h"
 #include "links/description.h"
 #include "links/plan.h"
 #include "links/succession.h"
@@ -67,6 +68,22 @@ class LinkStops : public testing::Test {
     const auto changes = plan_end_of_stops(delta_.image(), "eu", {}, rejoins);
     if (changes) store(changes->at(0));
     return changes ? "" : changes.error();
+  }
+  // The next change of a topic in transition whose partitions both end there.
+  Change transition(std::int64_t end, bool compacted) const {
+    wire::ReportLinksResponse response;
+    for (const int index : {0, 1}) {
+      response.partitions.push_back({.topic_id = id_,
+                                     .partition = base::PartitionIndex(index),
+                                     .leader_epoch = base::LeaderEpoch(0),
+                                     .step = local().step(),
+                                     .end = Offset(end),
+                                     .high_watermark = Offset(end)});
+    }
+    Reports reports;
+    reports.add(std::move(response));
+    return plan_transition({.image = &delta_.image(), .reports = &reports}, local(), compacted)
+        .at(0);
   }
   // Whether partition 0's report has changed a setting.
   bool hears(const Checkpoint& told) {
@@ -166,23 +183,9 @@ TEST_F(LinkStops, ATailAvoidsTheSideTopicOfADeletedNamesake) {
                          .resource_name = taken,
                          .name = std::string(config::kLinkTailOfKey),
                          .value = "bets;gone"});
-  const auto next = [&] {
-    wire::ReportLinksResponse response;
-    for (const int index : {0, 1}) {
-      response.partitions.push_back({.topic_id = id_,
-                                     .partition = base::PartitionIndex(index),
-                                     .leader_epoch = base::LeaderEpoch(0),
-                                     .step = local().step(),
-                                     .end = Offset(5),
-                                     .high_watermark = Offset(5)});
-    }
-    Reports reports;
-    reports.add(std::move(response));
-    return plan_transition({.image = &delta_.image(), .reports = &reports}, local(), false).at(0);
-  };
-  store(next());
+  store(transition(5, false));
   EXPECT_EQ(local().state(), LinkState::kSaving);
-  EXPECT_EQ(next().name, "bets.diverged-2");
+  EXPECT_EQ(transition(5, false).name, "bets.diverged-2");
 }
 
 TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
@@ -214,6 +217,75 @@ TEST_F(LinkStops, AMirrorThatRejoinsKeepsItsLineageAndItsOtherNotes) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "3,4");
   EXPECT_EQ(note(0), CopyNote{.owed_from = Offset(10)});
   EXPECT_TRUE(note(1).stop.has_value());
+}
+
+TEST_F(LinkStops, ATableSavesAllThatItsSourceHasNotShown) {
+  store(local().step_to(LinkState::kSaving));
+  put(config::kLinkEndsKey, "7,9");
+  EXPECT_EQ(transition(9, false).name, "bets.diverged-1") << "a log keeps what lies below";
+  put(kShownKey, "4,0");
+  store(transition(9, true));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "4,9") << "partition 1 is not cut";
+  EXPECT_EQ(transition(9, true).name, "bets.diverged-1");
+  put(kShownKey, std::nullopt);
+  store(transition(9, true));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "0,9");
+}
+
+TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
+  make_mirror();
+  Stop stop = stop_between(StopKind::kLost, 10, 60);
+  keep(0, {.stop = stop});
+  stop.from.span = 1;
+  keep(1, {.stop = stop});
+  EXPECT_EQ(command(true), "");
+  store(transition(60, true));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "0,10");
+}
+
+TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter) {
+  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
+                               .feature_level = metadata::kLineageLevel});
+  const Peer former{.link = "lost",
+                    .cluster_id = "l",
+                    .topic_id = base::TopicId(base::Uuid{.msb = 8, .lsb = 3}),
+                    .checkpoint = {Offset(27), Offset(27)}};
+  put(former.key(), former.value());
+  const Lineage mirror(Term{.id = former.topic_id.to_string()});
+  const auto promoted_at = [&](std::int64_t first, std::int64_t second) {
+    return mirror.followed_by(
+        {.id = source_.to_string() + "/3", .starts = {Offset(first), Offset(second)}});
+  };
+  const auto round = [&](const Lineage& lineage) {
+    SourceTopic source{.name = base::TopicName("bets"), .id = source_, .cluster_id = "c"};
+    Change stored;
+    lineage.store(stored, {}, true);
+    for (const auto& one : stored.settings) source.linked[one.name] = one.value.value_or("");
+    wire::ReportLinksResponse response;
+    for (const int index : {0, 1}) {
+      response.partitions.push_back({.topic_id = id_,
+                                     .partition = base::PartitionIndex(index),
+                                     .leader_epoch = base::LeaderEpoch(0),
+                                     .step = local().step()});
+    }
+    Reports reports;
+    reports.add(std::move(response));
+    MergeMemory memory;
+    const Plan plan =
+        plan_merge({.image = &delta_.image(), .reports = &reports}, {.name = "eu"}, source, memory);
+    for (const Change& change : plan.changes) store(change);
+  };
+  const auto rejoins_at = [&](const Lineage& lineage, std::int64_t found) {
+    for (const std::size_t i : {0U, 1U})
+      keep(i, {.stop = stop_between(StopKind::kLost, found, 60)});
+    round(lineage);
+    EXPECT_EQ(command(true), "");
+    return std::pair(note(0).rejoined.from.end.value(), note(1).rejoined.from.end.value());
+  };
+  round(promoted_at(30, 30));
+  EXPECT_EQ(rejoins_at(promoted_at(35, 20), 5), std::pair(27L, 20L));
+  EXPECT_EQ(rejoins_at(promoted_at(35, 20), 29), std::pair(29L, 29L));
+  EXPECT_EQ(rejoins_at(mirror, 5), std::pair(5L, 5L)) << "it may yet be promoted at offset 5";
 }
 
 TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {

@@ -1,0 +1,174 @@
+#include "linker/table_proof.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "config/link_filling.h"
+#include "links/common_batch.h"
+#include "rt/call_all.h"
+#include "rt/work.h"
+#include "wire/fetch_request.h"
+#include "wire/fetch_response.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr std::size_t kTableSearchesAtOnceMax = 8;
+constexpr std::int16_t kTableFetchVersion = 12;  // the last one with names
+
+// The table in one cluster.
+struct TableCopy {
+  client::Cluster* cluster = nullptr;
+  base::TopicName name;
+  base::TopicId id;
+  links::Offsets starts;
+  links::Offsets ends;
+};
+
+// The value that the change gives the key; empty when it has none.
+std::string_view value_in(const links::Change& change, std::string_view key) {
+  for (const auto& setting : change.settings) {
+    if (setting.name == key && setting.value) return *setting.value;
+  }
+  return {};
+}
+
+rt::Task<bool> learn_edges(TableCopy* copy) {
+  const std::vector<base::TopicName> names = {copy->name};
+  if (!co_await copy->cluster->refresh(names, copy->cluster->default_deadline())) co_return false;
+  copy->starts = (co_await offsets_at(copy->cluster, names, Edge::kStart))[copy->name];
+  copy->ends = (co_await offsets_at(copy->cluster, names, Edge::kEnd))[copy->name];
+  co_return !copy->starts.empty() && !copy->ends.empty();
+}
+
+rt::Task<std::expected<links::Batches, std::string>> fetch_of_copy(const TableCopy* copy,
+                                                                   std::size_t partition,
+                                                                   base::Offset offset,
+                                                                   std::int32_t bytes) {
+  const client::TopicInfo* info = copy->cluster->cached_topic(copy->name);
+  if (info == nullptr || info->id != copy->id || partition >= info->partitions.size() ||
+      info->partitions[partition].leader == base::kNoBroker) {
+    co_return std::unexpected("Its leader is not known.");
+  }
+  wire::FetchRequest request;
+  request.max_bytes = bytes;
+  request.topics.emplace_back().topic = copy->name;
+  auto& asked = request.topics.back().partitions.emplace_back();
+  asked.partition = base::PartitionIndex(static_cast<std::int32_t>(partition));
+  asked.current_leader_epoch = info->partitions[partition].leader_epoch;
+  asked.fetch_offset = offset;
+  asked.partition_max_bytes = bytes;
+  const auto told = co_await copy->cluster->call_broker<wire::FetchResponse>(
+      info->partitions[partition].leader, std::move(request), kTableFetchVersion);
+  if (!told) co_return std::unexpected(told.error().message);
+  if (told->responses.empty() || told->responses.front().partitions.empty()) {
+    co_return std::unexpected("Its leader responds without it.");
+  }
+  const auto& data = told->responses.front().partitions.front();
+  if (data.error_code != wire::ErrorCode::kNone) {
+    co_return std::unexpected("Its leader responds with " + wire::to_string(data.error_code) + ".");
+  }
+  co_return links::whole_batches(data.records.value_or(base::ByteChain()));
+}
+
+rt::Task<std::expected<base::Offset, std::string>> shown_upto(const TableCopy* own,
+                                                              const TableCopy* theirs,
+                                                              std::size_t partition,
+                                                              base::Offset boundary) {
+  const std::string which = "Partition " + std::to_string(partition);
+  const std::array edges = {
+      links::offset_at(own->starts, partition), links::offset_at(theirs->starts, partition),
+      links::offset_at(own->ends, partition), links::offset_at(theirs->ends, partition)};
+  if (std::ranges::min(edges) < base::Offset(0)) {
+    co_return std::unexpected(which + ": A leader has not told its offsets.");
+  }
+  links::CommonBatchSearch search(std::max(edges[0], edges[1]),
+                                  std::min({edges[2], edges[3], boundary}));
+  while (const std::optional<base::Offset> at = search.next()) {
+    auto here = co_await fetch_of_copy(own, partition, *at, search.fetch_bytes());
+    if (!here) co_return std::unexpected(which + " here: " + here.error());
+    auto there = co_await fetch_of_copy(theirs, partition, *at, search.fetch_bytes());
+    if (!there) co_return std::unexpected(which + " at the source: " + there.error());
+    auto compare = [before = search, ours = std::move(*here), others = std::move(*there)] {
+      links::CommonBatchSearch after = before;
+      after.take(ours, others);
+      return after;
+    };
+    search = co_await rt::run_work(own->cluster->loop(), std::move(compare));
+  }
+  co_return search.result();
+}
+
+rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
+    TableCopy own, TableCopy theirs, std::vector<const links::PartitionReport*> reports,
+    links::Offsets boundary) {
+  links::Offsets shown(reports.size(), base::Offset(0));
+  std::vector<std::size_t> doubted;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    // The others keep their records. A fenced topic still takes the markers of its transactions.
+    const base::Offset end = reports[i]->end + std::int64_t{reports[i]->open_transactions};
+    if (end > links::offset_at(boundary, i)) doubted.push_back(i);
+  }
+  if (doubted.empty()) co_return shown;
+  if (own.cluster == nullptr || !co_await learn_edges(&own)) {
+    co_return std::unexpected("This cluster has not told its offsets.");
+  }
+  if (!co_await learn_edges(&theirs)) {
+    co_return std::unexpected("The source has not told its offsets.");
+  }
+  rt::Loop& loop = own.cluster->loop();
+  for (std::size_t first = 0; first < doubted.size(); first += kTableSearchesAtOnceMax) {
+    rt::CallAll<std::expected<base::Offset, std::string>> searches(loop);
+    for (std::size_t i = first; i < std::min(first + kTableSearchesAtOnceMax, doubted.size());
+         ++i) {
+      searches.add(loop,
+                   shown_upto(&own, &theirs, doubted[i], links::offset_at(boundary, doubted[i])));
+    }
+    const auto found = co_await searches;
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      if (!found[i]) co_return std::unexpected(found[i].error());
+      shown[doubted[first + i]] = *found[i];
+    }
+  }
+  co_return shown;
+}
+
+}  // namespace
+
+rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
+                       const links::SourceTopic* source, links::LocalTopic local,
+                       const links::Reports* reports, links::Plan* plan) {
+  if (plan->changes.empty() ||
+      value_in(plan->changes.front(), config::kLinkStateKey) !=
+          to_string(config::LinkState::kSaving) ||
+      !home->is_compacted(local)) {
+    co_return;
+  }
+  links::Change change = std::move(std::exchange(plan->changes, {}).front());
+  // The search may take a while, and writes must end now.
+  if (local.state() == config::LinkState::kOpen) {
+    plan->changes.push_back(local.step_to(config::LinkState::kFenced));
+    links::set(plan->changes.back(), config::kLinkFenceKey,
+               links::Fence{source->cluster_id, source->id}.value());
+    co_return;
+  }
+  if (config::is_filling(source->linked)) {
+    plan->problem = "It fails back when the source, which is a mirror, is whole.";
+    co_return;
+  }
+  std::vector<const links::PartitionReport*> leaders = reports->all_of(local);
+  if (leaders.empty()) co_return;
+  const auto shown = co_await shown_of_table(
+      {.cluster = home->own_cluster().get(), .name = source->name, .id = local.id()},
+      {.cluster = source_cluster, .name = source->name, .id = source->id}, std::move(leaders),
+      config::offsets_of(value_in(change, config::kLinkEndsKey)));
+  if (!shown) {
+    plan->problem = "It fails back when it has been compared with the source. " + shown.error();
+    co_return;
+  }
+  links::set(change, links::kShownKey, config::offsets_text(*shown));
+  plan->changes.push_back(std::move(change));
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,17 @@
+// Before a table fails back, its source has to show how much of it need not be saved
+// (links/common_batch.h). The steps that follow then need no source. Loop 0.
+#pragma once
+
+#include "client/cluster.h"
+#include "linker/home.h"
+#include "links/plan.h"
+
+namespace moldau::linker {
+
+// Leaves a plan alone unless it begins to fail back a compacted topic. Then it adds what the source
+// has shown, or puts the step off.
+rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
+                       const links::SourceTopic* source, links::LocalTopic local,
+                       const links::Reports* reports, links::Plan* plan);
+
+}  // namespace moldau::linker
