@@ -19,12 +19,10 @@ std::size_t most_asked(const std::vector<FetchItem>& items) {
 // The reads of one poll on one loop.
 class LoopReads {
  public:
-  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms,
-            FetchPoll& poll)
+  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
       : shard_(shard),
         items_(items),
         terms_(terms),
-        poll_(poll),
         hold_(*terms.hold),
         bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max(most_asked(items)))),
         has_turn_(terms.granted_bytes > 0) {}
@@ -198,7 +196,6 @@ class LoopReads {
   ApiContext& shard_;
   std::vector<FetchItem>& items_;
   FetchTerms terms_;
-  FetchPoll& poll_;
   AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
   std::size_t bytes_read_ = 0;
@@ -215,7 +212,7 @@ class LoopReads {
 rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
                                             FetchTerms terms, std::shared_ptr<FetchPoll> poll,
                                             rt::StopToken token) {
-  LoopReads reads(shard, items, terms, *poll);
+  LoopReads reads(shard, items, terms);
   FetchPoll::Place& place = poll->place(shard.loop().index());
   QuietSlice* quiet = reads.watch_quiet();
   shard.log_store().reader_came();
