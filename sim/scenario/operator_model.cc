@@ -220,7 +220,12 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
   for (const SeenRecord& one : owed) {
     if (holds(copy, name, one) || is_skipped(told, one)) continue;
     const auto& dropped = life(copy).trimmed;
-    if (std::ranges::find(dropped, one.value, &SeenRecord::value) != dropped.end()) continue;
+    // A trim also takes the record for whose sake compaction has removed this one.
+    const auto stood_for_it = [&](const SeenRecord& own) {
+      return own.value == one.value || (compacted_.contains(name) && own.key == one.key &&
+                                        own.partition == one.partition && own.offset > one.offset);
+    };
+    if (std::ranges::any_of(dropped, stood_for_it)) continue;
     if (one.partition >= copy.logs.size()) {
       // A partition that the copy does not have yet begins where the source's does.
       if (!source.has(one.value)) continue;
@@ -269,6 +274,12 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
     const SeenTopic* now = view.topic(known.place.region, name);
     for (const auto& [value, record] : known.held) {
       if (now != nullptr && now->id == id && holds(*now, name, record)) continue;
+      // A new mirror gets the whole batch in which its source's log begins, and trims it later.
+      if (now != nullptr && !now->writable && destroyed_.contains(value) &&
+          record.partition < now->logs.size() &&
+          record.offset < now->logs[record.partition].start) {
+        continue;
+      }
       // A table that fails back is copied afresh, so its source has the rest for a while.
       const bool afresh = now != nullptr && compacted_.contains(name);
       const bool kept = std::ranges::any_of(view.topics, [&](const auto& other) {
