@@ -12,8 +12,8 @@ COMMITTED = ("--isolation", "read_committed")
 @thorough
 def test_a_skipped_gap_aborts_the_transactions_that_were_open(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        # The source of "idle" has nothing behind its gap.
-        topics = ("busy", "idle")
+        # The source of "idle" has nothing behind its gap, and that of "split" a part of a batch.
+        topics = ("busy", "idle", "split")
         for topic in topics:
             eu.create_topic(topic, 1)
             eu.write(topic, ["before"])
@@ -33,6 +33,8 @@ def test_a_skipped_gap_aborts_the_transactions_that_were_open(folder):
             eu.wait("its marker", lambda topic=topic: "skipped" in eu.values(topic, *COMMITTED))
             eu.run("topic", "trim", topic, "--before", 5, "--execute")
         eu.write("busy", ["after"], "--transactional-id", "busy")
+        eu.write("split", ["trimmed", "after"])
+        eu.run("topic", "trim", "split", "--before", 6, "--execute")
         us.run("link", "resume", "eu", "--skip-lost")
         us.wait_for_no_lag("eu", *topics)
         us[1].kill()
@@ -40,8 +42,9 @@ def test_a_skipped_gap_aborts_the_transactions_that_were_open(folder):
         eu.write("idle", ["after"], "--transactional-id", "idle")
         for topic in topics:
             us.wait("the later one", lambda topic=topic: "after" in us.values(topic, *COMMITTED))
-        read = [us.values(topic, *COMMITTED) for topic in topics]
-        expect(read == [["before", "after"]] * 2, read)
+        read = [[value for value in us.values(topic, *COMMITTED) if value != "trimmed"]
+                for topic in topics]
+        expect(read == [["before", "after"]] * 3, read)
 
 
 def delete_without_trace(region, topic, key):

@@ -193,7 +193,8 @@ class Puller {
   rt::Task<bool> prepare_mirror(PullRef pull, broker::Partition* partition);
   [[nodiscard]] bool may_have_missed_tombstones(Pull& pull, const broker::Partition& partition,
                                                 const links::Batches& batches) const;
-  [[nodiscard]] bool abort_before_gap(Pull& pull, broker::Partition& partition);
+  [[nodiscard]] bool abort_before_gap(Pull& pull, broker::Partition& partition,
+                                      base::Offset gap_end);
   [[nodiscard]] bool take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end);
   rt::Task<> move_start(PullRef pull);
 

@@ -53,10 +53,10 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
 
 // The marker of an open transaction may have been in a skipped gap. Readers of committed records
 // would then wait for ever, or take the outcome of the producer's next transaction for this one's.
-bool Puller::abort_before_gap(Pull& pull, broker::Partition& partition) {
+bool Puller::abort_before_gap(Pull& pull, broker::Partition& partition, base::Offset gap_end) {
   const storage::Log& log = *partition.log();
   const std::int64_t open = std::ssize(log.producers().open_transactions());
-  const std::int64_t room = pull.cursor - log.end_offset();
+  const std::int64_t room = gap_end - log.end_offset();
   if (open == 0 || room <= 0) return true;
   if (room < open) {
     halt(pull, "The skipped gap may have ended any of " + std::to_string(open) +
@@ -68,8 +68,7 @@ bool Puller::abort_before_gap(Pull& pull, broker::Partition& partition) {
              "link {link} aborts the transactions that are open in {topic}-{partition} at the "
              "skipped offset {offset}",
              {link_.name, pull.target.source_name, pull.target.id.partition, log.end_offset()});
-  return append(pull, partition,
-                abort_markers(log.producers(), pull.cursor - open, loop_->wall_now()));
+  return append(pull, partition, abort_markers(log.producers(), gap_end - open, loop_->wall_now()));
 }
 
 bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end) {
@@ -102,7 +101,11 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
     retry(pull);
     return false;
   }
-  if (!abort_before_gap(pull, *partition)) return false;
+  // The source's log may begin inside of a batch, so only that batch tells where a gap ends.
+  if (batches.empty() && source_end > pull.cursor) return true;
+  const base::Offset gap_end =
+      batches.empty() ? pull.cursor : std::min(pull.cursor, batches.front().header().base_offset);
+  if (!abort_before_gap(pull, *partition, gap_end)) return false;
   const base::Offset end = partition->log()->end_offset();
   std::vector<record::StoredBatch> stored;
   stored.reserve(batches.size());
