@@ -171,7 +171,7 @@ def test_a_query_forgets_a_trimmed_start_and_ends_at_another_topic(folder):
 
 
 @thorough
-def test_a_mirror_that_fails_back_with_its_source_is_not_whole_before_it(folder):
+def test_a_mirror_that_fails_back_with_its_source_keeps_its_table_until_that_is_whole(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
         diverge(eu, us, *INDEXED)
         ap.link_from(eu, "players", "--groups", "")
@@ -179,12 +179,13 @@ def test_a_mirror_that_fails_back_with_its_source_is_not_whole_before_it(folder)
                "the tail is not there")
         with truncated_without_a_source(eu, us):
             pass
-        ap.wait("ap is truncated", lambda: ap.values("players") == [])
-        ap.wait_for_no_lag("eu", "players")
-        for _ in range(2):
-            ap.refuses(NOT_WHOLE, "get", "players", "bob", "--timeout", 2)
+        ap.wait("ap waits", lambda: "which is a mirror, is whole" in json.dumps(ap.link("eu")))
+        expect(ap.run("get", "players", "bob").stdout == "barred\n", "it has given its table up")
         us.start()
+        ap.wait("the tables agree", lambda: ap.table("players") == us.table("players"))
         expect(ap.run("get", "players", "ann", "bob").stdout == "barred\nbarred\n", "old values")
+        side = ap.wait_for_state("eu", "players", "mirroring")["side_topic"]
+        expect(ap.values(side) == ["lost", "lost"], ap.values(side))
 
 
 @thorough
