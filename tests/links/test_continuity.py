@@ -108,6 +108,25 @@ def test_a_merge_with_a_restored_region_rejoins_and_its_tables_agree(folder):
         us.wait("each record once", lambda: us.values("chat") == [*wanted, "last"])
 
 
+@thorough
+def test_a_stop_moves_back_when_the_source_is_restored_again(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("bets", 1)
+        eu.write("bets", names("a", 5))
+        back_up(eu)
+        older = eu[1].data.with_name("backup").rename(folder / "older")
+        eu.write("bets", names("b", 5))
+        back_up(eu)
+        eu.write("bets", names("c", 5))
+        us.link_from(eu, "bets")
+        us.wait_for_no_lag("eu", "bets")
+        restore(eu)
+        expect(stops(us, "eu", "bets") == [(0, "lost", 10, 14)], us.link("eu"))
+        older.rename(eu[1].data.with_name("backup"))
+        restore(eu)
+        us.wait("the stop moves", lambda: stops(us, "eu", "bets") == [(0, "lost", 5, 14)])
+
+
 def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         def trim_while_paused(topic, before, *options):

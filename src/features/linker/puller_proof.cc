@@ -259,9 +259,13 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
   const Continuity found = links::judge_continuity(pull.last, shown);
   const bool told = shown.start >= base::Offset(0) && shown.end >= base::Offset(0);
   const bool has_loss = note.stop && links::is_loss(note.stop->kind);
+  // After a second restore a rejoin at the stored offset would pass over new records.
+  const bool lost_more =
+      note.stop && (shown.end < note.stop->from.end ||
+                    (shown.epoch_end >= base::Offset(0) && shown.epoch_end < note.stop->from.end));
   // What a leader of an older epoch has shown is searched again at a newer one.
   const bool loss_stands =
-      note.stop && has_loss &&
+      note.stop && has_loss && !lost_more &&
       (note.stop->kind == links::StopKind::kLost || shown.leader_epoch < pull.last.epoch);
   const bool skipped = note.owed_from > pull.last.end;
   if (found == Continuity::kLost && told && !skipped && !loss_stands && !pull.dropped) return false;
@@ -293,8 +297,10 @@ rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {
       if (!co_await rt::sleep_for(*loop_, kCommitLook, scope_.token())) break;
     }
     if (from && writable(*pull) == partition && partition->log()->high_watermark() >= own_end) {
-      stop = {.kind = shown.leader_epoch < pull->last.epoch ? links::StopKind::kLostByOldLeader
-                                                            : links::StopKind::kLost,
+      const std::optional<links::Stop>& stored = pull->target.stored.note.stop;
+      const bool certain = shown.leader_epoch >= pull->last.epoch ||
+                           (stored && stored->kind == links::StopKind::kLost);
+      stop = {.kind = certain ? links::StopKind::kLost : links::StopKind::kLostByOldLeader,
               .from = *from,
               .to = pull->last,
               .time = loop_->wall_now(),
@@ -329,7 +335,12 @@ rt::Task<std::optional<links::Mark>> Puller::find_divergence(PullRef pull,
       mark.epoch = base::kNoLeaderEpoch;
       const auto there = co_await source_batch_at(examiner_.get(), &pull->target, mark.end - 1);
       if (!there) co_return std::nullopt;
-      const bool same = links::judge_continuity(mark, {.batch = there}) == Continuity::kSameBatch;
+      const Continuity found = links::judge_continuity(mark, {.batch = there});
+      // Another batch within the epoch: a restore has repeated it, so its end tells nothing.
+      if (found == Continuity::kLost && mark.end <= shown.epoch_end) {
+        shown.epoch_end = base::kNoOffset;
+      }
+      const bool same = found == Continuity::kSameBatch;
       if (same) search.found_same(links::Mark::of(*there), own->next_offset());
       if (!same) search.found_other();
     }

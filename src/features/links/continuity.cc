@@ -170,7 +170,10 @@ void DivergenceSearch::found_other() {
 
 Mark DivergenceSearch::result(const Mark& last, const Shown& shown) const {
   if (same_) return *same_;
-  const base::Offset from = epoch_ends_early(last, shown) ? shown.epoch_end : shown.start;
+  // A source that has lost records of its present epoch was restored, and has begun that epoch
+  // anew: its end is merely how far it has written since.
+  const bool by_epoch = epoch_ends_early(last, shown) && shown.leader_epoch != last.epoch;
+  const base::Offset from = by_epoch ? shown.epoch_end : shown.start;
   return {.end = std::clamp(from, base::Offset(0), last.end)};
 }
 

@@ -115,6 +115,9 @@ TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
   const DivergenceSearch search(Offset(60), Offset(60));
   EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));
   EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 90)).end, Offset(5));
+  Shown restored = shown_range(5, 30, 30);
+  restored.leader_epoch = copied_header().partition_leader_epoch;
+  EXPECT_EQ(search.result(Mark::of(copied_header()), restored).end, Offset(5));
 }
 
 }  // namespace
