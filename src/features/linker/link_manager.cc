@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "config/value.h"
 #include "linker/table_proof.h"
 #include "links/link_keys.h"
 #include "wire/link_commands.h"
@@ -24,6 +25,20 @@ constexpr std::uint32_t kManagerLinesMax = 50;
 bool is_derived(const config::Values& settings) {
   return settings.contains(config::kLinkConflictsOfKey) ||
          settings.contains(config::kLinkTailOfKey);
+}
+
+// A former writer that has turned compaction off may have compacted for the sake of its tail
+// before.
+bool becomes_table(const links::LinkSpec& link, const links::SourceTopic& source) {
+  const auto own = config::split_list(link.get(wire::link_setting::kOwnSettings));
+  return source.compacted() && std::ranges::count(own, std::string_view("cleanup.policy")) == 0;
+}
+
+bool has_promoted(const metadata::Image& image, const links::LinkSpec& link,
+                  const base::TopicName& name) {
+  const auto local = links::LocalTopic::find(image, name.view());
+  return !link.merges() && local && local->state() == config::LinkState::kOpen &&
+         local->link() == link.name;
 }
 
 }  // namespace
@@ -126,7 +141,8 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
     if (planned == round->plans.end() || planned->second.state != wire::link_word::kFailingBack) {
       continue;
     }
-    if (const auto local = links::LocalTopic::find(*round->image, topic.name.view())) {
+    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
+    if (local && (home_->is_compacted(*local) || becomes_table(link_, topic))) {
       co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second);
     }
   }
@@ -210,10 +226,14 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     topic.name = name;
     topic.state = planned.state;
     topic.problem = planned.problem;
-    if (states[name] == planned.state || planned.state == wire::link_word::kStarting) continue;
+    // A description takes any other note of a promoted topic for one from before the promotion.
+    if (planned.state == wire::link_word::kRefused && has_promoted(*round.image, link_, name)) {
+      topic.state = wire::link_word::kPromoted;
+    }
+    if (states[name] == topic.state || planned.state == wire::link_word::kStarting) continue;
     log_.write(planned.problem.empty() ? base::LogLevel::kInfo : base::LogLevel::kWarn,
                "link {link}: topic {topic} is {state}. {error}",
-               {link_.name, name, planned.state, planned.problem});
+               {link_.name, name, topic.state, planned.problem});
   }
   // A round that has not come as far as the topics leaves what was known of them.
   if (round.plans.empty() && (!note.problem.empty() || link_.paused())) {

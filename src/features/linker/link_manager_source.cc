@@ -26,6 +26,15 @@ links::Plan refused_plan(std::string problem) {
   return {.state = wire::link_word::kRefused, .problem = std::move(problem)};
 }
 
+// Only a visit finds a second writer.
+links::Plan refused_visit(const std::optional<links::LocalTopic>& local, bool merges,
+                          std::string why) {
+  if (!merges && local && local->state() == config::LinkState::kOpen && !local->link().empty()) {
+    why += " So the link cannot tell whether the source takes writes too.";
+  }
+  return refused_plan(std::move(why));
+}
+
 // The round says nothing about the topic; the next one will.
 links::Plan postponed_plan(std::string problem) {
   return {.state = wire::link_word::kStarting, .problem = std::move(problem)};
@@ -195,7 +204,9 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
     } else if (wire::is_retriable(answer.error_code)) {
       round->plans.try_emplace(topic.name, postponed_plan(std::move(answer.error_message)));
     } else {
-      round->plans[topic.name] = refused_plan(std::move(answer.error_message));
+      round->plans[topic.name] =
+          refused_visit(links::LocalTopic::find(*round->image, topic.name.view()), link_.merges(),
+                        std::move(answer.error_message));
     }
   }
   for (const auto& [name, place] : places) round->plans.try_emplace(name, postponed_plan(""));

@@ -139,10 +139,8 @@ rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
                        const links::Reports* reports, links::Plan* plan) {
-  if (plan->changes.empty() ||
-      value_in(plan->changes.front(), config::kLinkStateKey) !=
-          to_string(config::LinkState::kSaving) ||
-      !home->is_compacted(local)) {
+  if (plan->changes.empty() || value_in(plan->changes.front(), config::kLinkStateKey) !=
+                                   to_string(config::LinkState::kSaving)) {
     co_return;
   }
   links::Change change = std::move(std::exchange(plan->changes, {}).front());

@@ -8,7 +8,7 @@
 
 namespace moldau::linker {
 
-// Leaves a plan alone unless it begins to fail back a compacted topic. Then it adds what the source
+// Leaves the plan of a table alone unless it begins to fail back. Then it adds what the source
 // has shown, or puts the step off.
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,

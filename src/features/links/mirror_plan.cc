@@ -7,6 +7,7 @@
 
 #include "config/link_filling.h"
 #include "config/table.h"
+#include "links/common_batch.h"
 #include "links/filling_plan.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
@@ -134,6 +135,7 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   note_missed_terms(change, situation, local, source);
   // Until the topic is a mirror again and takes the source's value.
   set(change, config::kLinkEndsKey, boundary);
+  update(change, local.settings(), kShownKey, "");
   set(change, config::kLinkNameKey, link.name);
   set(change, config::kLinkSourceKey, source.id.to_string());
   set(change, config::kLinkFenceKey, std::nullopt);

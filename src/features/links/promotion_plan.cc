@@ -9,6 +9,7 @@
 #include "links/group_plan.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/stops.h"
 #include "links/succession.h"
 
 namespace moldau::links {
@@ -73,6 +74,11 @@ Change pass_over_name(const LocalTopic& topic) {
   Change change = topic.change();
   set(change, config::kLinkStepKey, std::to_string(topic.step() + 1));
   return change;
+}
+
+// Its own policy may say otherwise by now. A rejoin notes what was shown of any topic.
+bool was_compared_as_table(const LocalTopic& topic) {
+  return !topic.get(kShownKey).empty() && topic.get(kEndsBeforeKey).empty();
 }
 
 // A table is cut to nothing, so its tail begins where the source has not shown the same log.
@@ -185,7 +191,7 @@ std::vector<Change> plan_transition(const Situation& situation, const LocalTopic
       if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};
       return {begin_term(situation, topic)};
     case config::LinkState::kSaving:
-      return save_tail(situation, topic, reports, compacted);
+      return save_tail(situation, topic, reports, compacted || was_compared_as_table(topic));
     case config::LinkState::kRewinding:
       return mirror_again(situation, topic, reports);
     default:

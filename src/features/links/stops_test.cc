@@ -232,6 +232,17 @@ TEST_F(LinkStops, ATableSavesAllThatItsSourceHasNotShown) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "0,9");
 }
 
+TEST_F(LinkStops, ATopicThatWasComparedAsATableFailsBackAsOne) {
+  store(local().step_to(LinkState::kSaving));
+  put(config::kLinkEndsKey, "7,9");
+  put(kShownKey, "4,0");
+  put(kEndsBeforeKey, "=");
+  EXPECT_EQ(transition(9, false).name, "bets.diverged-1") << "a log that rejoins stays a log";
+  put(kEndsBeforeKey, std::nullopt);
+  store(transition(9, false));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "4,9");
+}
+
 TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
   make_mirror();
   Stop stop = stop_between(StopKind::kLost, 10, 60);
