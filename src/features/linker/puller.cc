@@ -151,6 +151,7 @@ rt::Task<> Puller::prepare(PullRef pull) {
     if (!co_await prepare_mirror(pull, partition)) co_return retry(*pull);
   } else {
     prepare_merge(*pull, *partition);
+    co_await recall_last_import(pull, partition);
   }
   pull->prepared = true;
 }

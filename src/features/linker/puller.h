@@ -154,6 +154,7 @@ class Puller {
   void halt(Pull& pull, std::string problem);
 
   // puller_proof.cc
+  rt::Task<> recall_last_import(PullRef pull, broker::Partition* partition);
   static void advance(Pull& pull, const links::Mark& last);
   static void begin_proof(Pull& pull);
   // Before each fetch.

@@ -94,6 +94,12 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
                    "Delete the mirror to copy it afresh, or keep it with moldau link failover.");
     return false;
   }
+  // The source has deleted the last copied offset, but its first batch reaches back over it.
+  if (!batches.empty() && pull.last.span > 0 && !link_.settings.empty() &&
+      batches.front().header().base_offset < pull.last.end) {
+    doubt(pull, batches.front().header());
+    return false;
+  }
   if (!batches.empty()) note_epochs(pull, batches);
   // Compaction may soon leave only the epoch to go by, so that is stored before the batch.
   if (partition->config().cleanup_compact && !batches.empty() &&

@@ -18,6 +18,8 @@ using links::Continuity;
 
 constexpr std::size_t kSearchesAtOnceMax = 8;
 constexpr std::size_t kSearchReadBytes = std::size_t{256} << 10;
+// A log may have no import of an origin at all.
+constexpr int kRecallReadsMax = 80;
 constexpr std::int16_t kFetchByNameVersion = 12;
 constexpr base::Duration kCommitLook = std::chrono::milliseconds(20);
 
@@ -123,7 +125,47 @@ rt::Task<std::expected<std::optional<record::BatchHeader>, std::string>> own_bat
   co_return std::nullopt;
 }
 
+// Looks back from the log's end in growing steps. Nothing on any trouble.
+rt::Task<std::optional<record::BatchHeader>> last_import_in(storage::Log* log,
+                                                            base::ProducerId origin) {
+  std::optional<record::BatchHeader> last;
+  int reads = 0;
+  base::Offset upto = log->end_offset();
+  for (std::int64_t width = 1; !last && upto > log->log_start_offset(); width *= 2) {
+    const base::Offset first = std::max(log->log_start_offset(), upto - width);
+    for (base::Offset from = first; from < upto;) {
+      if (++reads > kRecallReadsMax) co_return std::nullopt;
+      const auto read =
+          co_await log->read({.from = from, .upto = upto, .bytes_max = kSearchReadBytes});
+      if (!read) co_return std::nullopt;
+      const auto batches = links::whole_batches(read->batches);
+      if (!batches) co_return std::nullopt;
+      for (const record::BatchView& batch : *batches) {
+        if (batch.header().producer_id == origin) last = batch.header();
+      }
+      if (read->next_offset <= from) break;
+      from = read->next_offset;
+    }
+    upto = first;
+  }
+  co_return last;
+}
+
 }  // namespace
+
+// A promotion makes the log forget its producers, and the first checkpoint is only an offset.
+rt::Task<> Puller::recall_last_import(PullRef pull, broker::Partition* partition) {
+  const base::Offset end = pull->last.end;
+  if (kind_ != PullKind::kUnion || end == base::Offset(0) || pull->last.identifies() ||
+      pull->target.stored.note.rejoined.count > 0) {
+    co_return;
+  }
+  const auto last =
+      co_await last_import_in(partition->log(), terms_for(*pull, *partition).peer_origin);
+  if (!last) co_return;
+  const links::Mark mark = links::Mark::of_import(*last);
+  if (mark.end == end) advance(*pull, mark);
+}
 
 void Puller::advance(Pull& pull, const links::Mark& last) {
   pull.last = last;
@@ -305,6 +347,10 @@ rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {
               .to = pull->last,
               .time = loop_->wall_now(),
               .own_end = own_end};
+      // Retention may have taken the common batch since, and the lost records stay lost.
+      if (stored && stored->kind == links::StopKind::kLost && stored->from.end < from->end) {
+        stop->from = stored->from;
+      }
     }
   }
   pull->doubt.reset();

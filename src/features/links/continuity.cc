@@ -173,7 +173,11 @@ Mark DivergenceSearch::result(const Mark& last, const Shown& shown) const {
   // A source that has lost records of its present epoch was restored, and has begun that epoch
   // anew: its end is merely how far it has written since.
   const bool by_epoch = epoch_ends_early(last, shown) && shown.leader_epoch != last.epoch;
-  const base::Offset from = by_epoch ? shown.epoch_end : shown.start;
+  base::Offset from = by_epoch ? shown.epoch_end : shown.start;
+  // The source begins inside of the batch that has shown the loss.
+  if (shown.batch && shown.batch->base_offset < shown.start) {
+    from = std::min(from, shown.batch->base_offset);
+  }
   return {.end = std::clamp(from, base::Offset(0), last.end)};
 }
 

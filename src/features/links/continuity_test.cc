@@ -120,5 +120,12 @@ TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
   EXPECT_EQ(search.result(Mark::of(copied_header()), restored).end, Offset(5));
 }
 
+TEST(LinkContinuity, ADivergenceLiesNoLaterThanTheBatchInWhichTheSourceBegins) {
+  const DivergenceSearch search(Offset(60), Offset(60));
+  Shown shown = shown_range(60, 90, 60);
+  shown.batch = {.base_offset = Offset(58), .last_offset_delta = 4};
+  EXPECT_EQ(search.result(Mark::of(copied_header()), shown).end, Offset(58));
+}
+
 }  // namespace
 }  // namespace moldau::links
