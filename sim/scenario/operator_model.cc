@@ -311,7 +311,15 @@ std::string OperatorModel::misplaced(const RegionsView& view, const TopicAt& pla
     const auto forks = forks_.find(place.topic);
     const bool doubled =
         origin->second.place.topic != place.topic && forks != forks_.end() && forks->second > 1;
-    if (!values.insert(one.value).second && !compacted_.contains(place.topic) && !doubled) {
+    // Without its imports a merge cannot tell how much of them a restored source still has.
+    const auto has_trimmed_import = [&](const auto& known) {
+      return std::ranges::any_of(known.second.trimmed, [&](const SeenRecord& gone) {
+        return gone.imported && gone.value == one.value;
+      });
+    };
+    if (!values.insert(one.value).second && !compacted_.contains(place.topic) && !doubled &&
+        !(lives_.at(origin->second.topic_id).restored &&
+          std::ranges::any_of(lives_, has_trimmed_import))) {
       return fmt::format("twice: {} has {} again", place.text(), record_text(one));
     }
     if (origin->second.topic_id != seen.id && !allowed_.contains(place) &&
@@ -385,11 +393,14 @@ std::string OperatorModel::two_writers(const RegionsView& view, LinkRoute route,
   // Every region writes a merged topic.
   if (own->merged || theirs->merged) return "";
   const TopicAt here{route.into, name};
+  // A source that refuses the link by its rule tells nothing of its lineage.
+  const bool met =
+      theirs->residency.empty() || theirs->residency.contains(kRegionNames.at(route.into));
   for (const SeenRecord& one : theirs->records) {
     const Origin& origin = origins_.at(one.value);
     if (one.imported || origin.place.topic != name || !own->has(one.value)) continue;
     // The other one has copied what this one wrote, and has been promoted since; this one has not.
-    if (origin.topic_id == own->id && promoted_at(here) < origin.stamp) {
+    if (met && origin.topic_id == own->id && promoted_at(here) < origin.stamp) {
       return "two writers: " + here.text() + " takes writes, although it has met its successor";
     }
     if (view.copy(route, name)->problem.empty()) {

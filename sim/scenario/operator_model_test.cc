@@ -97,6 +97,17 @@ TEST_F(OperatorModelTest, RecordsThatWereTrimmedBeforeTheyWereCopiedMustBeReport
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OperatorModelTest, ATrimOfAMirrorTakesWhatItHadCompactedToo) {
+  std::vector<SeenRecord>& records = view.topics[uk].records;
+  records.erase(records.begin());
+  model.trimmed(view, uk, 0, 2);
+  records.clear();
+  const SeenTopic& mirror = view.topics[uk];
+  EXPECT_NE(model.lack(view.topics[eu], mirror, "bets", {}, false), "");
+  model.compacted("bets");
+  EXPECT_EQ(model.lack(view.topics[eu], mirror, "bets", {}, false), "");
+}
+
 TEST_F(OperatorModelTest, ARecordLeavesATopicOnlyForASideTopic) {
   write(eu, "c");
   drop_last(eu);
