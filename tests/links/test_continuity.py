@@ -124,6 +124,8 @@ def test_a_stop_moves_back_when_the_source_is_restored_again(folder):
         expect(stops(us, "eu", "bets") == [(0, "lost", 10, 14)], us.link("eu"))
         older.rename(eu[1].data.with_name("backup"))
         restore(eu)
+        # A running link would ignore the lower leader epochs for minutes.
+        restart(us)
         us.wait("the stop moves", lambda: stops(us, "eu", "bets") == [(0, "lost", 5, 14)])
 
 

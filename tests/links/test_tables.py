@@ -179,7 +179,7 @@ def test_a_mirror_that_fails_back_with_its_source_keeps_its_table_until_that_is_
                "the tail is not there")
         with truncated_without_a_source(eu, us):
             pass
-        ap.wait("ap waits", lambda: "which is a mirror, is whole" in json.dumps(ap.link("eu")))
+        ap.wait_for_state("eu", "players", "stopped", "The source has lost records")
         expect(ap.run("get", "players", "bob").stdout == "barred\n", "it has given its table up")
         us.start()
         ap.wait("the tables agree", lambda: ap.table("players") == us.table("players"))
