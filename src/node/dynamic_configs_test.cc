@@ -359,6 +359,7 @@ constexpr std::string_view kShownElsewhere[] = {
     "log.cleaner.threads",
     "log.cleaner.io.max.bytes.per.second",
     "moldau.slow.request.ms",
+    "moldau.residency.default",  // residency_rules_test.cc
     "replica.alter.log.dirs.io.max.bytes.per.second",
     "cordoned.log.dirs",
     "listeners",
