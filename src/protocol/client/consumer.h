@@ -132,7 +132,7 @@ class Consumer {
     base::Offset end;             // when assigned, or by read_until()
     bool ends_there = false;      // by read_until()
     base::Offset high_watermark;  // as last told; with read_committed the last stable offset
-    base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // of the batch before `fetch_from`
+    base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // of the leader that last sent records
     std::optional<Backoff> backoff;
     base::Instant not_before{};
     bool fetching = false;
