@@ -100,11 +100,6 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
 }
 
 rt::Task<> Consumer::fetch(base::BrokerId leader, Wanted wanted) {
-  std::vector<std::pair<base::Offset, base::LeaderEpoch>> before;
-  before.reserve(wanted.size());
-  for (const base::TopicPartition& id : wanted) {
-    before.emplace_back(partitions_[id].fetch_from, known_leader_epoch(*cluster_, id));
-  }
   const auto answer = co_await ask(leader, wanted);
   busy_[leader] = false;
   for (const base::TopicPartition& id : wanted) partitions_[id].fetching = false;
@@ -118,12 +113,6 @@ rt::Task<> Consumer::fetch(base::BrokerId leader, Wanted wanted) {
                         wire::to_string(answer->error_code)};
   } else {
     take(*answer, wanted);
-    // Not the batch's own epoch: no checksum covers it, and a damaged one would pass for a
-    // truncation each time that the batch is read.
-    for (std::size_t i = 0; i < wanted.size(); ++i) {
-      Partition& partition = partitions_[wanted[i]];
-      if (partition.fetch_from > before[i].first) partition.fetched_epoch = before[i].second;
-    }
     changed();
     co_return;
   }
@@ -177,6 +166,9 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
     if (!batch) break;  // Reported when it is taken.
     if (!*batch) break;
     partition.fetch_from = std::max(partition.fetch_from, (*batch)->header().next_offset());
+    // Not the batch's own epoch: no checksum covers it, and a damaged one would pass for a
+    // truncation each time that the batch is read.
+    partition.fetched_epoch = known_leader_epoch(*cluster_, id);
   }
   if (partition.fetch_from == from && batches.position() == 0 && batches.remaining() > 0) {
     fail_partition(
