@@ -66,7 +66,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.4.0
+          image: moldau:0.5.0
           env:
             - name: NAMESPACE
               valueFrom:

@@ -143,6 +143,16 @@ void read_connection_overrides(ValuesReader& values, NetworkConfig& network) {
   network.connections.per_address_overrides = std::move(*overrides);
 }
 
+std::optional<HostPort> optional_address(ValuesReader& values, const char* key) {
+  const std::string text = values.text(key);
+  if (text.empty()) return std::nullopt;
+  auto address = parse_host_port(text);
+  values.require(
+      address.has_value(), key,
+      "Invalid value " + text + " for configuration " + key + ": it is host:port, or empty");
+  return address;
+}
+
 void read_network(ValuesReader& values, NetworkConfig& network) {
   network.send_buffer_bytes = values.int32("socket.send.buffer.bytes");
   network.receive_buffer_bytes = values.int32("socket.receive.buffer.bytes");
@@ -161,12 +171,8 @@ void read_network(ValuesReader& values, NetworkConfig& network) {
   network.connection_setup_timeout = values.milliseconds("socket.connection.setup.timeout.ms");
   network.connection_setup_timeout_max =
       values.milliseconds("socket.connection.setup.timeout.max.ms");
-  const std::string http = values.text("moldau.http.listener");
-  if (http.empty()) return;
-  network.http = parse_host_port(http);
-  values.require(network.http.has_value(), "moldau.http.listener",
-                 "Invalid value " + http +
-                     " for configuration moldau.http.listener: it is host:port, or empty");
+  network.http = optional_address(values, "moldau.http.listener");
+  network.registry = optional_address(values, "moldau.registry.listener");
 }
 
 void read_quorum_timing(ValuesReader& values, QuorumSettings& quorum) {

@@ -101,7 +101,8 @@ struct NetworkConfig {
   SecurityProtocol controller_protocol = SecurityProtocol::kPlaintext;
   std::string inter_broker_listener;
   SecurityProtocol inter_broker_protocol = SecurityProtocol::kPlaintext;
-  std::optional<HostPort> http;  // moldau.http.listener; nothing when it is empty
+  std::optional<HostPort> http;      // moldau.http.listener; nothing when it is empty
+  std::optional<HostPort> registry;  // moldau.registry.listener; the same
   bool http_tls = false;
   Milliseconds64 tls_reload_interval{0};  // 0: files are not watched
 

@@ -46,6 +46,7 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kKeyTables, 2},
     {MemoryUse::kKeyFilters, 2},
     {MemoryUse::kMergedKeys, 4},
+    {MemoryUse::kSchemas, 8},
 });
 
 // An edge stores nothing. Its tunnels' share counts twice: for what streams have not read, and for

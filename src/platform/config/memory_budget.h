@@ -46,6 +46,7 @@ enum class MemoryUse : std::uint8_t {
   kKeyTables,
   kKeyFilters,
   kMergedKeys,  // versions of the tables that links merge
+  kSchemas,     // the registry's subjects, and parsed schemas
 };
 
 inline constexpr std::int64_t kMemoryParts = 256;

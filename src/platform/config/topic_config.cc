@@ -171,6 +171,24 @@ std::string find_unreadable(const Layers& broker, const Values& overrides) {
   return {};
 }
 
+SchemaDemand demand_of(std::string_view text) {
+  if (text == "id") return SchemaDemand::kId;
+  return text == "full" ? SchemaDemand::kFull : SchemaDemand::kNone;
+}
+
+void read_schemas(const TopicReader& values, TopicConfig& topic) {
+  std::string value;
+  values.read("moldau.schema.value", value);
+  topic.value_schema = demand_of(value);
+  std::string key;
+  values.read("moldau.schema.key", key);
+  topic.key_schema = demand_of(key);
+  std::string naming;
+  values.read("moldau.schema.subject", naming);
+  if (naming == "record") topic.subject_naming = SubjectNaming::kRecord;
+  if (naming == "topic-record") topic.subject_naming = SubjectNaming::kTopicRecord;
+}
+
 std::expected<void, std::string> check_remote(const TopicConfig& topic, const Values& before) {
   if (topic.remote_storage) {
     return std::unexpected(
@@ -201,6 +219,7 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_segments(values, topic);
   read_records(values, topic);
   read_replicas(values, topic);
+  read_schemas(values, topic);
   values.read("moldau.lookup", topic.lookup);
   values.read("moldau.fork.epoch", topic.fork_epoch);
   topic.link = topic_link_of(overrides);

@@ -30,6 +30,11 @@ enum class CompressionType : std::uint8_t {
 // The numbers are those of the batch attribute (frozen).
 enum class TimestampType : std::uint8_t { kCreateTime = 0, kLogAppendTime = 1 };
 
+// moldau.schema.value and moldau.schema.key.
+enum class SchemaDemand : std::uint8_t { kNone, kId, kFull };
+// moldau.schema.subject.
+enum class SubjectNaming : std::uint8_t { kTopic, kRecord, kTopicRecord };
+
 struct TopicConfig {
   std::int32_t segment_bytes = 1 << 30;  // with internal.segment.bytes, when a test sets it
   base::Milliseconds64 segment_time{604'800'000};
@@ -67,6 +72,9 @@ struct TopicConfig {
   base::Milliseconds64 local_retention_time{-2};  // -2: as retention_time
   std::int64_t local_retention_bytes = -2;        // -2: as retention_bytes
   bool lookup = false;
+  SchemaDemand value_schema = SchemaDemand::kNone;
+  SchemaDemand key_schema = SchemaDemand::kNone;
+  SubjectNaming subject_naming = SubjectNaming::kTopic;
   std::int32_t fork_epoch = 0;  // 0: the topic is no fork
   TopicLink link;
   // The broker's, for all topics; here so that a change reaches the logs like any other.

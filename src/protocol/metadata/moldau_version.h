@@ -13,5 +13,7 @@ inline constexpr std::string_view kMoldauVersionFeature = "moldau.version";
 inline constexpr std::int16_t kEncryptedLinksLevel = 2;
 // From this level on, linked topics keep their whole lineage. Release 0.3.0 serves up to 2.
 inline constexpr std::int16_t kLineageLevel = 3;
+// From this level on, topics may demand schemas. Release 0.4.0 serves up to 3.
+inline constexpr std::int16_t kSchemaChecksLevel = 4;
 
 }  // namespace moldau::metadata

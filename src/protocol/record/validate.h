@@ -28,6 +28,8 @@ enum class AppendOrigin : std::uint8_t {
   kCoordinator,  // our own group and transaction coordinators: control batches allowed
 };
 
+class RecordCheck;
+
 // Kafka's defaults of the topic configs named in the comments.
 struct ValidateOptions {
   AppendOrigin origin = AppendOrigin::kClient;
@@ -44,6 +46,7 @@ struct ValidateOptions {
   // What a reader of the batch may have to hold at once: one record, the codec's window, or all of
   // a batch that is built anew. Readers refuse nothing that is stored, so this is their limit.
   std::size_t held_bytes_max = std::numeric_limits<std::size_t>::max();
+  RecordCheck* check = nullptr;  // sees each record; record_check.h
 };
 
 // Errors reported per record (ProduceResponse 8 and above); more are counted, not listed.

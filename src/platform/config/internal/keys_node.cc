@@ -195,6 +195,8 @@ constexpr Key kNodeRows[] = {
      "more CPU time; auto: only while the host of a virtual machine is slow to wake them."},
     {"moldau.http.listener", Type::kString, "127.0.0.1:9644", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured, "host:port for metrics and health over HTTP; empty for none."},
+    {"moldau.registry.listener", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured, "host:port for the REST API of the schema registry; empty for no registry."},
     {"moldau.metrics.names", Type::kString, "moldau", one_of("moldau,kafka,both"), Importance::kLow,
      Update::kReadOnly, kHonoured,
      "Names on /metrics: our own, those that dashboards for Kafka know from the JMX exporter, or "

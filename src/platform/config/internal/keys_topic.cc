@@ -108,6 +108,18 @@ constexpr Key kTopicRows[] = {
      kHonoured, "Size of a segment file, for tests.", true},
     {"moldau.lookup", Type::kBoolean, "false", any(), Importance::kMedium, Update::kClusterWide,
      kHonoured, "Whether brokers keep an index of the topic's keys, for moldau get.", true},
+    {"moldau.schema.value", Type::kString, "none", one_of("none,id,full"), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "What a produced value must have: the id of a schema of its subject, or with full also bytes "
+     "that fit that schema.",
+     true},
+    {"moldau.schema.key", Type::kString, "none", one_of("none,id,full"), Importance::kMedium,
+     Update::kClusterWide, kHonoured, "The same for keys.", true},
+    {"moldau.schema.subject", Type::kString, "topic", one_of("topic,record,topic-record"),
+     Importance::kLow, Update::kClusterWide, kHonoured,
+     "How the subjects of the topic's schemas are named: after the topic, the record's type, or "
+     "both.",
+     true},
     {"moldau.fork.epoch", Type::kInt, "0", between(0, 1073741824), Importance::kLow,
      Update::kClusterWide, kHonoured,
      "The first leader epoch of a fork, set by moldau topic fork; older records are the source's.",

@@ -1,0 +1,1 @@
+add_module(serde PARTS avro protobuf json_schema DEPS base pattern PRIVATE_LIBS dep::protobuf)
