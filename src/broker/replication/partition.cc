@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "replication/record_rules.h"
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
 #include "rt/work.h"
@@ -14,6 +15,8 @@ namespace {
 // loop would wait for them.
 constexpr std::size_t kInlineCompressedBytesMax = std::size_t{16} << 10;
 constexpr std::size_t kInlineUnpackedBytesMax = std::size_t{1} << 20;
+// In place of that, when a topic's rules read every byte.
+constexpr std::size_t kInlineCheckedBytesMax = std::size_t{64} << 10;
 
 std::optional<record::Compression> compression_of(const config::TopicConfig& config) {
   using config::CompressionType;
@@ -365,6 +368,7 @@ record::ValidateOptions Partition::validate_options(const ProduceTerms& terms) c
 
 bool Partition::validates_off_loop(const base::SharedBytes& records) const {
   if (records.size() <= kInlineCompressedBytesMax) return false;
+  if (records.size() > kInlineCheckedBytesMax && rules_ && rules_->reads_all_bytes()) return true;
   const auto attributes =
       std::to_integer<unsigned>(records.data()[record::kAttributesPosition + 1]);
   const auto target = compression_of(*config_);
@@ -377,12 +381,52 @@ Validation Partition::validate_here(const base::SharedBytes& records,
   return record::validate(records, options, replicas_->codec_contexts());
 }
 
-rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms terms) {
+std::size_t Partition::inline_unpacked_bytes_max() const {
+  return rules_ && rules_->reads_all_bytes() ? kInlineCheckedBytesMax : kInlineUnpackedBytesMax;
+}
+
+void Partition::set_record_rules(std::unique_ptr<RecordRules> rules) {
+  ASSERT(rules_ == nullptr);
+  rules_ = std::move(rules);
+}
+
+std::unique_ptr<BatchCheck> Partition::new_check() {
+  return rules_ ? rules_->new_check() : nullptr;
+}
+
+bool Partition::is_next_of_producer(const base::SharedBytes& records, ProduceOutcome& outcome) {
+  if (!rules_ || rules_->postponed().empty()) return true;
+  const auto header = record::parse_header(records.span());
+  if (!header || !rules_->postponed().overtakes(*header, now())) return true;
+  outcome.error = wire::ErrorCode::kNotEnoughReplicas;
+  outcome.message = "An earlier batch of this producer could not be checked yet.";
+  return false;
+}
+
+void Partition::note_judgement(const base::SharedBytes& records, bool postponed) {
+  if (!rules_ || (!postponed && rules_->postponed().empty())) return;
+  const auto header = record::parse_header(records.span());
+  if (!header) return;
+  if (postponed) return rules_->postponed().postpone(*header, now());
+  rules_->postponed().settle(*header);
+}
+
+rt::Task<> Partition::validate_ahead(base::SharedBytes records, ProduceTerms terms,
+                                     ValidationAhead* ahead) {
+  const std::unique_ptr<BatchCheck> check = new_check();
+  Validation validation = co_await validate(std::move(records), terms, check.get());
+  if (!check || !check->undecided()) ahead->result.emplace(std::move(validation));
+  ahead->done.set();
+}
+
+rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms terms,
+                                         BatchCheck* check) {
   const Use use(*this);
   record::ValidateOptions options = validate_options(terms);
+  options.check = check;
   if (!validates_off_loop(records)) {
     const std::size_t bytes_max = options.decompressed_bytes_max;
-    options.decompressed_bytes_max = std::min(bytes_max, kInlineUnpackedBytesMax);
+    options.decompressed_bytes_max = std::min(bytes_max, inline_unpacked_bytes_max());
     auto validated = validate_here(records, options);
     const bool again = !validated && validated.error().code == record::Error::kMessageTooLarge;
     if (!again) co_return validated;
@@ -437,15 +481,19 @@ rt::Task<bool> Partition::ready_to_append(const ProduceTerms& terms, ProduceOutc
 bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& records,
                             const ProduceTerms& terms, ParkedProduce& parked) {
   if (serving_ticket_ != ticket || state_.opening() || validates_off_loop(records)) return false;
-  if (may_append(terms, *parked.outcome)) {
+  if (may_append(terms, *parked.outcome) && is_next_of_producer(records, *parked.outcome)) {
     if (!log_->prepared() || !replicas_->log_store().has_room() || !policy_->prepared())
       return false;
     log_->prefetch();  // It comes while the checksum is computed.
     record::ValidateOptions options = validate_options(terms);
     options.decompressed_bytes_max =
-        std::min(options.decompressed_bytes_max, kInlineUnpackedBytesMax);
+        std::min(options.decompressed_bytes_max, inline_unpacked_bytes_max());
+    const std::unique_ptr<BatchCheck> check = new_check();
+    options.check = check.get();
     Validation validation = validate_here(records, options);
     if (!validation && validation.error().code == record::Error::kMessageTooLarge) return false;
+    if (check && check->undecided()) return false;
+    note_judgement(records, false);
     append(std::move(validation), terms, parked);
   }
   next_turn();
@@ -469,13 +517,29 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
                                       ParkedProduce& parked) {
   if (!co_await ready_to_append(terms, *parked.outcome)) co_return;
   if (!policy_->prepared()) co_await policy_->prepare();
-  if (input.ahead == nullptr) {
-    auto validation = co_await validate(std::move(input.records), terms);
-    append(std::move(validation), terms, parked);
-    co_return;
+  if (!is_next_of_producer(input.records, *parked.outcome)) co_return;
+  std::optional<Validation> validation;
+  if (input.ahead != nullptr) {
+    co_await input.ahead->done.wait();
+    validation = std::move(input.ahead->result);
   }
-  co_await input.ahead->done.wait();
-  append(std::move(*input.ahead->result), terms, parked);
+  if (!validation) {
+    const std::unique_ptr<BatchCheck> check = new_check();
+    validation = co_await validate(input.records, terms, check.get());
+    if (check && check->undecided()) {
+      auto fetched = co_await check->fetch_missing(terms.deadline);
+      if (!fetched) {
+        note_judgement(input.records, true);
+        // With this code all clients send the batch again, without asking for metadata first.
+        parked.outcome->error = wire::ErrorCode::kNotEnoughReplicas;
+        parked.outcome->message = std::move(fetched).error();
+        co_return;
+      }
+      validation = co_await validate(input.records, terms, check.get());
+    }
+  }
+  note_judgement(input.records, false);
+  append(*std::move(validation), terms, parked);
 }
 
 void Partition::append(Validation validation, const ProduceTerms& terms, ParkedProduce& parked) {

@@ -34,7 +34,9 @@
 
 namespace moldau::broker {
 
+class BatchCheck;
 class Partition;
+class RecordRules;
 class ReplicaFetcher;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
@@ -78,7 +80,7 @@ using Validation = std::expected<record::Validated, record::Refusal>;
 struct ValidationAhead {
   explicit ValidationAhead(rt::Loop& loop) : done(loop) {}
   rt::Event done;
-  std::optional<Validation> result;
+  std::optional<Validation> result;  // stays empty when only its turn can decide
 };
 struct ProduceInput {
   base::SharedBytes records;
@@ -230,7 +232,7 @@ class Partition final : public storage::LogListener {
   // Whether checking these records is more than a loop should do at a stretch.
   [[nodiscard]] bool validates_off_loop(const base::SharedBytes& records) const;
   // The checks that need no log. May begin before the ticket's turn has come.
-  rt::Task<Validation> validate(base::SharedBytes records, ProduceTerms terms);
+  rt::Task<> validate_ahead(base::SharedBytes records, ProduceTerms terms, ValidationAhead* ahead);
   // Appends when its turn has come. The outcome is final when it has an error or acks is 0; else
   // `parked` is parked and released by the core, into `wait`.
   rt::Task<> produce(std::uint64_t ticket, ProduceInput input, ProduceTerms terms,
@@ -287,6 +289,9 @@ class Partition final : public storage::LogListener {
   }
   // The policy must live as long as the partition.
   void set_append_policy(AppendPolicy& policy) { policy_ = &policy; }
+  // For the batches of clients. They stay until the partition goes.
+  void set_record_rules(std::unique_ptr<RecordRules> rules);
+  [[nodiscard]] bool has_record_rules() const { return rules_ != nullptr; }
 
   // --- As the leader, for batches that are copied from another log
 
@@ -423,6 +428,12 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] record::ValidateOptions validate_options(const ProduceTerms& terms) const;
   [[nodiscard]] Validation validate_here(const base::SharedBytes& records,
                                          const record::ValidateOptions& options);
+  [[nodiscard]] std::size_t inline_unpacked_bytes_max() const;
+  [[nodiscard]] std::unique_ptr<BatchCheck> new_check();
+  rt::Task<Validation> validate(base::SharedBytes records, ProduceTerms terms, BatchCheck* check);
+  // False, with the outcome filled in, when the batch must wait for an earlier one of its producer.
+  [[nodiscard]] bool is_next_of_producer(const base::SharedBytes& records, ProduceOutcome& outcome);
+  void note_judgement(const base::SharedBytes& records, bool postponed);
   rt::Task<> produce_in_turn(ProduceInput input, ProduceTerms terms, ParkedProduce& parked);
   // False, with the outcome filled in, when nothing may be appended.
   rt::Task<bool> ready_to_append(const ProduceTerms& terms, ProduceOutcome& outcome);
@@ -440,6 +451,7 @@ class Partition final : public storage::LogListener {
   base::TopicName topic_;
   std::shared_ptr<const config::TopicConfig> config_;
   AppendPolicy* policy_;
+  std::unique_ptr<RecordRules> rules_;  // null for most topics
   storage::Log* log_ = nullptr;
   std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
   replica::PartitionState state_;  // a log that only refuses appends says so itself

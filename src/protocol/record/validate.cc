@@ -8,6 +8,7 @@
 #include "record/internal/header_codec.h"
 #include "record/internal/record_codec.h"
 #include "record/internal/stream_cursor.h"
+#include "record/record_check.h"
 
 namespace moldau::record {
 namespace {
@@ -115,8 +116,13 @@ class RecordChecker {
         compacted_(options.compacted),
         create_time_(options.timestamp_type == TimestampType::kCreateTime),
         came_with_append_time_(header.attributes.timestamp_type() == TimestampType::kLogAppendTime),
-        came_timestamp_(header.max_timestamp.value()) {}
+        came_timestamp_(header.max_timestamp.value()),
+        content_(options.check) {}
 
+  [[nodiscard]] bool reads_content() const { return content_ != nullptr; }
+
+  // A template, so that the walk of a topic without a RecordCheck has no trace of it.
+  template <bool kReadsContent>
   [[gnu::always_inline]] void check(const RecordFields& fields) {
     const std::int64_t timestamp = came_with_append_time_
                                        ? came_timestamp_
@@ -129,6 +135,16 @@ class RecordChecker {
       }
     } else if (came_with_append_time_) [[unlikely]] {
       refuse(true, "producers must not set the timestamp type to LogAppendTime");
+    }
+    if constexpr (kReadsContent) {
+      const std::string_view objection =
+          content_->objection({.key = fields.key_bytes(),
+                               .value = fields.value_bytes(),
+                               .header_count = fields.header_count,
+                               .encoded_headers = fields.header_bytes()});
+      if (!objection.empty()) [[unlikely]] {
+        refuse_content(objection);
+      }
     }
     headers_most_ = std::max(headers_most_, fields.header_count);
     has_gaps_ |= fields.offset_delta != index_;
@@ -163,7 +179,13 @@ class RecordChecker {
                      number(wrapping_difference(now_, before_max_ms_)) + ", " +
                      number(wrapping_sum(now_, after_max_ms_)) + "]");
   }
+  // The text names the record too, since few clients show the index.
+  [[gnu::noinline]] void refuse_content(std::string_view objection) {
+    if (last_refused_ == index_) return;  // Java's producer expects one error for a record.
+    refuse(false, ("record " + number(index_) + " of the batch: ").append(objection));
+  }
   [[gnu::noinline]] void refuse(bool timestamp, std::string_view message) {
+    last_refused_ = index_;
     bad_timestamp_ = bad_timestamp_ || timestamp;
     ++refused_count_;
     if (errors_.size() < kRecordErrorsMax) {
@@ -179,7 +201,9 @@ class RecordChecker {
   bool create_time_;
   bool came_with_append_time_;
   std::int64_t came_timestamp_;
+  RecordCheck* content_;
   std::int32_t index_ = 0;
+  std::int32_t last_refused_ = -1;
   std::int32_t headers_most_ = 0;
   std::int64_t max_timestamp_ = base::kNoTimestamp.value();
   bool has_gaps_ = false;
@@ -188,7 +212,8 @@ class RecordChecker {
   std::vector<RecordError> errors_;
 };
 
-Result<void> walk_memory(const BatchHeader& header, base::Bytes records, RecordChecker& checker) {
+template <bool kReadsContent>
+Result<void> walk_records(const BatchHeader& header, base::Bytes records, RecordChecker& checker) {
   const std::byte* at = records.data();
   const std::byte* const end = at + records.size();
   RecordFields fields;
@@ -196,10 +221,15 @@ Result<void> walk_memory(const BatchHeader& header, base::Bytes records, RecordC
     const char* wrong = internal::parse_record(at, end, fields);
     if (wrong != nullptr) [[unlikely]]
       return fault(Error::kInvalidRecord, wrong);
-    checker.check(fields);
+    checker.check<kReadsContent>(fields);
   }
   if (at != end) return fault(Error::kInvalidRecord, "the batch is longer than its records");
   return {};
+}
+
+Result<void> walk_memory(const BatchHeader& header, base::Bytes records, RecordChecker& checker) {
+  return checker.reads_content() ? walk_records<true>(header, records, checker)
+                                 : walk_records<false>(header, records, checker);
 }
 
 std::unexpected<Fault> needs_too_much(const std::string& what, const ValidateOptions& options) {
@@ -218,6 +248,7 @@ bool fills_large_window(const BatchHeader& header, std::size_t unpacked,
          options.held_bytes_max + kDecoderBytes;
 }
 
+template <bool kReadsContent>
 Result<void> walk_compressed(const BatchHeader& header, base::Bytes body,
                              const ValidateOptions& options, CodecContexts& contexts,
                              RecordChecker& checker) {
@@ -225,9 +256,11 @@ Result<void> walk_compressed(const BatchHeader& header, base::Bytes body,
                       {.bytes_max = options.decompressed_bytes_max});
   internal::StreamCursor in(source, contexts);
   RecordFields fields;
+  base::ByteBuffer whole;
   std::size_t unpacked = 0;
   for (std::int32_t i = 0; i < header.record_count; ++i) {
-    const char* wrong = in.next_record(fields, options.held_bytes_max);
+    const char* wrong =
+        in.next_record(fields, options.held_bytes_max, kReadsContent ? &whole : nullptr);
     if (in.record_size() > options.held_bytes_max) {
       return needs_too_much("a record of " + std::to_string(in.record_size()) + " bytes", options);
     }
@@ -237,7 +270,7 @@ Result<void> walk_compressed(const BatchHeader& header, base::Bytes body,
     }
     if (in.fault()) return std::unexpected(*in.fault());
     if (wrong != nullptr) return fault(Error::kInvalidRecord, wrong);
-    checker.check(fields);
+    checker.check<kReadsContent>(fields);
   }
   const bool ended = in.at_end();
   if (in.fault()) return std::unexpected(*in.fault());
@@ -362,8 +395,10 @@ Result<Walked> walk(const BatchHeader& header, const base::SharedBytes& body,
     result.unpacked =
         packed ? TRY(decompress(header.attributes.codec(), body.span(), contexts, limit)) : body;
     TRY(walk_memory(header, result.unpacked->span(), checker));
+  } else if (packed && checker.reads_content()) {
+    TRY(walk_compressed<true>(header, body.span(), options, contexts, checker));
   } else if (packed) {
-    TRY(walk_compressed(header, body.span(), options, contexts, checker));
+    TRY(walk_compressed<false>(header, body.span(), options, contexts, checker));
   } else {
     TRY(walk_memory(header, body.span(), checker));
   }

@@ -50,12 +50,6 @@ struct Produced {
   base::Duration committing{0};
 };
 
-rt::Task<> validate_ahead(Partition& partition, base::SharedBytes records, ProduceTerms terms,
-                          ValidationAhead& ahead) {
-  ahead.result.emplace(co_await partition.validate(std::move(records), terms));
-  ahead.done.set();
-}
-
 // The coordinator's errors would mean something else to a producer. NOT_ENOUGH_REPLICAS makes all
 // clients send the batch again, without asking for metadata first.
 void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition& partition,
@@ -174,7 +168,7 @@ class LoopProduce {
     }
     if (place.partition->validates_off_loop(records)) {
       place.ahead = std::make_unique<ValidationAhead>(shard_.loop());
-      aside_.spawn(validate_ahead(*place.partition, std::move(records), terms_, *place.ahead));
+      aside_.spawn(place.partition->validate_ahead(records, terms_, place.ahead.get()));
     }
     return false;
   }

@@ -56,12 +56,20 @@ const char* StreamCursor::next_head(RecordFields& fields) {
   return whole ? nullptr : "a record is cut off";
 }
 
-const char* StreamCursor::next_record(RecordFields& fields, std::size_t size_max) {
+const char* StreamCursor::next_record(RecordFields& fields, std::size_t size_max,
+                                      base::ByteBuffer* whole) {
   if (const char* wrong = next_length(); wrong != nullptr) return wrong;
   if (record_size_ > size_max) return "a record is too large";
   while (remaining_in_window() < record_left_ && refill()) {
   }
-  if (remaining_in_window() < record_left_) return parse_record_body(*this, fields);
+  if (remaining_in_window() < record_left_) {
+    if (whole == nullptr) return parse_record_body(*this, fields);
+    *whole = base::ByteBuffer();
+    if (!take(record_size_, *whole)) return "a record is longer than its batch";
+    const base::Bytes gathered = whole->span();
+    MemoryCursor in(gathered.data(), gathered.data() + gathered.size());
+    return parse_record_body(in, fields);
+  }
 
   const std::byte* at = window_.data() + window_at_;
   MemoryCursor in(at, at + record_left_);

@@ -30,8 +30,10 @@ class StreamCursor {
 
   // Parses the next record; key, value and header positions are not given. Nullptr, or what is
   // wrong with it; fault() then tells when it was the stream. A record beyond `size_max` is not
-  // read.
-  [[nodiscard]] const char* next_record(RecordFields& fields, std::size_t size_max);
+  // read. With `whole` the positions are given, until the next call: a record that is longer than
+  // the window is gathered there.
+  [[nodiscard]] const char* next_record(RecordFields& fields, std::size_t size_max,
+                                        base::ByteBuffer* whole = nullptr);
   // Only what lies before the record's key; remaining() bytes of it follow.
   [[nodiscard]] const char* next_head(RecordFields& fields);
   // Appends the next record as it is encoded, unparsed. Nullptr, or what is wrong.

@@ -1,0 +1,69 @@
+// What a feature demands of the content of the records that clients produce to one partition. A
+// judgement may need facts from another node. The batch then keeps its turn while they are fetched,
+// and is refused with a retriable error if they do not come. Calls come on the partition's loop,
+// except for BatchCheck::objection().
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "record/batch.h"
+#include "record/record_check.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+// For one batch. It owns all that objection() reads, since that may run on a worker.
+class BatchCheck : public record::RecordCheck {
+ public:
+  // Whether objection() has met a record that it could not judge. The outcome of that validation
+  // does not count.
+  [[nodiscard]] virtual bool undecided() const = 0;
+  // Fetches what was missing, so that the next validation decides. The error says why it cannot.
+  virtual rt::Task<std::expected<void, std::string>> fetch_missing(base::Instant deadline) = 0;
+};
+
+// Idempotent producers whose batch was refused for now. A log takes any sequence number from a
+// producer that it does not know, so the next batch would overtake that one.
+class PostponedBatches {
+ public:
+  static constexpr std::size_t kProducersMax = 1000;
+  // The default of delivery.timeout.ms. A producer that gives up earlier takes a new epoch.
+  static constexpr std::chrono::seconds kKeptFor{120};
+
+  void postpone(const record::BatchHeader& header, base::Instant now);
+  // The batch has got its judgement.
+  void settle(const record::BatchHeader& header);
+  [[nodiscard]] bool overtakes(const record::BatchHeader& header, base::Instant now) const;
+  [[nodiscard]] bool empty() const { return first_.empty(); }
+
+ private:
+  struct First {
+    base::ProducerEpoch epoch;
+    base::Sequence sequence;
+    base::Instant until;
+  };
+  std::map<base::ProducerId, First> first_;
+};
+
+class RecordRules {
+ public:
+  virtual ~RecordRules() = default;
+
+  // Null when the topic's settings demand nothing.
+  [[nodiscard]] virtual std::unique_ptr<BatchCheck> new_check() = 0;
+  // Whether a check reads all bytes of a record, which takes as long as unpacking them.
+  [[nodiscard]] virtual bool reads_all_bytes() const = 0;
+
+  [[nodiscard]] PostponedBatches& postponed() { return postponed_; }
+
+ private:
+  PostponedBatches postponed_;
+};
+
+}  // namespace moldau::broker

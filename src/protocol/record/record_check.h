@@ -1,0 +1,32 @@
+// A further judgement of each record of a produced batch, by its content. validate() calls it on
+// whichever thread it runs, with whole records also of a compressed batch.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/bytes.h"
+
+namespace moldau::record {
+
+// Valid during the call that it is passed to. validate() has checked the headers' lengths.
+struct CheckedRecord {
+  std::optional<base::Bytes> key;
+  std::optional<base::Bytes> value;
+  std::int32_t header_count = 0;
+  base::Bytes encoded_headers;
+
+  // The value of the last header of that name. Nothing if there is none, or its value is null.
+  [[nodiscard]] std::optional<base::Bytes> last_header(std::string_view name) const;
+};
+
+class RecordCheck {
+ public:
+  virtual ~RecordCheck() = default;
+
+  // Why the record is refused, or empty. The text is valid until the next call.
+  [[nodiscard]] virtual std::string_view objection(const CheckedRecord& record) = 0;
+};
+
+}  // namespace moldau::record
