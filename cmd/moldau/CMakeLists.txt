@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  server survey web node http metrics logformat intake edge sql link_verify io sim)
+  serde schema_client server survey web node http metrics logformat intake edge sql link_verify io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
