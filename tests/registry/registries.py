@@ -1,0 +1,77 @@
+"""Clusters with a schema registry, and calls of its REST API."""
+
+import contextlib
+import http.client
+import json
+import subprocess
+import sys
+import urllib.parse
+
+from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
+import ports
+
+CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
+
+
+def with_registry(cluster):
+    """Gives each broker a port, `registry`, of a cluster that has not started."""
+    for node in cluster:
+        if "broker" in node.roles:
+            node.registry = ports.free_ports(1)[0]
+            node.settings["moldau.registry.listener"] = f"127.0.0.1:{node.registry}"
+    return cluster
+
+
+def registry_cluster(folder, nodes=1, settings=None):
+    return with_registry(Cluster(folder, nodes, settings))
+
+
+def url_of(*nodes):
+    return ",".join(f"http://127.0.0.1:{node.registry}" for node in nodes)
+
+
+def exchange(node, method, target, body=None, headers=None, tls=None):
+    """The response and its body. A body that is neither bytes nor text is sent as JSON."""
+    if body is not None and not isinstance(body, (bytes, str)):
+        body = json.dumps(body)
+    address = {"host": "127.0.0.1", "port": node.registry, "timeout": WAIT_SECONDS_MAX}
+    connection = (http.client.HTTPSConnection(**address, context=tls) if tls
+                  else http.client.HTTPConnection(**address))
+    with contextlib.closing(connection):
+        connection.request(method, target, body, {"Content-Type": CONTENT_TYPE} | (headers or {}))
+        response = connection.getresponse()
+        return response, response.read()
+
+
+def call(node, method, target, body=None, headers=None, tls=None):
+    """The status, and the JSON of the response."""
+    response, text = exchange(node, method, target, body, headers, tls)
+    return response.status, json.loads(text) if text else None
+
+
+def ok(node, method, target, body=None, **options):
+    """The JSON of a response that must tell of success."""
+    status, document = call(node, method, target, body, **options)
+    expect(status == 200, f"{method} {target}: {status} {document}")
+    return document
+
+
+def subject_path(subject):
+    return "/subjects/" + urllib.parse.quote(subject, safe="")
+
+
+def register(node, subject, schema, schema_type="AVRO", references=()):
+    """The schema's id. `schema` is its text, or what JSON makes it of."""
+    text = schema if isinstance(schema, str) else json.dumps(schema)
+    body = {"schema": text, "schemaType": schema_type, "references": list(references)}
+    return ok(node, "POST", subject_path(subject) + "/versions", body)["id"]
+
+
+def framed(schema_id, payload):
+    return b"\0" + schema_id.to_bytes(4, "big") + payload
+
+
+def client_python():
+    """A Python that has confluent-kafka with its three serializers, and protoc."""
+    return subprocess.run([ROOT / "tests/registry/clients/python.sh"], check=True,
+                          stdout=subprocess.PIPE, stderr=sys.stderr, text=True).stdout.strip()
