@@ -25,7 +25,7 @@ TEST(Bootstrap, TakesReleasesAndRefusesWhatIsNotServed) {
   EXPECT_EQ(bootstrap_options(std::nullopt, {{"share.version", 1}}).error(),
             "Feature share.version at level 1 is not served. Served are "
             "eligible.leader.replicas.version 0 to 1, group.version 0 to 1, kraft.version 0 to 1, "
-            "metadata.version 7 to 30, moldau.version 0 to 3, transaction.version 0 to 2.");
+            "metadata.version 7 to 30, moldau.version 0 to 4, transaction.version 0 to 2.");
 }
 
 TEST(Bootstrap, EligibleLeaderReplicasFollowTheRelease) {

@@ -33,7 +33,7 @@ constexpr SupportedFeature kSupported[] = {
     {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kServedMetadataVersionMax}},
-    {kMoldauVersionFeature, {0, kLineageLevel}},
+    {kMoldauVersionFeature, {0, kSchemaChecksLevel}},
     {kTransactionFeature, {0, 2}},
 };
 
@@ -43,7 +43,7 @@ constexpr SupportedFeature kKnown[] = {
     {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kKnownMetadataVersionMax}},
-    {kMoldauVersionFeature, {0, kLineageLevel}},
+    {kMoldauVersionFeature, {0, kSchemaChecksLevel}},
     {"share.version", {0, 2}},
     {"streams.version", {0, 1}},
     {kTransactionFeature, {0, 2}},

@@ -146,6 +146,9 @@ ApiError update_one(const View& view, const Update& update,
     if (level > 0 && level < metadata::kEncryptedLinksLevel) {
       if (ApiError error = check_no_encrypted_link(view); error.failed()) return error;
     }
+    if (level > 0 && level < metadata::kSchemaChecksLevel) {
+      if (ApiError error = check_no_schema_keys(view); error.failed()) return error;
+    }
     if (level > 0) {
       clear_upgrade_marks(view, records);
       if (level < metadata::kLineageLevel) drop_lineage_state(view, records);

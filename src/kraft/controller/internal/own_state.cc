@@ -35,6 +35,23 @@ bool is_own_key(metadata::ResourceType type, std::string_view key) {
          (type == metadata::ResourceType::kTopic && key.starts_with("moldau."));
 }
 
+bool is_schema_key(metadata::ResourceType type, std::string_view key) {
+  return type == metadata::ResourceType::kTopic && key.starts_with("moldau.schema.");
+}
+
+bool has_schema_key(metadata::ResourceType type, const config::Values& values) {
+  return std::ranges::any_of(
+      values, [type](const auto& entry) { return is_schema_key(type, entry.first); });
+}
+
+std::vector<std::string_view> topics_with_schema_keys(const metadata::Image& image) {
+  std::vector<std::string_view> topics;
+  for (const auto& [resource, values] : image.configs()) {
+    if (has_schema_key(resource.type, *values)) topics.push_back(resource.name);
+  }
+  return topics;
+}
+
 bool has_link_state(const metadata::Image& image) {
   for (const auto& [resource, values] : image.configs()) {
     for (const auto& [key, value] : *values) {
@@ -137,7 +154,12 @@ std::int16_t level_for(const View& view, const metadata::Image& after, bool decr
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
   if (!has_own_state(after)) return 0;
   const bool had_lineage = now >= metadata::kLineageLevel;
-  const bool ends_lineage = had_lineage && has_link_state(view.image()) && !has_link_state(after);
+  if (!topics_with_schema_keys(after).empty()) return metadata::kSchemaChecksLevel;
+  const bool ends_checks =
+      now >= metadata::kSchemaChecksLevel && !topics_with_schema_keys(view.image()).empty();
+  if (ends_checks && has_link_state(after)) return metadata::kLineageLevel;
+  const bool ends_lineage =
+      had_lineage && (ends_checks || has_link_state(view.image())) && !has_link_state(after);
   if (had_lineage && !ends_lineage) return now;
   if (begins_lineage(view, after)) return metadata::kLineageLevel;
   if (!encrypted_links(after).empty()) return metadata::kEncryptedLinksLevel;
@@ -162,6 +184,12 @@ bool sets_link_state(const metadata::Record& record) {
   const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
   return set != nullptr && set->value &&
          is_link_state_key(static_cast<metadata::ResourceType>(set->resource_type), set->name);
+}
+
+bool sets_schema_key(const metadata::Record& record) {
+  const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
+  return set != nullptr && set->value &&
+         is_schema_key(static_cast<metadata::ResourceType>(set->resource_type), set->name);
 }
 
 bool removes_own_state(const metadata::Image& image, const metadata::Record& record) {
@@ -196,7 +224,32 @@ ApiError check_no_encrypted_link(const View& view) {
                      names + ". Run moldau link decrypt for each, or delete them."};
 }
 
+ApiError check_no_schema_keys(const View& view) {
+  const std::vector<std::string_view> topics = topics_with_schema_keys(view.image());
+  if (topics.empty()) return {};
+  std::string named;
+  for (std::size_t i = 0; i < std::min(topics.size(), kLossesNamedMax); ++i) {
+    named.append(i == 0 ? "" : ", ").append(topics[i]);
+  }
+  if (topics.size() > kLossesNamedMax) {
+    named += " and " + std::to_string(topics.size() - kLossesNamedMax) + " more";
+  }
+  return {.code = wire::ErrorCode::kInvalidUpdateVersion,
+          .message = "These topics have settings moldau.schema.*, which need moldau.version 4: " +
+                     named + ". Delete those settings first."};
+}
+
 ApiError check_own_keys(const View& view, const config::Values& topic_settings) {
+  if (has_schema_key(metadata::ResourceType::kTopic, topic_settings) &&
+      view.image().feature_level(kMoldauVersionFeature) < metadata::kSchemaChecksLevel) {
+    if (auto why =
+            reason_not_supported(view, kMoldauVersionFeature, metadata::kSchemaChecksLevel)) {
+      if (why->ends_with('.')) why->pop_back();
+      return {.code = wire::ErrorCode::kInvalidConfig,
+              .message = "The settings moldau.schema.* need moldau.version 4. " + *why +
+                         ". Upgrade every node to release 0.5.0 or later first."};
+    }
+  }
   for (const auto& [key, value] : topic_settings) {
     if (is_own_key(metadata::ResourceType::kTopic, key)) return check_first_state(view, key);
   }
@@ -230,6 +283,7 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   const auto matters = [&](const metadata::Record& record) {
     return is_encryption_mark(record, true) ||
            (now < metadata::kLineageLevel && sets_link_state(record)) ||
+           (now < metadata::kSchemaChecksLevel && sets_schema_key(record)) ||
            (now > 0 ? removes_own_state(view.image(), record) : may_raise_level(record));
   };
   if (std::ranges::none_of(records, matters)) return;

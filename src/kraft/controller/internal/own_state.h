@@ -15,6 +15,8 @@ namespace moldau::controller {
 // An error when some node could not read encrypted credentials; when some link has such.
 [[nodiscard]] ApiError check_encrypted_link(const View& view);
 [[nodiscard]] ApiError check_no_encrypted_link(const View& view);
+// An error when some topic has a setting moldau.schema.*.
+[[nodiscard]] ApiError check_no_schema_keys(const View& view);
 
 // Whether a node that lists these features may register.
 [[nodiscard]] bool admits_node(const View& view, const metadata::Features& features);

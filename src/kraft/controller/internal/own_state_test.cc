@@ -9,13 +9,14 @@ namespace {
 // The controller is node 100.
 class OwnState : public ControllerTest {
  protected:
-  enum class Runs : std::uint8_t { kThis, kThirdRelease, kFirstRelease, kKafka };
+  enum class Runs : std::uint8_t { kThis, kFourthRelease, kThirdRelease, kFirstRelease, kKafka };
 
   wire::BrokerRegistrationRequest node(int id, Runs runs) {
     auto request = registration(id);
-    if (runs == Runs::kThirdRelease) {
+    if (runs == Runs::kThirdRelease || runs == Runs::kFourthRelease) {
       for (auto& feature : request.features) {
-        if (feature.name == metadata::kMoldauVersionFeature) feature.max_supported_version = 2;
+        if (feature.name != metadata::kMoldauVersionFeature) continue;
+        feature.max_supported_version = runs == Runs::kThirdRelease ? 2 : 3;
       }
     } else if (runs != Runs::kThis) {
       std::erase_if(request.features, [](const auto& feature) {
@@ -43,6 +44,16 @@ class OwnState : public ControllerTest {
     return create(name, 1, 1, {{"moldau.lookup", "true"}, {"cleanup.policy", "compact"}})
         .topics.at(0)
         .error_message.value_or("");
+  }
+  std::string create_checked(const std::string& name) {
+    return create(name, 1, 1, {{"moldau.schema.value", "id"}})
+        .topics.at(0)
+        .error_message.value_or("");
+  }
+  void delete_named(const std::string& topic) {
+    wire::DeleteTopicsRequest request;
+    request.topic_names.emplace_back(topic);
+    serve(request);
   }
   bool set_link(std::optional<std::string> source) {
     wire::ChangeLinksRequest request;
@@ -99,6 +110,34 @@ TEST_F(OwnState, RaisesTheLevelAndKeepsOtherNodesOutUntilItIsRemoved) {
   ASSERT_TRUE(set_link(std::nullopt));
   EXPECT_EQ(own_level(), 0);
   EXPECT_TRUE(broker_joins(3, Runs::kKafka));
+}
+
+TEST_F(OwnState, OfSchemasKeepsOutTheReleaseThatWouldNotCheck) {
+  start_broker(1);
+  ASSERT_EQ(create_table("table"), "");
+  ASSERT_EQ(create_checked("a"), "");
+  ASSERT_EQ(create_checked("b"), "");
+  EXPECT_EQ(own_level(), 4);
+  EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
+  EXPECT_TRUE(update(3, 3).contains("need moldau.version 4: a, b."));
+  delete_named("a");
+  EXPECT_EQ(own_level(), 4);
+  delete_named("b");
+  EXPECT_EQ(own_level(), 0);
+  ASSERT_TRUE(broker_joins(2, Runs::kFourthRelease));
+  EXPECT_TRUE(create_checked("a").contains("Broker 2 only supports versions 0-3"));
+}
+
+TEST_F(OwnState, OfSchemasAndOfLinksComeAndGoInAnyOrder) {
+  start_broker(1);
+  ASSERT_TRUE(set_link("a:9092"));
+  ASSERT_EQ(create_checked("a"), "");
+  EXPECT_EQ(own_level(), 4);
+  ASSERT_TRUE(set_link(std::nullopt));
+  EXPECT_EQ(own_level(), 4);
+  ASSERT_TRUE(set_link("a:9092"));
+  delete_named("a");
+  EXPECT_EQ(own_level(), 3);
 }
 
 TEST_F(OwnState, IsRefusedBesideKafka) {
