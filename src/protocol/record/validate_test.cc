@@ -10,6 +10,7 @@
 #include "record/internal/golden_batches.h"
 #include "record/internal/test_batches.h"
 #include "record/reader.h"
+#include "record/record_check.h"
 
 namespace moldau::record {
 namespace {
@@ -484,6 +485,39 @@ TEST(Validate, OffsetsWithGapsAreRenumbered) {
       EXPECT_EQ(records[i].second, "k" + std::to_string(i));
     }
     EXPECT_FALSE(run(with_deltas(codec, {0, 1, 2}))->rebuilt);
+  }
+}
+
+// Refuses a value that is not what the record's last header "same" holds.
+class SameAsHeader final : public RecordCheck {
+ public:
+  std::string_view objection(const CheckedRecord& record) override {
+    const auto header = record.last_header("same");
+    const bool same = header && base::as_text(*header) == base::as_text(*record.value);
+    return same ? "" : "it differs";
+  }
+};
+
+TEST(RecordCheckTest, SeesWholeRecordsInEveryCodecAndNamesThoseThatItRefuses) {
+  base::Rng rng(1);
+  std::vector<OwnedRecord> records = keyed(4);
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    records[i].value = internal::random_text(rng, i % 2 == 0 ? 10 : 100'000);  // beyond the window
+    records[i].headers = {{"same", "earlier"}, {"null", std::nullopt}, {"same", records[i].value}};
+  }
+  std::vector<OwnedRecord> spoiled = records;
+  spoiled[3].value->back() = '!';
+  SameAsHeader check;
+  for (const Codec codec : kCodecs) {
+    for (const auto target : {std::optional<Compression>(), {{.codec = Codec::kLz4}}}) {
+      const ValidateOptions options{.compression = target, .check = &check};
+      EXPECT_TRUE(run(batch_of(records, {.compression = {.codec = codec}}), options));
+      const auto refused = run(batch_of(spoiled, {.compression = {.codec = codec}}), options);
+      ASSERT_FALSE(refused);
+      EXPECT_EQ(refused.error().code, Error::kInvalidRecord);
+      EXPECT_EQ(refused.error().record_errors,
+                (std::vector<RecordError>{{3, "record 3 of the batch: it differs"}}));
+    }
   }
 }
 

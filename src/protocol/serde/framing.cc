@@ -10,15 +10,8 @@
 namespace moldau::serde {
 namespace {
 
-constexpr std::byte kIdMagic{0};
 constexpr std::byte kGuidMagic{1};
-constexpr std::size_t kIdFrameBytes = 5;
 constexpr std::size_t kGuidFrameBytes = 17;
-
-std::optional<std::int32_t> id_in(base::Bytes bytes) {
-  if (bytes.size() < kIdFrameBytes || bytes[0] != kIdMagic) return std::nullopt;
-  return base::load_be<std::int32_t>(&bytes[1]);
-}
 
 }  // namespace
 

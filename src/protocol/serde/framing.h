@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/endian.h"
 #include "base/uuid.h"
 
 namespace moldau::serde {
@@ -24,6 +25,15 @@ struct Framed {
   // With a header, Protobuf's message indexes follow the GUID there, and not in `payload`.
   base::Bytes indexes;
 };
+
+inline constexpr std::byte kIdMagic{0};
+inline constexpr std::size_t kIdFrameBytes = 5;
+
+// Inline, since a broker asks it of every record.
+[[nodiscard]] inline std::optional<std::int32_t> id_in(base::Bytes bytes) {
+  if (bytes.size() < kIdFrameBytes || bytes[0] != kIdMagic) return std::nullopt;
+  return base::load_be<std::int32_t>(&bytes[1]);
+}
 
 // `header` is the value of the last header of that name. Nothing if neither names a schema.
 [[nodiscard]] std::optional<Framed> unframe(base::Bytes bytes, std::optional<base::Bytes> header);

@@ -64,7 +64,7 @@ const char* StreamCursor::next_record(RecordFields& fields, std::size_t size_max
   }
   if (remaining_in_window() < record_left_) {
     if (whole == nullptr) return parse_record_body(*this, fields);
-    *whole = base::ByteBuffer();
+    whole->shrink(0);
     if (!take(record_size_, *whole)) return "a record is longer than its batch";
     const base::Bytes gathered = whole->span();
     MemoryCursor in(gathered.data(), gathered.data() + gathered.size());

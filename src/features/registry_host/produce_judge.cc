@@ -1,0 +1,142 @@
+#include "registry_host/produce_judge.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/core.h>
+
+namespace moldau::broker {
+namespace {
+
+// A schema's own text can be in an error, and a response lists a hundred of them.
+constexpr std::size_t kObjectionBytesMax = 1000;
+
+}  // namespace
+
+SchemaJudge::SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now)
+    : topic_(demands.topic),
+      naming_(demands.naming),
+      lookup_(&lookup),
+      now_(now),
+      key_{.demand = demands.key, .word = "key", .header = serde::kKeySchemaHeader},
+      value_{.demand = demands.value, .word = "value", .header = serde::kValueSchemaHeader} {}
+
+void SchemaJudge::learn(const serde::SchemaName& name, KnownSchemaPtr known) {
+  Named& named = *std::ranges::find(named_, name, &Named::name);
+  named.known = std::move(known);
+  named.from_leader = true;
+  for (Side* side : {&key_, &value_}) {
+    side->passing_id.reset();
+    side->granted = nullptr;
+  }
+}
+
+bool SchemaJudge::judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record) {
+  const auto header = record.header_count == 0 ? std::nullopt : record.last_header(side.header);
+  if (!header && side.passing_id && serde::id_in(bytes) == side.passing_id) return true;
+  const auto framed = serde::unframe(bytes, header);
+  if (!framed && header) {
+    return refuse(
+        fmt::format("The header {} holds neither the id nor the GUID of a schema.", side.header));
+  }
+  if (!framed) {
+    return refuse(
+        fmt::format("The {0} names no schema, and moldau.schema.{0} of the topic demands "
+                    "one. Produce it with a serializer of the schema registry.",
+                    side.word));
+  }
+  Named* named = find_named(framed->schema);
+  if (named == nullptr) {
+    return refuse(fmt::format("The batch names more than {} schemas. Send smaller batches.",
+                              kSchemasInBatchMax));
+  }
+  if (named->known != nullptr) return judge_named(side, *named, *framed);
+  if (!named->from_leader) {
+    doubt(*named);
+    return true;
+  }
+  return refuse(
+      fmt::format("The {} names the schema with {}, which this cluster's registry does "
+                  "not have. Register the schema there.",
+                  side.word, serde::describe(named->name)));
+}
+
+bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& framed) {
+  const KnownSchema& known = *named.known;
+  const bool by_type = naming_ != config::SubjectNaming::kTopic;
+  const bool full = side.demand == config::SchemaDemand::kFull;
+  const auto misfit = [&](const serde::Error& error) {
+    return refuse(fmt::format("The {} does not fit the schema with {}: {}", side.word,
+                              serde::describe(named.name), error.text()));
+  };
+  if ((by_type || full) && !known.schema) {
+    return refuse(fmt::format("The {} names the schema with {}, which is not valid: {}", side.word,
+                              serde::describe(named.name), known.schema.error().text()));
+  }
+  const base::Bytes payload = by_type || full ? serde::payload_of(framed, scratch_) : base::Bytes();
+  std::string_view type;
+  if (by_type) {
+    const auto record_name = (*known.schema)->record_name(payload);
+    if (!record_name) return misfit(record_name.error());
+    type = *record_name;
+    if (type.empty()) {
+      return refuse(
+          fmt::format("The schema with {} gives the {} no name of a type, after which "
+                      "moldau.schema.subject of the topic names subjects.",
+                      serde::describe(named.name), side.word));
+    }
+  }
+  if (side.granted != &known || side.granted_type != type) {
+    const std::string subject = subject_of(side, type);
+    if (!std::ranges::binary_search(known.subjects, subject)) {
+      if (!named.from_leader) {
+        doubt(named);
+        return true;
+      }
+      return refuse(
+          fmt::format("The {} names the schema with {}, which is no version of the "
+                      "subject {}. Register it under that subject.",
+                      side.word, serde::describe(named.name), subject));
+    }
+    side.granted = &known;
+    side.granted_type = type;
+  }
+  if (full) {
+    const auto valid = (*known.schema)->validate(payload);
+    return valid || misfit(valid.error());
+  }
+  const auto* id = std::get_if<std::int32_t>(&named.name);
+  if (id != nullptr && !by_type) side.passing_id = *id;
+  return true;
+}
+
+SchemaJudge::Named* SchemaJudge::find_named(const serde::SchemaName& name) {
+  const auto at = std::ranges::find(named_, name, &Named::name);
+  if (at != named_.end()) return &*at;
+  if (named_.size() == kSchemasInBatchMax) return nullptr;
+  named_.push_back({.name = name, .known = lookup_->cached(name, now_)});
+  return &named_.back();
+}
+
+std::string SchemaJudge::subject_of(const Side& side, std::string_view type) const {
+  if (naming_ == config::SubjectNaming::kRecord) return std::string(type);
+  return std::string(topic_).append("-").append(type.empty() ? side.word : type);
+}
+
+void SchemaJudge::doubt(Named& named) {
+  if (std::exchange(named.doubted, true)) return;
+  doubts_.push_back({.name = named.name, .cached = named.known != nullptr});
+}
+
+bool SchemaJudge::refuse(std::string why) {
+  objection_ = std::move(why);
+  if (objection_.size() > kObjectionBytesMax) {
+    std::size_t end = kObjectionBytesMax;
+    while ((static_cast<unsigned char>(objection_[end]) & 0xC0) == 0x80 && end > 0) --end;
+    objection_.replace(end, std::string::npos, "...");
+  }
+  return false;
+}
+
+}  // namespace moldau::broker

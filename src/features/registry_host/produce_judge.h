@@ -1,0 +1,100 @@
+// Judges the records of one produced batch by the schemas that they name. It reads the node's cache
+// and never waits: what only the registry's leader can tell is listed as doubts. One thread at a
+// time, which may be a worker.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "config/topic_config.h"
+#include "record/record_check.h"
+#include "registry_host/schema_lookup.h"
+#include "serde/framing.h"
+
+namespace moldau::broker {
+
+inline constexpr std::size_t kSchemasInBatchMax = 256;
+
+struct SchemaDemands {
+  std::string_view topic;  // outlives the judge
+  config::SchemaDemand key = config::SchemaDemand::kNone;
+  config::SchemaDemand value = config::SchemaDemand::kNone;
+  config::SubjectNaming naming = config::SubjectNaming::kTopic;
+};
+
+class SchemaJudge {
+ public:
+  SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now);
+
+  // As record::RecordCheck. A record in doubt passes.
+  [[nodiscard, gnu::always_inline]] std::string_view objection(
+      const record::CheckedRecord& record) {
+    const bool passes =
+        side_passes(key_, record.key, record) && side_passes(value_, record.value, record);
+    return passes ? std::string_view() : objection_;
+  }
+
+  struct Doubt {
+    serde::SchemaName name;
+    bool cached = false;  // The cache has the schema, but not in the subject that is needed.
+  };
+  // In the order of the records.
+  [[nodiscard]] const std::vector<Doubt>& doubts() const { return doubts_; }
+  // What the leader has said; null for a schema that does not exist.
+  void learn(const serde::SchemaName& name, KnownSchemaPtr known);
+  // The next walk is the last. Call it when every doubt is cleared, or one schema does not exist:
+  // that refuses the batch, whatever the other doubts are.
+  void close_doubts() { doubts_.clear(); }
+
+ private:
+  struct Named {
+    serde::SchemaName name;
+    KnownSchemaPtr known;
+    bool doubted = false;
+    bool from_leader = false;
+  };
+  struct Side {
+    config::SchemaDemand demand = config::SchemaDemand::kNone;
+    std::string_view word;  // "key" or "value"
+    std::string_view header;
+    // The id that has last passed, if the id alone decides.
+    std::optional<std::int32_t> passing_id;
+    // The schema and type whose subject has last been found.
+    const KnownSchema* granted = nullptr;
+    std::string_view granted_type;
+  };
+
+  [[nodiscard, gnu::always_inline]] bool side_passes(Side& side, std::optional<base::Bytes> bytes,
+                                                     const record::CheckedRecord& record) {
+    if (side.demand == config::SchemaDemand::kNone || !bytes) return true;
+    if (side.passing_id && record.header_count == 0 && serde::id_in(*bytes) == side.passing_id) {
+      return true;
+    }
+    return judge(side, *bytes, record);
+  }
+  [[nodiscard]] bool judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record);
+  [[nodiscard]] bool judge_named(Side& side, Named& named, const serde::Framed& framed);
+  // Null when the batch names too many schemas.
+  [[nodiscard]] Named* find_named(const serde::SchemaName& name);
+  [[nodiscard]] std::string subject_of(const Side& side, std::string_view type) const;
+  void doubt(Named& named);
+  [[nodiscard]] bool refuse(std::string why);
+
+  std::string_view topic_;
+  config::SubjectNaming naming_;
+  SchemaLookup* lookup_;
+  base::Instant now_;
+  Side key_;
+  Side value_;
+  std::vector<Named> named_;
+  std::vector<Doubt> doubts_;
+  std::string objection_;
+  std::string scratch_;
+};
+
+}  // namespace moldau::broker
