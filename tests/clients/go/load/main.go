@@ -1,0 +1,223 @@
+// The loads of tests/bench/compare, made by franz-go: idempotent, acks=all, not compressed.
+//
+//	go-load produce|latency|transactions -brokers HOST:PORT -topic TOPIC [options]
+//
+// It prints one JSON object, and fails at the first record that is not acknowledged.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// Enough for a full batch of 1 KiB records on each of 64 partitions.
+	bufferedRecords = 1 << 16
+	drainMax        = 2 * time.Minute
+	// Connections and producer ids come about in it, so its latencies do not count.
+	firstSecond = time.Second
+)
+
+type settings struct {
+	brokers, topic                                 string
+	size, records, rate, batchBytes, linger, count int
+	seconds                                        float64
+	keyed                                          bool
+}
+
+type result struct {
+	Records    int                `json:"records"`
+	Bytes      int                `json:"bytes"`
+	Seconds    float64            `json:"seconds"`
+	RecordRate float64            `json:"records_per_second"`
+	ByteRate   float64            `json:"bytes_per_second"`
+	Latency    map[string]float64 `json:"latency_ms,omitempty"`
+}
+
+var loads = map[string]func(context.Context, settings) (result, error){
+	"produce": produce, "latency": latency, "transactions": transactions,
+}
+
+func main() {
+	var s settings
+	flags := flag.NewFlagSet("go-load produce|latency|transactions", flag.ExitOnError)
+	flags.StringVar(&s.brokers, "brokers", "127.0.0.1:9092", "the first broker")
+	flags.StringVar(&s.topic, "topic", "", "a topic that exists; for latency an empty one")
+	flags.IntVar(&s.size, "size", 1024, "bytes of a value, at least 8")
+	flags.Float64Var(&s.seconds, "seconds", 10, "how long")
+	flags.IntVar(&s.records, "records", 0, "so many in place of a time, or in each transaction")
+	flags.IntVar(&s.rate, "rate", 20000, "records a second, for latency")
+	flags.IntVar(&s.batchBytes, "batch-bytes", 1000000, "the largest batch")
+	flags.IntVar(&s.linger, "linger", 5, "in milliseconds")
+	flags.IntVar(&s.count, "producers", 1, "for transactions")
+	flags.BoolVar(&s.keyed, "keyed", false, "each record has a key of its own")
+	if len(os.Args) < 2 || loads[os.Args[1]] == nil {
+		flags.Usage()
+		os.Exit(2)
+	}
+	_ = flags.Parse(os.Args[2:])
+	// The client shares the cores with the broker.
+	debug.SetGCPercent(400)
+	ctx, cancel := context.WithTimeout(context.Background(), s.duration()+drainMax)
+	defer cancel()
+	done, err := loads[os.Args[1]](ctx, s)
+	check(err)
+	done.Bytes = done.Records * s.size
+	done.RecordRate = float64(done.Records) / done.Seconds
+	done.ByteRate = float64(done.Bytes) / done.Seconds
+	check(json.NewEncoder(os.Stdout).Encode(done))
+}
+
+func check(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "FAIL", err)
+		os.Exit(1)
+	}
+}
+
+func (s settings) duration() time.Duration { return time.Duration(s.seconds * float64(time.Second)) }
+
+func (s settings) producer(more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(more, kgo.SeedBrokers(s.brokers), kgo.DefaultProduceTopic(s.topic),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(int32(s.batchBytes)), kgo.MaxBufferedRecords(bufferedRecords),
+		kgo.ProducerLinger(time.Duration(s.linger)*time.Millisecond))...)
+}
+
+func (s settings) value() []byte {
+	value := make([]byte, s.size)
+	_, _ = rand.Read(value)
+	return value
+}
+
+func (s settings) key(number int) []byte {
+	if !s.keyed {
+		return nil
+	}
+	return binary.BigEndian.AppendUint64(nil, uint64(number))
+}
+
+func acknowledged(_ *kgo.Record, err error) { check(err) }
+
+func percentiles(times []time.Duration) map[string]float64 {
+	if len(times) == 0 {
+		check(errors.New("the load is too short to give a latency"))
+	}
+	slices.Sort(times)
+	at := func(share float64) float64 { return times[int(share*float64(len(times)))].Seconds() * 1000 }
+	return map[string]float64{"p50": at(0.5), "p99": at(0.99), "p99.9": at(0.999)}
+}
+
+// As fast as the broker acknowledges.
+func produce(ctx context.Context, s settings) (result, error) {
+	client, err := s.producer()
+	if err != nil {
+		return result{}, err
+	}
+	defer client.Close()
+	value, began, sent := s.value(), time.Now(), 0
+	for now := began; sent < s.records || s.records == 0 && now.Sub(began) < s.duration(); sent++ {
+		client.Produce(ctx, &kgo.Record{Key: s.key(sent), Value: value, Timestamp: now}, acknowledged)
+		if sent%256 == 0 {
+			now = time.Now()
+		}
+	}
+	err = client.Flush(ctx)
+	return result{Records: sent, Seconds: time.Since(began).Seconds()}, err
+}
+
+// From the time at which a record is due until a consumer has it, so a stall counts for every
+// record that it delays.
+func latency(ctx context.Context, s settings) (result, error) {
+	writer, err := s.producer()
+	if err != nil {
+		return result{}, err
+	}
+	defer writer.Close()
+	reader, err := kgo.NewClient(kgo.SeedBrokers(s.brokers), kgo.ConsumeTopics(s.topic))
+	if err != nil {
+		return result{}, err
+	}
+	defer reader.Close()
+	total, began := int((s.seconds+firstSecond.Seconds())*float64(s.rate)), time.Now()
+	go func() {
+		value := s.value()
+		for number := range total {
+			due := time.Duration(number) * time.Second / time.Duration(s.rate)
+			time.Sleep(due - time.Since(began))
+			binary.BigEndian.PutUint64(value, uint64(due))
+			writer.Produce(ctx, &kgo.Record{Key: s.key(number), Value: slices.Clone(value)}, acknowledged)
+		}
+	}()
+	var times []time.Duration
+	for read := 0; read < total; {
+		fetches := reader.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return result{}, fmt.Errorf("after %d of %d records: %w", read, total, err)
+		}
+		now := time.Since(began)
+		for each := fetches.RecordIter(); !each.Done(); read++ {
+			if due := time.Duration(binary.BigEndian.Uint64(each.Next().Value)); due >= firstSecond {
+				times = append(times, now-due)
+			}
+		}
+	}
+	done := result{Records: total, Seconds: time.Since(began).Seconds(), Latency: percentiles(times)}
+	return done, writer.Flush(ctx)
+}
+
+// Each producer commits one transaction after another, with records for all partitions in turn.
+func transactions(ctx context.Context, s settings) (result, error) {
+	var ready, ended sync.WaitGroup
+	ready.Add(s.count)
+	begin := make(chan time.Time)
+	times := make([][]time.Duration, s.count)
+	for number := range s.count {
+		client, err := s.producer(kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+			kgo.TransactionalID(fmt.Sprintf("load-%d", number)))
+		if err != nil {
+			return result{}, err
+		}
+		defer client.Close()
+		ended.Go(func() {
+			_, _, err := client.ProducerID(ctx)
+			check(err)
+			ready.Done()
+			for began := <-begin; time.Since(began) < s.duration(); {
+				times[number] = append(times[number], transact(ctx, s, client))
+			}
+		})
+	}
+	ready.Wait()
+	began := time.Now()
+	for range s.count {
+		begin <- began
+	}
+	ended.Wait()
+	all := slices.Concat(times...)
+	return result{Records: len(all) * s.records, Seconds: time.Since(began).Seconds(),
+		Latency: percentiles(all)}, nil
+}
+
+func transact(ctx context.Context, s settings, client *kgo.Client) time.Duration {
+	began, value := time.Now(), s.value()
+	check(client.BeginTransaction())
+	for range s.records {
+		client.Produce(ctx, &kgo.Record{Value: value}, acknowledged)
+	}
+	check(client.Flush(ctx))
+	check(client.EndTransaction(ctx, kgo.TryCommit))
+	return time.Since(began)
+}
