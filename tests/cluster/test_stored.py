@@ -56,3 +56,7 @@ def test_a_cluster_of_19e3421d_opens(folder):
 
 def test_a_cluster_of_5a91cc4d_opens(folder):
     expect_it_opens(folder, "5a91cc4d")
+
+
+def test_a_cluster_of_5841f41a_opens(folder):
+    expect_it_opens(folder, "5841f41a")

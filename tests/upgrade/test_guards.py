@@ -3,19 +3,10 @@
 import base64
 import os
 import re
-import subprocess
 
 from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
 from polling import wait_for
-
-RELEASED = os.environ["MOLDAU_RELEASED"]
-
-
-def before_the_guards(test):
-    """Release 0.3.0 has both, and there is nothing to try beside it."""
-    told = subprocess.run([RELEASED, "--version"], check=True, capture_output=True, text=True)
-    version = tuple(map(int, re.search(r"(\d+)\.(\d+)", told.stdout).groups()))
-    return test if version < (0, 3) else None
+from releases import RELEASED, before
 
 
 def restart_as(cluster, node, binary):
@@ -24,7 +15,7 @@ def restart_as(cluster, node, binary):
     cluster.start(node)
 
 
-@before_the_guards
+@before(0, 3)
 def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
     (folder / "keys").write_bytes(base64.b64encode(os.urandom(32)))
     (folder / "password").write_text("secret\n")
@@ -65,7 +56,7 @@ def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
         restart_as(cluster, controller, RELEASED)
 
 
-@before_the_guards
+@before(0, 3)
 def test_the_trail_goes_on_under_settings_that_had_stopped_it(folder):
     cluster = Cluster(folder, 1, {"moldau.audit.enable": "true"})
     cluster[1].command[0] = RELEASED

@@ -1,6 +1,5 @@
 """Links beside a release without lineages, and moldau.version 3."""
 
-import os
 import pathlib
 import subprocess
 import sys
@@ -9,8 +8,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
 
 from harness import MOLDAU, expect
 from regions import Region
-
-RELEASED = os.environ["MOLDAU_RELEASED"]
+from releases import RELEASED, before
 
 
 def restart_as(region, binary):
@@ -24,6 +22,7 @@ def level(region):
                 if each["feature"] == "moldau.version")
 
 
+@before(0, 4)
 def test_a_topic_moves_between_releases_and_levels(folder):
     written = []
 

@@ -1,0 +1,14 @@
+"""The released binary that the tests run beside this build."""
+
+import os
+import re
+import subprocess
+
+RELEASED = os.environ["MOLDAU_RELEASED"]
+
+
+def before(*release):
+    """Leaves a test out unless the binary is older than the release that brought its subject."""
+    told = subprocess.run([RELEASED, "--version"], check=True, capture_output=True, text=True)
+    version = tuple(map(int, re.search(r"(\d+)\.(\d+)", told.stdout).groups()))
+    return lambda test: test if version < release else None
