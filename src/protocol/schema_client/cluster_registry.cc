@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/result.h"
 #include "wire/change_schemas_request.h"
 #include "wire/change_schemas_response.h"
 #include "wire/read_schemas_request.h"
@@ -24,6 +25,20 @@ Error error_of(client::ClientError error) {
   return {.kind = kind, .message = std::move(error.message)};
 }
 
+// Only the search for a broker is tried again.
+template <class Request, class WireResponse>
+rt::Task<client::ClientResult<WireResponse>> send_once(client::Cluster* cluster, Request request,
+                                                       base::Instant deadline) {
+  CO_TRY(co_await cluster->refresh(std::nullopt, deadline));
+  const std::shared_ptr<client::Channel> channel = CO_TRY(co_await cluster->any_channel());
+  auto response =
+      co_await channel->call<WireResponse>(std::move(request), Request::kStableVersion, deadline);
+  if (!response && client::Cluster::worth_retrying(response.error())) {
+    response.error().message += "; the deletion may have happened all the same";
+  }
+  co_return response;
+}
+
 template <class Request, class WireResponse>
 rt::Task<Result<Response>> send_call(client::Cluster* cluster, const Call* call,
                                      base::Instant deadline) {
@@ -31,7 +46,12 @@ rt::Task<Result<Response>> send_call(client::Cluster* cluster, const Call* call,
   request.method = call->method;
   request.target = call->target;
   request.body = base::SharedBytes::copy_of(call->body);
-  auto response = co_await cluster->call_any<WireResponse>(std::move(request), deadline);
+  client::ClientResult<WireResponse> response;
+  if (may_repeat(*call)) {
+    response = co_await cluster->call_any<WireResponse>(std::move(request), deadline);
+  } else {
+    response = co_await send_once<Request, WireResponse>(cluster, std::move(request), deadline);
+  }
   if (!response) co_return std::unexpected(error_of(std::move(response).error()));
   co_return Response{.status = response->status, .body = std::string(response->body.text())};
 }

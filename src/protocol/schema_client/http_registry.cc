@@ -115,6 +115,10 @@ rt::Task<Result<Response>> HttpRegistry::call_once(const Call* call, base::Insta
       co_return Response{.status = response->status, .body = std::move(response->body)};
     }
     error = error_of(url, response.error());
+    using Kind = client::HttpError::Kind;
+    const bool sent =
+        response.error().kind != Kind::kConnect && response.error().kind != Kind::kTls;
+    if (sent && !may_repeat(*call)) break;
   }
   co_return std::unexpected(std::move(error));
 }

@@ -68,11 +68,14 @@ std::string escaped(std::string_view text) { return security::form_encoded(text)
 std::string subject_path(std::string_view subject) { return "/subjects/" + escaped(subject); }
 
 rt::Task<Result<Response>> Registry::call(Call call) {
+  if (call.target.size() > kTargetBytesMax) {
+    co_return fail(ErrorKind::kRefused, "the subject's name is too long");
+  }
   const base::Instant deadline = loop_->now() + timeout_;
   base::Backoff delays(kRetryDelayMin, kRetryDelayMax);
   for (;;) {
     Response response = CO_TRY(co_await call_once(&call, deadline));
-    if (!worth_another_call(response)) co_return response;
+    if (!may_repeat(call) || !worth_another_call(response)) co_return response;
     const base::Duration delay = delays.next(loop_->rng());
     // The last call needs time, too: else its timeout would hide what the registry said.
     if (loop_->now() + delay + kRetryDelayMax >= deadline) co_return response;

@@ -2,6 +2,7 @@
 // (cluster_registry.h), or any over HTTP (http_registry.h). One loop; calls may overlap.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,8 @@
 namespace moldau::schema_client {
 
 inline constexpr std::string_view kContentType = "application/vnd.schemaregistry.v1+json";
+
+inline constexpr std::size_t kTargetBytesMax = 16384;
 
 struct Call {
   std::string method = "GET";
@@ -28,6 +31,8 @@ struct Response {
 
 // False for GET, for the lookup of a schema in a subject, and for checks of compatibility.
 [[nodiscard]] bool changes(const Call& call);
+// False for a deletion: made twice, that of the latest version would delete two.
+[[nodiscard]] inline bool may_repeat(const Call& call) { return call.method != "DELETE"; }
 // As one part of a path, or as a value in a query.
 [[nodiscard]] std::string escaped(std::string_view text);
 // "/subjects/" and the escaped name.
@@ -43,8 +48,8 @@ class Registry {
   // For messages: "the registry", with its address if it has one of its own.
   [[nodiscard]] virtual std::string name() const = 0;
 
-  // A response of any status is a success. While the registry says that it has no leader, the call
-  // is made again, until the timeout.
+  // A response of any status is a success. While the registry says that it has no leader, a call
+  // that may_repeat() is made again, until the timeout.
   rt::Task<Result<Response>> call(Call call);
   // The body of a response that tells of success. Any other is an error.
   rt::Task<Result<std::string>> body_of(Call call);
