@@ -110,6 +110,14 @@ class Launcher {
                  std::to_string(processes_[i].id()), nodes_[i].log()});
     }
     table.print();
+    std::string urls;
+    for (const LocalNode& node : nodes_) {
+      const config::NetworkConfig& network = node.config.network;
+      if (!network.registry) continue;
+      urls += fmt::format("{}{}://{}", urls.empty() ? "" : ",", network.http_tls ? "https" : "http",
+                          rt::Endpoint{network.registry->host, network.registry->port}.to_string());
+    }
+    if (!urls.empty()) std::cout << "The schema registry is at " << urls << "\n";
   }
 
   void print_way_in() const {

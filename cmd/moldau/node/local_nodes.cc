@@ -14,6 +14,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/node/child_process.h"
+#include "cmd/moldau/node/default_registry.h"
 #include "cmd/moldau/node/node_options.h"
 #include "cmd/moldau/node/security_files.h"
 #include "rt/disk.h"
@@ -39,6 +40,7 @@ struct LocalPorts {
   Ports controllers;
   Ports brokers;  // of a secured cluster
   Ports http;
+  Ports registry;
 };
 
 std::unexpected<int> give_up(int code, const std::string& message) {
@@ -97,6 +99,10 @@ rt::Task<OrExitCode<LocalPorts>> pick_ports(rt::Loop* loop, const LocalClusterOp
   }
   const int first_http = options->first_port ? next : std::max<int>(next, kFirstHttpPort);
   ports.http = CO_TRY(co_await free_ports(loop, first_http, count));
+  if (options->registry) {
+    const int first = options->first_port ? ports.http.back() + 1 : kRegistryPort;
+    ports.registry = CO_TRY(co_await free_ports(loop, first, count));
+  }
   co_return ports;
 }
 
@@ -118,6 +124,9 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   // A node whose directory was emptied becomes a voter again by itself.
   properties.set("controller.quorum.auto.join.enable", "true");
   properties.set("moldau.http.listener", fmt::format("{}:{}", kLoopback, ports.http[index]));
+  if (options.registry) {
+    properties.set(kRegistryKey, fmt::format("{}:{}", kLoopback, ports.registry[index]));
+  }
   std::error_code ignored;
   properties.set("log.dirs",
                  std::filesystem::absolute(node_folder(options, id) + "/data", ignored).string());
@@ -215,6 +224,9 @@ OrExitCode<void> check_distinct(const std::vector<LocalNode>& nodes) {
     for (const config::Listener& listener : node.config.network.advertised_broker_listeners) {
       own.insert("listener " + rt::Endpoint{listener.host, listener.port}.to_string());
     }
+    if (const auto& registry = node.config.network.registry) {
+      own.insert("listener " + rt::Endpoint{registry->host, registry->port}.to_string());
+    }
     for (const std::string& value : own) {
       if (seen.insert(value).second) continue;
       return give_up(kExitUsage, "two nodes would have the " + value +
@@ -243,6 +255,21 @@ rt::Task<OrExitCode<void>> check_ports(rt::Loop* loop, const LocalNode* node) {
                                   node->folder));
   }
   co_return {};
+}
+
+// Many programs like the port 8081, and the cluster is of use without it.
+rt::Task<> do_without_taken_registry_port(rt::Loop* loop, LocalNode* node) {
+  std::optional<config::HostPort>& registry = node->config.network.registry;
+  if (!registry) co_return;
+  const rt::Endpoint endpoint{.host = registry->host, .port = registry->port};
+  if (co_await loop->net().listen(endpoint)) co_return;
+  print_error(
+      fmt::format("{} goes on without its registry listener: {} is taken; change {} in "
+                  "{}/server.properties",
+                  node->name(), endpoint.to_string(), kRegistryKey, node->folder));
+  registry.reset();
+  node->settings_arguments.insert(node->settings_arguments.end(),
+                                  {"--override", std::string(kRegistryKey) + "="});
 }
 
 rt::Task<OrExitCode<void>> format_local_node(rt::Loop* loop, const LocalNode* node,
@@ -333,7 +360,7 @@ rt::Task<std::expected<std::vector<LocalNode>, int>> prepare_local_nodes(
     // These folders did not exist before, and a wrong command line changes nothing.
     static_cast<void>(co_await loop->disk().remove_tree(node_folder(options, id)));
   }
-  const std::vector<LocalNode> nodes = CO_TRY(std::move(loaded));
+  std::vector<LocalNode> nodes = CO_TRY(std::move(loaded));
   if (options.secure && !nodes.front().config.access.acls) {
     co_return give_up(kExitUsage,
                       options.folder +
@@ -341,6 +368,7 @@ rt::Task<std::expected<std::vector<LocalNode>, int>> prepare_local_nodes(
                           "another folder with --data-dir, or see docs/operating/security.md");
   }
   for (const LocalNode& node : nodes) CO_TRY(co_await check_ports(loop, &node));
+  for (LocalNode& node : nodes) co_await do_without_taken_registry_port(loop, &node);
   CO_TRY(co_await format_local_nodes(loop, &nodes, options.cluster_id));
   co_return nodes;
 }

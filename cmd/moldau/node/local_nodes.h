@@ -29,6 +29,7 @@ struct LocalClusterOptions {
   std::vector<std::string> overrides;       // "key=value", for every node
   std::vector<std::string> start_options;   // further arguments of every `moldau start`
   bool secure = false;                      // for a new cluster
+  bool registry = false;                    // the same
 
   [[nodiscard]] std::string security_folder() const { return folder + "/security"; }
 };

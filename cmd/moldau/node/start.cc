@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "cmd/moldau/command.h"
+#include "cmd/moldau/node/default_registry.h"
 #include "cmd/moldau/node/key_route.h"
 #include "cmd/moldau/node/local_cluster.h"
 #include "cmd/moldau/node/node_options.h"
@@ -24,6 +25,7 @@
 #include "node/broker.h"
 #include "node/format_node.h"
 #include "node/node_admin.h"
+#include "registry_rest/rest_server.h"
 #include "web/routes.h"
 
 namespace moldau::cmd {
@@ -57,6 +59,7 @@ struct StartOptions {
   int permanent_exit_code = kExitFailed;
   int cluster_nodes = 0;
   bool secure = false;
+  bool with_registry = false;
   std::optional<std::uint16_t> first_port;
 };
 
@@ -150,12 +153,18 @@ rt::Task<bool> serve(broker::Broker& node, rt::Loop& loop, rt::Event& end, rt::S
 console::HttpLimits http_limits(const config::BrokerConfig& config) {
   // A body, its records with what they repeat, and their places in the response.
   constexpr std::size_t kBodiesOfRequest = 8;
+  // Two listeners divide the connections that the memory allows, down to so many each.
+  constexpr std::size_t kHttpConnectionsMin = 8;
   const config::IntakeSettings& intake = config.intake;
   console::HttpLimits limits{
       .connections_max = static_cast<std::size_t>(intake.http_connections_max),
       .body_bytes_max = static_cast<std::size_t>(intake.http_body_bytes_max),
       .queued_bytes_max = static_cast<std::size_t>(intake.http_queued_bytes_max)};
   if (!config::memory_limit(config.layers)) return limits;
+  if (config.network.http && config.network.registry &&
+      !config.layers.file.contains("moldau.http.connections.max")) {
+    limits.connections_max = std::max(limits.connections_max / 2, kHttpConnectionsMin);
+  }
   limits.idle_clients_max = std::min(limits.idle_clients_max, limits.connections_max / 4);
   limits.request_bytes_max =
       std::max(limits.body_bytes_max * kBodiesOfRequest, 2 * limits.queued_bytes_max);
@@ -203,6 +212,16 @@ rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions opt
   co_return well;
 }
 
+rt::Task<bool> start_registry(rt::Loop* loop, registry_rest::RestServer* server, std::string url) {
+  const auto listening = co_await server->start();
+  if (listening) {
+    LOG_INFO(loop->log(), "server", "the schema registry is at {url}", url);
+  } else {
+    LOG_ERROR(loop->log(), "server", "cannot start: {error}", listening.error());
+  }
+  co_return listening.has_value();
+}
+
 // The console is there first: it tells what a long start is at, and a port that is taken is told
 // before there are clients. It is gone before the node's parts are.
 rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt::Event& end,
@@ -216,18 +235,19 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
   broker::NodeAdmin admin(node);
   intake::Counters counters;
   std::optional<console::Console> console;
+  const auto tls = co_await node.security().http();
+  if (!tls) {
+    LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
+    co_return false;
+  }
+  const console::HttpLimits limits = http_limits(node.config());
   if (const auto& http = node.config().network.http) {
-    const auto tls = co_await node.security().http();
-    if (!tls) {
-      LOG_ERROR(loop.log(), "server", "cannot start: {error}", tls.error());
-      co_return false;
-    }
     console.emplace(admin, loop,
                     console::ConsoleOptions{.endpoint = {.host = http->host, .port = http->port},
                                             .metric_names = node.config().metric_names,
                                             .process = process,
                                             .tls = *tls,
-                                            .limits = http_limits(node.config())});
+                                            .limits = limits});
     add_routes(*console, node);
     intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();
@@ -239,8 +259,22 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
       co_return false;
     }
   }
-  const bool well = co_await serve_with_syslog(
-      &node, {&admin, runtime.loops(), &node.config().intake, &counters}, &end, &scope);
+  std::optional<registry_rest::RestServer> registry;
+  bool well = true;
+  // Nodes of all roles often share their settings.
+  if (const auto& at = node.config().network.registry; at && node.config().is_broker) {
+    const rt::Endpoint endpoint{.host = at->host, .port = at->port};
+    registry.emplace(
+        admin, loop,
+        console::HttpServerOptions{.endpoint = endpoint, .tls = *tls, .limits = limits});
+    well = co_await start_registry(&loop, &*registry,
+                                   (*tls ? "https://" : "http://") + endpoint.to_string());
+  }
+  if (well) {
+    well = co_await serve_with_syslog(
+        &node, {&admin, runtime.loops(), &node.config().intake, &counters}, &end, &scope);
+  }
+  if (registry) co_await registry->stop();
   if (console) co_await console->stop();
   co_return well;
 }
@@ -257,13 +291,17 @@ void set_stop_deadline(bool json_log, int exit_code) {
                  exit_code);
 }
 
-rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
-                       config::FirstFormat first, int permanent_exit_code) {
+rt::Task<int> run_node(io::Runtime& runtime, config::LoadedConfig loaded, config::FirstFormat first,
+                       const StartOptions* options) {
   rt::Loop& loop = runtime.loop(0);
   log_problems(loop.log(), loaded.problems, loaded.config.layers);
   for (const std::string& note : loaded.notes) LOG_WARN(loop.log(), "config", "{}", note);
   if (const auto code = co_await format_first_time(runtime, loaded.config, std::move(first))) {
     co_return *code;
+  }
+  // A properties file may be that of a cluster in which another registry writes _schemas.
+  if (options->with_registry && options->node.config_file.empty()) {
+    co_await use_default_registry(&loop, &loaded.config);
   }
   broker::Broker node(
       runtime.loops(), loaded.config, {},
@@ -273,7 +311,7 @@ rt::Task<int> run_node(io::Runtime& runtime, const config::LoadedConfig& loaded,
   scope.spawn(wait_for_signal(runtime, node, scope.token(), end));
   const bool well = co_await serve_with_console(node, runtime, end, scope);
   co_await scope.stop_and_join();
-  const int failure_code = node.failed_permanently() ? permanent_exit_code : kExitFailed;
+  const int failure_code = node.failed_permanently() ? options->permanent_exit_code : kExitFailed;
   set_stop_deadline(loaded.config.json_log, failure_code);
   co_await node.stop();
   LOG_INFO(loop.log(), "server", "stopped");
@@ -294,7 +332,8 @@ int start_cluster(const StartOptions& options) {
                             .first_port = options.first_port,
                             .overrides = options.node.overrides,
                             .start_options = std::move(passed_on),
-                            .secure = options.secure});
+                            .secure = options.secure,
+                            .registry = options.with_registry});
 }
 
 int start(const StartOptions& options) {
@@ -327,8 +366,7 @@ int start(const StartOptions& options) {
   io::keep_heap_within(config::memory_limit(loaded->config.layers).value_or(0));
   std::error_code unknown;
   loaded->config.log.working_directory = std::filesystem::current_path(unknown).string();
-  return (*runtime)->run(
-      run_node(**runtime, *loaded, std::move(first), options.permanent_exit_code));
+  return (*runtime)->run(run_node(**runtime, std::move(*loaded), std::move(first), &options));
 }
 
 // An option that is short for an override.
@@ -368,6 +406,9 @@ void add_start(CLI::App& app, Action& action) {
       ->add_flag("--secure", options->secure,
                  "A new --cluster gets TLS, logins, ACLs and a user admin")
       ->needs(cluster);
+  command->add_flag("--with-registry", options->with_registry,
+                    "Serve a schema registry on 127.0.0.1:8081 if that is free and there is no "
+                    "properties file; a new --cluster gets a port for each node");
   command->add_flag("--strict", options->node.strict,
                     "Do not start when a key is unknown or has no effect");
   command

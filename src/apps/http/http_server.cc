@@ -63,8 +63,9 @@ rt::Task<std::expected<void, std::string>> HttpServer::start() {
   auto listener = co_await loop_->net().listen(options_.endpoint);
   if (!listener) {
     co_return std::unexpected("cannot serve HTTP on " + options_.endpoint.to_string() + ": " +
-                              listener.error().to_string() +
-                              "; set moldau.http.listener to another address, or empty for none");
+                              listener.error().to_string() + "; set " +
+                              std::string(options_.setting) +
+                              " to another address, or empty for none");
   }
   listener_ = std::move(*listener);
   scope_.spawn(accept_loop());

@@ -38,6 +38,11 @@ inline constexpr base::Duration kLoginKept = std::chrono::seconds(10);
 // A stop waits so long for the requests that change something.
 inline constexpr base::Duration kStopPatience = std::chrono::seconds(3);
 
+struct HttpMemory {
+  std::size_t queued_bytes = 0;
+  std::size_t response_bytes = 0;
+};
+
 struct HttpLimits {
   std::size_t connections_max = kConnectionsMax;
   std::size_t body_bytes_max = std::size_t{16} << 20;
@@ -46,12 +51,17 @@ struct HttpLimits {
   std::size_t idle_clients_max = kIdleClientsMax;
   std::size_t request_bytes_max = SIZE_MAX;   // what one request may take, also alone
   std::size_t response_bytes_max = SIZE_MAX;  // of all large responses to GET that are being sent
+  // What is taken of the limits on bytes. Servers with copies of one HttpLimits share it.
+  std::shared_ptr<HttpMemory> taken = std::make_shared<HttpMemory>();
 };
 
 struct HttpServerOptions {
   rt::Endpoint endpoint;
   std::shared_ptr<broker::ListenerTls> tls = nullptr;
   HttpLimits limits = {};
+  std::string_view setting = "moldau.http.listener";  // that names the endpoint
+  // Has the last word on each response that is no stream, also on the server's own refusals.
+  void (*reword)(const HttpRequest&, Response&) = nullptr;
 };
 
 class HttpConnection;
@@ -101,8 +111,7 @@ class HttpServer {
   std::list<HttpConnection*> connections_;
   std::size_t busy_ = 0;  // requests of routes that are not vital
   std::size_t streams_ = 0;
-  std::size_t queued_bytes_ = 0;
-  std::size_t response_bytes_ = 0;
+  HttpMemory* memory_ = options_.limits.taken.get();
   rt::Mutex unpacking_;  // a body is counted only once it is unpacked, so one at a time
   base::Instant told_of_tls_ = base::kNever;
   rt::Scope scope_;  // last: its frames use the members above

@@ -58,6 +58,7 @@ void read_syslog_listeners(ValuesReader& values, BrokerConfig& config) {
       for (const Listener& other : *kafka) taken = taken || collides(as_tcp(other));
     }
     if (network.http) taken = taken || collides(as_tcp(*network.http));
+    if (network.registry) taken = taken || collides(as_tcp(*network.registry));
     values.require(!taken, kKey, invalid + ": another listener of this node has that address");
     listeners.push_back(*listener);
   }

@@ -59,7 +59,7 @@ void check_principal_builder(ValuesReader& values, const Layers& layers, const L
 
 void read_tls(ValuesReader& values, BrokerConfig& config) {
   NetworkConfig& network = config.network;
-  network.http_tls = values.boolean("moldau.http.tls") && network.http.has_value();
+  network.http_tls = values.boolean("moldau.http.tls") && (network.http || network.registry);
   network.tls_reload_interval = values.milliseconds("moldau.tls.reload.ms");
   for (const auto* listeners : {&network.broker_listeners, &network.controller_listeners}) {
     for (const Listener& listener : *listeners) {

@@ -222,7 +222,7 @@ rt::Task<bool> HttpConnection::serve_request() {
 
 void HttpConnection::release() {
   now_.leases.clear();
-  server_->queued_bytes_ -= std::exchange(now_.memory, 0);
+  server_->memory_->queued_bytes -= std::exchange(now_.memory, 0);
   if (now_.streaming) --server_->streams_;
 }
 
@@ -235,14 +235,15 @@ rt::Task<bool> HttpConnection::respond(Response response) {
   // A GET has changed nothing, and can be sent again. One response alone may take more.
   std::size_t held =
       head.method == "GET" && response.body.size() > kHttpPieceBytes ? response.body.size() : 0;
-  if (held > 0 && server_->response_bytes_ > 0 &&
-      server_->response_bytes_ + held > server_->options_.limits.response_bytes_max) {
+  if (held > 0 && server_->memory_->response_bytes > 0 &&
+      server_->memory_->response_bytes + held > server_->options_.limits.response_bytes_max) {
     response =
         refusal(429,
                 "The node has no memory for this response while others are being sent. Ask again.")
             .error();
     held = 0;
   }
+  if (server_->options_.reword != nullptr) server_->options_.reword(head, response);
   const bool last =
       response.close || !head.keep_alive || now_.body_unread || server_->scope_.stop_requested();
   const bool has_content = response.status != 204 && response.status != 304;
@@ -252,9 +253,9 @@ rt::Task<bool> HttpConnection::respond(Response response) {
       has_content ? std::optional(response.body.size()) : std::nullopt, response.headers, last);
   if (has_content && head.method != "HEAD") text += response.body;
   response = {};
-  server_->response_bytes_ += held;
+  server_->memory_->response_bytes += held;
   const bool sent = co_await write(std::move(text));
-  server_->response_bytes_ -= held;
+  server_->memory_->response_bytes -= held;
   co_return sent && !last;
 }
 
@@ -326,13 +327,13 @@ Refusable<void> HttpConnection::take_memory(std::size_t bytes) {
                             " bytes of the node's memory. Nothing was written: send it in smaller "
                             "parts.");
   }
-  if (server_->queued_bytes_ > now_.memory &&
-      server_->queued_bytes_ + bytes > server_->options_.limits.queued_bytes_max) {
+  if (server_->memory_->queued_bytes > now_.memory &&
+      server_->memory_->queued_bytes + bytes > server_->options_.limits.queued_bytes_max) {
     return refusal(429,
                    "The node has no memory for this request now (moldau.http.queued.bytes). "
                    "Nothing was written: send it again.");
   }
-  server_->queued_bytes_ += bytes;
+  server_->memory_->queued_bytes += bytes;
   now_.memory += bytes;
   return {};
 }

@@ -227,7 +227,9 @@ constexpr Key kNodeRows[] = {
      "Audit entries a second, of each kind on each core, with bursts of 100 times as many; more "
      "are dropped and counted."},
     {"moldau.http.tls", Type::kBoolean, "false", any(), Importance::kMedium, Update::kReadOnly,
-     kHonoured, "Whether the HTTP listener uses TLS, with listener.name.http.ssl.* or ssl.*."},
+     kHonoured,
+     "Whether the HTTP listener and the registry's use TLS, with listener.name.http.ssl.* or "
+     "ssl.*."},
     {"moldau.tls.reload.ms", Type::kLong, "10000", between(0, 86'400'000), Importance::kLow,
      Update::kReadOnly, kHonoured,
      "How often key and trust stores are read to see whether they have changed; 0 for never."},
