@@ -3,7 +3,7 @@ if(MOLDAU_PCH)
   add_pch(cli_pch HEADERS <CLI/CLI.hpp> OPTIONS -fexceptions)
 endif()
 
-glob_parts(sources ".cc" admin bench check cluster common group link log logs moves node records sql txn usage)
+glob_parts(sources ".cc" admin bench check cluster common group link log logs moves node records schema sql txn usage)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 add_executable(moldau ${sources})
 # At once in every tree: the command line parser, a header, costs more than all of these files.
@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  serde schema_client server survey web node http metrics logformat intake edge sql link_verify io sim)
+  serde schema_client server survey web node http metrics logformat intake registry_rest edge sql link_verify io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
@@ -19,13 +19,13 @@ use_pch(moldau cli_pch)
 add_executable(moldau_start EXCLUDE_FROM_ALL
   testing/start_only.cc node/start.cc node/node_options.cc node/settings_file.cc
   node/local_cluster.cc node/local_nodes.cc node/child_process.cc node/security_files.cc
-  node/image_mounts.cc
+  node/image_mounts.cc node/default_registry.cc
   node/key_route.cc common/time_text.cc common/client_security.cc common/profiles.cc
   common/output.cc common/text_escape.cc)
 target_compile_definitions(moldau_start PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau_start PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  server survey web node http metrics logformat intake io)
+  server survey web node http metrics logformat intake registry_rest io)
 target_compile_options(moldau_start PRIVATE -fexceptions)
 use_pch(moldau_start cli_pch)
 

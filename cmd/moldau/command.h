@@ -19,6 +19,7 @@ void add_topic(CLI::App& app, Action& action);
 void add_produce(CLI::App& app, Action& action);
 void add_consume(CLI::App& app, Action& action);
 void add_get(CLI::App& app, Action& action);
+void add_schema(CLI::App& app, Action& action);
 void add_logs(CLI::App& app, Action& action);
 void add_sql(CLI::App& app, Action& action);
 void add_log(CLI::App& app, Action& action);

@@ -53,6 +53,7 @@ int main(int argc, char** argv) {
   add_produce(app, action);
   add_consume(app, action);
   add_get(app, action);
+  add_schema(app, action);
   add_logs(app, action);
   add_sql(app, action);
   add_config(app, action);

@@ -54,7 +54,7 @@ std::expected<base::Secret, std::string> RegistryOptions::authorization() const 
 
 std::expected<std::unique_ptr<schema_client::Registry>, std::string> RegistryOptions::open(
     client::Cluster& cluster) const {
-  if (given_ == nullptr || given_->empty()) {
+  if (!is_another()) {
     return std::make_unique<schema_client::ClusterRegistry>(cluster);
   }
   auto urls = schema_client::parse_registry_urls(urls_);

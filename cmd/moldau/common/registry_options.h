@@ -16,6 +16,7 @@ class RegistryOptions {
  public:
   // Stays where it is from then on. Returns the option --registry.
   CLI::Option* add_to(CLI::App& command);
+  [[nodiscard]] bool is_another() const { return given_ != nullptr && !given_->empty(); }
   // Reads the files that are named, and calls nothing yet. The error is a sentence without a
   // secret, and one of usage. The cluster outlives the result, and its close() ends every call.
   [[nodiscard]] std::expected<std::unique_ptr<schema_client::Registry>, std::string> open(

@@ -6,6 +6,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/registry_options.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/records/consume_run.h"
 #include "cmd/moldau/usage/value_checks.h"
@@ -19,6 +20,7 @@ constexpr std::string_view kKeyFormat = "%k\\t%s\\n";
 
 struct ConsumeOptions {
   ClientOptions client;
+  RegistryOptions registry;
   std::vector<std::string> topics;
   std::vector<std::int32_t> partitions;
   std::string group;
@@ -34,6 +36,7 @@ struct ConsumeOptions {
   bool exit = false;
   bool escape = false;
   bool raw = false;
+  bool decode = false;
   bool quiet = false;
 };
 
@@ -71,22 +74,30 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
   }
   if (!options.client.json)
     plan.format = TRY(RecordFormat::parse(format_of(options), escape_of(options)));
+  plan.hint = !options.quiet && !options.decode;
+  plan.uses_keys = !plan.format || plan.format->shows('k') || !options.keys.empty();
+  plan.uses_values = !plan.format || plan.format->shows('s');
   return plan;
 }
 
 rt::Task<int> consume(client::Cluster& cluster, const ConsumeOptions& options,
                       rt::StopToken interrupted) {
   auto plan = plan_of(options, cluster.loop().wall_now());
-  if (!plan) {
-    print_error(plan.error());
+  const auto registry = options.registry.open(cluster);
+  if (!plan || !registry) {
+    print_error(plan ? registry.error() : plan.error());
     co_return kExitUsage;
   }
+  RecordDecoding decoding(**registry);
+  if (options.decode) plan->decoding = &decoding;
   ConsumeRun run(cluster, std::move(*plan), interrupted);
   const auto read = co_await run.run();
   if (!read) co_return failed(read.error());
   const std::string unwritten = run.output().failure();
   if (!unwritten.empty()) print_error(unwritten);
-  co_return run.output().closed() ? kExitFailed : kExitDone;
+  const auto undecoded = decoding.summary();
+  if (undecoded) print_error(*undecoded);
+  co_return run.output().closed() || undecoded ? kExitFailed : kExitDone;
 }
 
 void add_range(CLI::App& command, ConsumeOptions& options) {
@@ -150,7 +161,10 @@ void add_output(CLI::App& command, ConsumeOptions& options) {
   command
       .add_flag("--raw", options.raw, "Send control characters to a terminal, which may obey them")
       ->excludes(escape);
-  command.add_flag("--quiet,-q", options.quiet, "No progress");
+  command.add_flag("--quiet,-q", options.quiet, "No progress and no hints");
+  CLI::Option* decode = command.add_flag("--decode", options.decode,
+                                         "Print keys and values that name a schema as JSON");
+  options.registry.add_to(command)->needs(decode);
 }
 
 }  // namespace
@@ -166,6 +180,7 @@ void add_consume(CLI::App& app, Action& action) {
       "  moldau consume hello --from beginning --exit\n"
       "  moldau consume orders refunds --from -1h --format '%t %s\\n'\n"
       "  moldau consume orders --from -10 --exit --json\n"
+      "  moldau consume orders --from beginning --exit --decode\n"
       "  moldau consume orders -p 0 --from 2026-01-31T12:00:00Z --format '%o %k: %s\\n'\n"
       "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"
       "  moldau consume orders --from beginning --exit --isolation read_committed\n"

@@ -205,34 +205,74 @@ rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
     out_.check_reader();
     if (printed_ == 0 && consumer.caught_up()) say_waiting();
   }
-  if (batch) CO_TRY(print(*batch));
+  if (batch) CO_TRY(co_await print(&*batch));
   if (out_.text().size() >= kFlushBytes) co_await out_.flush();
   if (progress_.due()) show_progress(consumer);
   co_return {};
 }
 
-ClientResult<void> ConsumeRun::print(client::ConsumedBatch& batch) {
+rt::Task<ClientResult<void>> ConsumeRun::print(client::ConsumedBatch* batch) {
+  const base::TopicPartition& partition = batch->partition();
   record::RecordView record;
-  base::Offset next = batch.next_offset();
-  std::string& out = out_.text();
-  while (TRY(batch.next(record))) {
+  base::Offset next = batch->next_offset();
+  while (CO_TRY(batch->next(record))) {
     ++read_.records;
     read_.bytes +=
         (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
-    if (!plan_.filter.passes(record)) continue;
-    if (plan_.format) {
-      plan_.format->append(batch.partition(), record, out);
-    } else {
-      append_record_json(batch.partition(), record, out);
-      out += '\n';
+    if (!try_decode(partition, RecordPart::kKey, record)) {
+      CO_TRY(co_await decode(&partition, RecordPart::kKey, &record));
     }
+    if (!plan_.filter.passes(record)) continue;
+    if (!try_decode(partition, RecordPart::kValue, record)) {
+      CO_TRY(co_await decode(&partition, RecordPart::kValue, &record));
+    }
+    append(partition, record);
+    // A few bytes may decode to many.
+    if (plan_.decoding != nullptr && out_.text().size() >= kFlushBytes) co_await out_.flush();
     if (++printed_ != plan_.count) continue;
     next = record.offset + 1;
-    if (next < batch.next_offset()) passed_.erase(batch.partition());
+    if (next < batch->next_offset()) passed_.erase(partition);
     break;
   }
-  if (!plan_.group.empty()) positions_[batch.partition()] = next;
-  return {};
+  if (!plan_.group.empty()) positions_[partition] = next;
+  co_return {};
+}
+
+bool ConsumeRun::try_decode(const base::TopicPartition& partition, RecordPart part,
+                            record::RecordView& record) const {
+  return plan_.decoding == nullptr ||
+         !(part == RecordPart::kKey ? plan_.uses_keys : plan_.uses_values) ||
+         plan_.decoding->try_decode(partition, part, record);
+}
+
+rt::Task<ClientResult<void>> ConsumeRun::decode(const base::TopicPartition* partition,
+                                                RecordPart part, record::RecordView* record) {
+  auto decoded = co_await plan_.decoding->decode(partition, part, record);
+  if (decoded) co_return {};
+  // The group goes on with this record.
+  if (!plan_.group.empty()) positions_[*partition] = record->offset;
+  const bool stopped = decoded.error().kind == schema_client::ErrorKind::kStopped;
+  co_return client::fail(stopped ? ClientErrorKind::kStopped : ClientErrorKind::kConnection,
+                         std::move(decoded.error().message));
+}
+
+void ConsumeRun::append(const base::TopicPartition& partition, const record::RecordView& record) {
+  std::string& out = out_.text();
+  if (plan_.format) {
+    plan_.format->append(partition, record, out);
+  } else if (plan_.decoding != nullptr) {
+    append_record_json(partition, record, out, plan_.decoding->schemas());
+  } else {
+    append_record_json(partition, record, out);
+  }
+  if (!plan_.format) out += '\n';
+  if (!plan_.hint) return;
+  auto hint = plan_.uses_values ? decoding_hint(record, RecordPart::kValue) : std::nullopt;
+  if (!hint && plan_.uses_keys) hint = decoding_hint(record, RecordPart::kKey);
+  if (!hint) return;
+  plan_.hint = false;
+  progress_.clear();
+  print_error(*hint);
 }
 
 void ConsumeRun::say_waiting() {

@@ -12,6 +12,7 @@
 #include "client/group_member.h"
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/records/output_stream.h"
+#include "cmd/moldau/records/record_decoding.h"
 #include "cmd/moldau/records/record_filter.h"
 #include "cmd/moldau/records/record_format.h"
 #include "rt/stop.h"
@@ -28,6 +29,11 @@ struct ConsumePlan {
   bool read_committed = false;
   RecordFilter filter;
   std::optional<RecordFormat> format;  // nothing: JSON
+  RecordDecoding* decoding = nullptr;  // null: bytes are printed as they are
+  // What is neither printed nor compared is not decoded.
+  bool uses_keys = true;
+  bool uses_values = true;
+  bool hint = false;  // once, on standard error, at bytes that name a schema
   bool progress = false;
   bool say_waiting = false;  // once, on standard error, when no record comes at first
 };
@@ -58,7 +64,13 @@ class ConsumeRun {
   // Prints the next batch, waiting a little when there is none.
   rt::Task<Result> step(client::Consumer& consumer);
   rt::Task<Result> set_end(client::Consumer& consumer);
-  Result print(client::ConsumedBatch& batch);
+  rt::Task<Result> print(client::ConsumedBatch* batch);
+  // False when it is not done without the registry.
+  [[nodiscard]] bool try_decode(const base::TopicPartition& partition, RecordPart part,
+                                record::RecordView& record) const;
+  rt::Task<Result> decode(const base::TopicPartition* partition, RecordPart part,
+                          record::RecordView* record);
+  void append(const base::TopicPartition& partition, const record::RecordView& record);
   void say_waiting();
   void show_progress(const client::Consumer& consumer);
 

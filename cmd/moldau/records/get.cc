@@ -7,11 +7,14 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/registry_options.h"
 #include "cmd/moldau/common/time_text.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/records/output_stream.h"
+#include "cmd/moldau/records/record_decoding.h"
 #include "cmd/moldau/records/record_format.h"
 #include "cmd/moldau/records/record_json.h"
+#include "cmd/moldau/records/schema_encoding.h"
 #include "record/builder.h"
 
 namespace moldau::cmd {
@@ -19,6 +22,8 @@ namespace {
 
 struct GetOptions {
   ClientOptions client;
+  RegistryOptions registry;
+  EncodingOptions key_encoding;
   std::string topic;
   std::vector<std::string> keys;
   std::optional<std::string> at;
@@ -26,6 +31,7 @@ struct GetOptions {
   bool print_keys = false;
   bool hex = false;
   bool raw = false;
+  bool decode = false;
 };
 
 std::optional<std::string> bytes_of_hex(std::string_view text) {
@@ -39,21 +45,34 @@ std::optional<std::string> bytes_of_hex(std::string_view text) {
 }
 
 std::expected<client::KeyQuery, std::string> key_query_of(const GetOptions& options,
+                                                          SchemaEncoding* encoding,
                                                           base::Timestamp now) {
   client::KeyQuery query{.topic = base::TopicName(options.topic), .keys = {}};
   for (const std::string& text : options.keys) {
     const std::optional<std::string> key = options.hex ? bytes_of_hex(text) : text;
     if (!key) return std::unexpected(text + ": with --hex, a key is pairs of hexadecimal digits");
-    query.keys.push_back(base::SharedBytes::copy_of(*key));
+    const auto bytes = encoding != nullptr ? encoding->encode(*key) : base::as_bytes(*key);
+    if (!bytes) return std::unexpected("key " + text + " " + bytes.error());
+    query.keys.push_back(base::SharedBytes::copy_of(*bytes));
   }
   if (options.at) query.at = TRY(parse_instant("--at", *options.at, now));
   return query;
 }
 
+struct VersionPrinter {
+  base::TopicName topic;
+  const RecordFormat* format = nullptr;  // null: JSON
+  RecordDecoding* decoding = nullptr;    // null: bytes are printed as they are
+  bool hinted = false;
+
+  [[nodiscard]] bool shows(RecordPart part) const {
+    return format == nullptr || format->shows(part == RecordPart::kKey ? 'k' : 's');
+  }
+};
+
 // As `consume` prints it; the way through a batch encodes the headers as that expects them.
-void append_version(const client::KeyQuery& query, base::Bytes key,
-                    const client::KeyVersion& version, const RecordFormat* format,
-                    std::string& out) {
+rt::Task<schema_client::Result<void>> append_version(VersionPrinter* printer, base::SharedBytes key,
+                                                     client::KeyVersion version, std::string* out) {
   const auto span_of = [](const std::optional<base::SharedBytes>& bytes) {
     return bytes ? std::optional(bytes->span()) : std::nullopt;
   };
@@ -72,12 +91,26 @@ void append_version(const client::KeyQuery& query, base::Bytes key,
   if (!reader || !reader->next(view)) view = {};
   view.offset = version.offset;
   view.timestamp = version.timestamp;
-  view.key = key;
+  view.key = key.span();
   view.value = span_of(version.value);
-  const base::TopicPartition partition{.topic = query.topic, .partition = version.partition};
-  if (format != nullptr) return format->append(partition, view, out);
-  append_record_json(partition, view, out);
-  out += '\n';
+  const base::TopicPartition partition{.topic = printer->topic, .partition = version.partition};
+  DecodedSchemas schemas;
+  for (const RecordPart part : {RecordPart::kValue, RecordPart::kKey}) {
+    if (!printer->shows(part)) continue;
+    if (printer->decoding != nullptr) {
+      CO_TRY(co_await printer->decoding->decode(&partition, part, &view));
+      schemas = printer->decoding->schemas();
+    } else if (const auto hint = decoding_hint(view, part)) {
+      if (!std::exchange(printer->hinted, true)) print_error(*hint);
+    }
+  }
+  if (printer->format != nullptr) {
+    printer->format->append(partition, view, *out);
+  } else {
+    append_record_json(partition, view, *out, schemas);
+    *out += '\n';
+  }
+  co_return {};
 }
 
 std::string why_no_value(const client::KeyQuery& query, const client::KeyAnswer& answer) {
@@ -91,7 +124,15 @@ std::string why_no_value(const client::KeyQuery& query, const client::KeyAnswer&
 }
 
 rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
-  const auto query = key_query_of(*options, cluster->loop().wall_now());
+  const auto registry = options->registry.open(*cluster);
+  if (!registry) {
+    print_error(registry.error());
+    co_return kExitUsage;
+  }
+  auto encoding = co_await SchemaEncoding::open(registry->get(), &options->key_encoding);
+  if (!encoding) co_return failed(encoding.error());
+  const auto query =
+      key_query_of(*options, *encoding ? &**encoding : nullptr, cluster->loop().wall_now());
   const std::string usual = options->print_keys ? "%k\\t%s\\n" : "%s\\n";
   const auto format = RecordFormat::parse(
       options->format.empty() ? usual : options->format,
@@ -104,13 +145,18 @@ rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
   if (!answers)
     co_return failed(co_await with_similar_topic(cluster, query->topic, answers.error()));
   OutputStream output(cluster->loop());
+  RecordDecoding decoding(**registry);
+  VersionPrinter printer{.topic = query->topic,
+                         .format = options->client.json ? nullptr : &*format,
+                         .decoding = options->decode ? &decoding : nullptr};
   bool all_found = true;
   for (std::size_t i = 0; i < answers->size(); ++i) {
     const client::KeyVersion* newest = (*answers)[i].newest();
     if (newest != nullptr && newest->value) {
-      append_version(*query, query->keys[i].span(), *newest,
-                     options->client.json ? nullptr : &*format, output.text());
-      continue;
+      const auto added = co_await append_version(&printer, query->keys[i], *newest, &output.text());
+      if (added) continue;
+      co_await output.finish();
+      co_return failed(added.error());
     }
     all_found = false;
     co_await output.finish();  // On a terminal the lines keep the order of the keys.
@@ -118,7 +164,9 @@ rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
   }
   co_await output.finish();
   if (!output.failure().empty()) print_error(output.failure());
-  co_return all_found && !output.closed() ? kExitDone : kExitFailed;
+  const auto undecoded = decoding.summary();
+  if (undecoded) print_error(*undecoded);
+  co_return all_found && !undecoded && !output.closed() ? kExitDone : kExitFailed;
 }
 
 [[clang::coro_wrapper]] rt::Task<int> run_get(client::Cluster& cluster, const GetOptions& options) {
@@ -142,6 +190,11 @@ void add_get(CLI::App& app, Action& action) {
   command->add_flag("--hex", options->hex, "The keys are written in hexadecimal");
   command->add_flag("--raw", options->raw,
                     "Send control characters to a terminal, which may obey them");
+  command->add_flag("--decode", options->decode,
+                    "Print keys and values that name a schema as JSON");
+  options->key_encoding.add_to(*command, "key-", "keys");
+  command->get_option("--key-schema")->excludes("--hex");
+  options->registry.add_to(*command);
   command->footer(
       "Examples:\n"
       "  moldau config set topic users moldau.lookup=true\n"

@@ -8,6 +8,7 @@
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/codec_option.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/registry_options.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/records/produce_run.h"
 #include "cmd/moldau/usage/value_checks.h"
@@ -20,6 +21,9 @@ constexpr std::size_t kFileBytesMax = std::size_t{1} << 30;
 struct ProduceOptions {
   ClientOptions client;
   CodecOption codec;
+  RegistryOptions registry;
+  EncodingOptions key_encoding;
+  EncodingOptions value_encoding;
   ProducePlan plan;
   std::string topic;
   std::vector<std::string> headers;
@@ -63,6 +67,10 @@ std::string separator_of(const std::string& text) {
 // Its headers are views of the options.
 std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
                                                 base::Timestamp now) {
+  if (options.registry.is_another() && !options.key_encoding.subject &&
+      !options.value_encoding.subject) {
+    return std::unexpected("--registry needs --schema or --key-schema");
+  }
   ProducePlan plan = options.plan;
   plan.key_separator = separator_of(plan.key_separator);
   plan.topic = base::TopicName(options.topic);
@@ -125,10 +133,17 @@ void report(const ProduceResult& result, const ProduceOptions& options) {
 
 rt::Task<int> produce(client::Cluster& cluster, const ProduceOptions& options) {
   auto plan = plan_of(options, cluster.loop().wall_now());
-  if (!plan) {
-    print_error(plan.error());
+  const auto registry = options.registry.open(cluster);
+  if (!plan || !registry) {
+    print_error(plan ? registry.error() : plan.error());
     co_return kExitUsage;
   }
+  auto keys = co_await SchemaEncoding::open(registry->get(), &options.key_encoding);
+  if (!keys) co_return failed(keys.error());
+  auto values = co_await SchemaEncoding::open(registry->get(), &options.value_encoding);
+  if (!values) co_return failed(values.error());
+  plan->key_encoding = std::move(*keys);
+  plan->value_encoding = std::move(*values);
   ProduceRun run(cluster, std::move(*plan));
   const auto done = co_await run.run();
   report(run.result(), options);
@@ -230,6 +245,9 @@ void add_produce(CLI::App& app, Action& action) {
   options->client.add_to(*command);
   add_input_options(*command, *options);
   add_record_options(*command, *options);
+  options->value_encoding.add_to(*command, "", "values");
+  options->key_encoding.add_to(*command, "key-", "keys");
+  options->registry.add_to(*command);
   add_sending_options(*command, *options);
   add_transaction_options(*command, *options);
   command->footer(
@@ -237,6 +255,7 @@ void add_produce(CLI::App& app, Action& action) {
       "  echo world | moldau produce hello\n"
       "  moldau produce orders monday.txt tuesday.txt --key-separator : --codec zstd\n"
       "  moldau produce orders monday.txt --transactional-id import-monday\n"
+      "  moldau produce orders orders.jsonl --schema orders-value\n"
       "  moldau produce images --file photo.jpg --file map.png --file-names --header type=image\n"
       "  moldau consume orders --from beginning --exit --json | moldau produce copy --json-lines\n"
       "  echo '{\"key\":\"a\",\"value\":\"1\",\"headers\":{\"type\":\"new\"}}' | "

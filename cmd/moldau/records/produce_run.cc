@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <unistd.h>
 
+#include "base/text_file.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
@@ -32,6 +33,7 @@ ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
     : cluster_(&cluster),
       loop_(&cluster.loop()),
       plan_(std::move(plan)),
+      json_({.keys = plan_.key_encoding.has_value(), .values = plan_.value_encoding.has_value()}),
       progress_(*loop_, plan_.progress),
       began_(loop_->now()) {
   if (plan_.transaction) {
@@ -109,9 +111,10 @@ rt::Task<ClientResult<void>> ProduceRun::send_all() {
 rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
   auto input = LineInput::open(path, plan_.lines);
   if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
+  const bool of_json = plan_.json_lines || (plan_.value_encoding && !plan_.empty_is_null);
   for (;;) {
     while (const auto line = input->next_line()) {
-      if (plan_.json_lines && line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
+      if (of_json && line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
       check_separator(*input, *line);
       if (plan_.rate > 0) co_await keep_rate();
       const auto record = record_of(*line);
@@ -137,8 +140,10 @@ rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   look_at_clock();
   auto input = LineInput::open(path, {.raw = true});
   if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
-  const auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
+  auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
   if (!content) co_return client::fail(ClientErrorKind::kUsage, content.error());
+  if (plan_.value_encoding) content = base::decode_text_file(*content);
+  if (!content) co_return client::fail(ClientErrorKind::kUsage, path + " " + content.error());
   const std::string name = std::filesystem::path(path).filename();
   InputRecord record{.record = {.timestamp = now_, .value = base::as_bytes(*content)},
                      .partition = plan_.partition};
@@ -146,6 +151,9 @@ rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   if (plan_.names_are_keys) record.record.key = base::as_bytes(name);
   record.record.headers = plan_.headers;
   if (plan_.empty_is_null && content->empty()) record.record.value.reset();
+  if (const auto encoded = encode(record.record); !encoded) {
+    co_return client::fail(ClientErrorKind::kUsage, path + ": " + encoded.error());
+  }
   count(record);
   CO_TRY(co_await send(record));
   show_progress();
@@ -157,6 +165,7 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
     InputRecord read = TRY(json_.parse(line));
     if (plan_.partition || plan_.partitions_anew) read.partition = plan_.partition;
     if (read.record.timestamp == base::kNoTimestamp) read.record.timestamp = now_;
+    TRY(encode(read.record));
     return read;
   }
   InputRecord result{.record = {.timestamp = now_, .value = base::as_bytes(line)},
@@ -172,7 +181,26 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
     }
   }
   if (plan_.empty_is_null && record.value->empty()) record.value.reset();
+  TRY(encode(record));
   return result;
+}
+
+std::expected<void, std::string> ProduceRun::encode(record::NewRecord& record) {
+  if (!plan_.key_encoding && !plan_.value_encoding) return {};
+  headers_.assign(record.headers.begin(), record.headers.end());
+  for (const bool is_key : {true, false}) {
+    std::optional<SchemaEncoding>& encoding = is_key ? plan_.key_encoding : plan_.value_encoding;
+    std::optional<base::Bytes>& bytes = is_key ? record.key : record.value;
+    if (!encoding || !bytes) continue;
+    const auto encoded = encoding->encode(base::as_text(*bytes));
+    if (!encoded) return std::unexpected((is_key ? "the key " : "the value ") + encoded.error());
+    bytes = *encoded;
+    // Readers would believe the header of the record that this one was decoded from.
+    const std::string_view name = is_key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader;
+    std::erase_if(headers_, [name](const record::NewHeader& each) { return each.key == name; });
+  }
+  record.headers = headers_;
+  return {};
 }
 
 void ProduceRun::check_separator(const LineInput& input, std::string_view line) {

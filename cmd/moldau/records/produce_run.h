@@ -13,6 +13,7 @@
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/records/line_input.h"
 #include "cmd/moldau/records/record_json.h"
+#include "cmd/moldau/records/schema_encoding.h"
 
 namespace moldau::cmd {
 
@@ -28,6 +29,8 @@ struct ProducePlan {
   bool names_are_keys = false;  // of files
   std::optional<std::string> key;
   std::vector<record::NewHeader> headers;
+  std::optional<SchemaEncoding> key_encoding;
+  std::optional<SchemaEncoding> value_encoding;
   std::optional<base::PartitionIndex> partition;
   base::Timestamp timestamp = base::kNoTimestamp;  // that of sending
   double rate = 0;                                 // records a second; 0: no limit
@@ -64,6 +67,7 @@ class ProduceRun {
   rt::Task<Result> commit();
   rt::Task<Result> end_transactions(Result sent);
   [[nodiscard]] std::expected<InputRecord, std::string> record_of(std::string_view line);
+  [[nodiscard]] std::expected<void, std::string> encode(record::NewRecord& record);
   void check_separator(const LineInput& input, std::string_view line);
   void count(const InputRecord& record);
   void look_at_clock();
@@ -74,6 +78,7 @@ class ProduceRun {
   rt::Loop* loop_;
   ProducePlan plan_;
   JsonRecordReader json_;
+  std::vector<record::NewHeader> headers_;  // of the record that was encoded last
   // One of the two.
   std::unique_ptr<client::Producer> producer_;
   std::unique_ptr<client::TransactionalProducer> transactional_;

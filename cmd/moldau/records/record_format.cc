@@ -1,5 +1,6 @@
 #include "cmd/moldau/records/record_format.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/endian.h"
@@ -75,6 +76,10 @@ std::expected<RecordFormat, std::string> RecordFormat::parse(std::string_view te
   }
   if (!literal.empty()) format.pieces_.push_back({.text = literal});
   return format;
+}
+
+bool RecordFormat::shows(char letter) const {
+  return std::ranges::find(pieces_, letter, &Piece::letter) != pieces_.end();
 }
 
 void RecordFormat::append_bytes(const std::optional<base::Bytes>& bytes, std::string& out) const {

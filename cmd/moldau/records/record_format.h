@@ -20,6 +20,8 @@ class RecordFormat {
   [[nodiscard]] static std::expected<RecordFormat, std::string> parse(
       std::string_view text, Escape escape = Escape::kNone);
 
+  // Whether it has that letter.
+  [[nodiscard]] bool shows(char letter) const;
   void append(const base::TopicPartition& partition, const record::RecordView& record,
               std::string& out) const;
 

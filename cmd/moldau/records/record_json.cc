@@ -32,6 +32,27 @@ void append_member(std::string_view name, const std::optional<base::Bytes>& byte
   }
 }
 
+// JSON allows the control characters from U+007F on in its strings, but terminals obey them.
+void append_decoded(std::string_view text, std::string& out) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  for (std::size_t at = 0; (at = text.find_first_of("\x7f\xc2")) != std::string_view::npos;) {
+    const std::size_t size = text[at] == '\xc2' && at + 1 < text.size() ? 2 : 1;
+    const unsigned code = static_cast<unsigned char>(text[at + size - 1]);
+    out += text.substr(0, code < 0xa0 ? at : at + size);
+    if (code < 0xa0) out.append("\\u00").append({kHex[code >> 4U], kHex[code & 0xfU]});
+    text.remove_prefix(at + size);
+  }
+  out += text;
+}
+
+void append_part(std::string_view name, const std::optional<base::Bytes>& bytes,
+                 std::string_view schema, std::string& out) {
+  if (!bytes || schema.empty()) return append_member(name, bytes, out);
+  out.append("\"").append(name).append("\":");
+  append_decoded(base::as_text(*bytes), out);
+  out.append(",\"").append(name).append("_schema\":").append(schema);
+}
+
 void append_number(std::string_view member, std::int64_t number, std::string& out) {
   out += member;
   out += std::to_string(number);
@@ -93,16 +114,16 @@ std::string wrong(std::string_view name, std::string_view wanted) {
 }  // namespace
 
 void append_record_json(const base::TopicPartition& partition, const record::RecordView& record,
-                        std::string& out) {
+                        std::string& out, const DecodedSchemas& schemas) {
   out += "{\"topic\":";
   append_json_string(partition.topic.view(), out);
   append_number(",\"partition\":", partition.partition.value(), out);
   append_number(",\"offset\":", record.offset.value(), out);
   append_number(",\"timestamp\":", record.timestamp.value(), out);
   out += ',';
-  append_member("key", record.key, out);
+  append_part("key", record.key, schemas.key, out);
   out += ',';
-  append_member("value", record.value, out);
+  append_part("value", record.value, schemas.value, out);
   out += ",\"headers\":[";
   const char* before = "{";
   if (record.header_count > 0) {
@@ -136,7 +157,11 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
   for (const auto& member : *members) {
     const bool is_key = member.key() == "key";
     const bool is_text = member.value().is_string() || member.value().is_null();
-    if (!is_text && (is_key || member.key() == "value")) {
+    // A null beside the name of a schema was decoded, and is no tombstone.
+    const bool to_encode =
+        (is_key ? encoded_.keys : encoded_.values) &&
+        (!member.value().is_null() || members->contains(is_key ? "key_schema" : "value_schema"));
+    if ((!is_text || to_encode) && (is_key || member.key() == "value")) {
       if (const std::string_view text = member_text(line, member.key()); !text.empty()) {
         (is_key ? result.record.key : result.record.value) = base::as_bytes(text);
         continue;
@@ -153,6 +178,11 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
 JsonRecordReader::Failure JsonRecordReader::take(std::string_view name, const json::value& value,
                                                  InputRecord& into) {
   if (name == "topic" || name == "offset") return std::nullopt;
+  if (const bool of_key = name == "key_schema"; of_key || name == "value_schema") {
+    if (of_key ? encoded_.keys : encoded_.values) return std::nullopt;
+    return of_key ? "the key was decoded; name its subject with --key-schema"
+                  : "the value was decoded; name its subject with --schema";
+  }
   if (name.starts_with("key")) return take_bytes(name, value, into.record.key);
   if (name.starts_with("value")) return take_bytes(name, value, into.record.value);
   if (name == "headers") return take_headers(value);

@@ -19,9 +19,16 @@
 
 namespace moldau::cmd {
 
-// Without a line end.
+// Of a key or value that is decoded: its schema's id or GUID as JSON. Else empty.
+struct DecodedSchemas {
+  std::string key;
+  std::string value;
+};
+
+// Without a line end. What is decoded is written as the JSON that it is, with key_schema or
+// value_schema after it.
 void append_record_json(const base::TopicPartition& partition, const record::RecordView& record,
-                        std::string& out);
+                        std::string& out, const DecodedSchemas& schemas = {});
 
 struct InputRecord {
   record::NewRecord record;
@@ -30,6 +37,14 @@ struct InputRecord {
 
 class JsonRecordReader {
  public:
+  // Of keys and values that are going to be encoded, a string is its JSON text too.
+  struct Encoded {
+    bool keys = false;
+    bool values = false;
+  };
+  JsonRecordReader() = default;
+  explicit JsonRecordReader(Encoded encoded) : encoded_(encoded) {}
+
   // Fails with a sentence. The record's views are valid until the next call. Topic and offset are
   // passed over: they say where the record was. Headers may also be written {"name": "value"}.
   // A key or value that is an object, an array, a number or a boolean is its own JSON text.
@@ -44,6 +59,7 @@ class JsonRecordReader {
   Failure take_headers(const boost::json::value& value);
   Failure take_header(const boost::json::object& header);
 
+  Encoded encoded_{false, false};
   // Of a document; what does not fit comes from the heap.
   std::array<unsigned char, std::size_t{16} << 10> buffer_;
   boost::json::monotonic_resource memory_{buffer_.data(), buffer_.size()};
