@@ -4,6 +4,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/block_growth.h"
 #include "base/endian.h"
 #include "base/result.h"
 
@@ -66,8 +67,8 @@ rt::Task<std::expected<void, FrameError>> FrameReader::receive_rest(base::ByteBu
     if (block.size() == block.capacity()) {
       // Pages that are reserved and not used yet may be resident from an earlier use.
       const std::size_t charged = share.over() ? size : share.bytes();
-      const std::size_t ahead = std::max(block.capacity() * kFrameGrowth, kFrameFirstBytes);
-      block.reserve(budget_->is_tight() ? charged : std::min(size, ahead));
+      const std::size_t ahead = base::next_capacity(size, block.size(), kFrameFirstBytes);
+      block.reserve(budget_->is_tight() ? charged : ahead);
     }
     const std::size_t room = std::min(block.capacity(), share.bytes()) - block.size();
     const std::size_t before = block.size();

@@ -2,7 +2,7 @@
 // While nothing comes it holds no memory. Small frames come out of one receive; what a larger frame
 // has beyond the staging block is received straight into its own block. A frame takes memory as its
 // bytes arrive: the block grows in steps (staging block, kFrameClaimBytes, kFrameFirstBytes, then
-// kFrameGrowth times what is there), and the budget is charged with twice what is there at most,
+// as base/block_growth.h says), and the budget is charged with twice what is there at most,
 // or, while that is ample, with kFrameFirstBytes. So a claimed size alone costs nothing, and yet
 // few bytes are copied when a block grows: a connection that has sent a frame above
 // kFrameClaimBytes leaves out that step. Sizes are checked as Kafka does (negative, or over
@@ -28,7 +28,6 @@ inline constexpr std::size_t kFrameClaimBytes = std::size_t{64} << 10;
 // And when it has filled that: a request of Java's default size, 1 MiB with what surrounds its
 // records.
 inline constexpr std::size_t kFrameFirstBytes = (std::size_t{1} << 20) + (std::size_t{64} << 10);
-inline constexpr std::size_t kFrameGrowth = 16;
 
 enum class FrameError : std::uint8_t {
   kClosed,     // the peer closed between two frames

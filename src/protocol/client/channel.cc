@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/block_growth.h"
 #include "base/endian.h"
 #include "client/login.h"
 #include "wire/api_versions_request.h"
@@ -387,7 +388,8 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
   receiving_ = true;
   base::ByteBuffer buffer;
   for (auto left = static_cast<std::size_t>(size); left > 0;) {
-    const std::size_t step = std::min(left, std::max(kReadStepBytes, buffer.size()));
+    buffer.reserve(base::next_capacity(buffer.size() + left, buffer.size(), kReadStepBytes));
+    const std::size_t step = buffer.capacity() - buffer.size();
     received = co_await receive_all(*connection_, buffer.extend(step), &received_bytes_);
     if (!received) co_return ended(received.error());
     left -= step;
