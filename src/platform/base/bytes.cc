@@ -5,11 +5,30 @@
 #include <cstring>
 #include <new>
 
+#include "base/large_blocks.h"
+
 namespace moldau::base {
+namespace {
+
+std::atomic<LargeBlockSource*>& large_block_source() {
+  static std::atomic<LargeBlockSource*> source = nullptr;
+  return source;
+}
+
+LargeBlockSource* source_for(std::size_t capacity) {
+  return capacity < kLargeBlockBytes ? nullptr : large_block_source().load();
+}
+
+}  // namespace
+
+void set_large_block_source(LargeBlockSource& source) { large_block_source() = &source; }
+
 namespace internal {
 
 Block* Block::allocate(std::size_t capacity) {
-  void* memory = std::malloc(sizeof(Block) + capacity);
+  LargeBlockSource* const source = source_for(capacity);
+  void* memory = source == nullptr ? nullptr : source->take(sizeof(Block) + capacity);
+  if (memory == nullptr) memory = std::malloc(sizeof(Block) + capacity);
   // Out of memory is fatal by design: there is nothing left to do it with.
   ASSERT(memory != nullptr);
   auto* block = ::new (memory) Block;
@@ -22,8 +41,9 @@ static Mapping*& mapping_of(Block& block) { return *reinterpret_cast<Mapping**>(
 void Block::release() {
   if (references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   if (mapped) std::default_delete<Mapping>()(mapping_of(*this));
+  LargeBlockSource* const source = mapped ? nullptr : source_for(capacity);
   this->~Block();
-  std::free(this);
+  if (source == nullptr || !source->give_back(this)) std::free(this);
 }
 
 }  // namespace internal

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "io/internal/event_loop.h"
+#include "io/internal/heap.h"
 #include "io/internal/idle_polling.h"
 #include "io/internal/memory_trimmer.h"
 #include "io/internal/ring.h"
@@ -182,6 +183,7 @@ rt::IoResult<std::unique_ptr<Runtime>> Runtime::create(RuntimeOptions options) {
   }
   ::signal(SIGPIPE, SIG_IGN);
   raise_descriptor_limit();
+  internal::pool_large_blocks();
   auto runtime = std::make_unique<internal::LoopRuntime>(options, cores, backend);
   TRY(runtime->open());
   base::Logger& log = runtime->loop(0).log();

@@ -4,10 +4,13 @@
 
 #if defined(MOLDAU_TCMALLOC)
 #include <algorithm>
+#include <memory>
 
 #include <gperftools/malloc_extension.h>
 
 #include "base/assert.h"
+#include "base/large_blocks.h"
+#include "io/internal/page_pool.h"
 #endif
 
 namespace moldau::io::internal {
@@ -39,11 +42,28 @@ std::size_t property(const char* name) {
 
 std::size_t trimmable_bytes() { return property("tcmalloc.pageheap_free_bytes"); }
 
+// Under a limit the allocator serves them: it gives free pages back at once when it has to.
+struct PooledBlocks final : base::LargeBlockSource {
+  void* take(std::size_t bytes) override { return heap_limit() > 0 ? nullptr : pool.take(bytes); }
+  bool give_back(void* block) override { return pool.give_back(block); }
+
+  PagePool pool;
+};
+
+// Never destroyed: a block may outlive main().
+PooledBlocks& pooled_blocks() {
+  static PooledBlocks& blocks = *std::make_unique<PooledBlocks>().release();
+  return blocks;
+}
+
 }  // namespace
 
+void pool_large_blocks() { base::set_large_block_source(pooled_blocks()); }
+
 HeapUse heap_use() {
-  const std::size_t used = property("generic.current_allocated_bytes");
-  const std::size_t trimmable = trimmable_bytes();
+  const PagePool::Use pooled = pooled_blocks().pool.use();
+  const std::size_t used = property("generic.current_allocated_bytes") + pooled.used_bytes;
+  const std::size_t trimmable = trimmable_bytes() + pooled.free_bytes;
   const std::size_t in_caches = property("tcmalloc.central_cache_free_bytes") +
                                 property("tcmalloc.transfer_cache_free_bytes") +
                                 property("tcmalloc.thread_cache_free_bytes");
@@ -51,6 +71,7 @@ HeapUse heap_use() {
 }
 
 void trim_heap() {
+  pooled_blocks().pool.trim();
   for (std::size_t left = trimmable_bytes(); left > 0; left -= std::min(left, kTrimStepBytes)) {
     MallocExtension::instance()->ReleaseToSystem(kTrimStepBytes);
   }
@@ -77,6 +98,7 @@ void return_pages_at_once(bool on) {
 
 #else
 
+void pool_large_blocks() {}
 HeapUse heap_use() { return {}; }
 void trim_heap() {}
 void set_heap_limit(std::size_t bytes) { limit_of_heap() = bytes; }

@@ -13,6 +13,10 @@ struct HeapUse {
   std::size_t trimmable_bytes = 0;  // of these in whole pages
 };
 
+// From now on, and while there is no limit, large blocks of bytes come from a PagePool. It counts
+// as a part of the heap.
+void pool_large_blocks();
+
 [[nodiscard]] HeapUse heap_use();
 // Gives the trimmable bytes back to the system.
 void trim_heap();
