@@ -9,12 +9,18 @@ bool FrameBudget::Share::fits(std::size_t bytes) const {
   return budget_->used_ + bytes <= budget_->bytes_max_ / (known_ ? 1 : 2);
 }
 
+bool FrameBudget::Share::may_overlap() const {
+  const std::size_t most = budget_->bytes_max_;
+  return known_ && !budget_->is_tight() && frame_bytes_ > most / 4 &&
+         budget_->used_ - bytes_ <= most;
+}
+
 rt::Task<bool> FrameBudget::Share::wait_for(std::size_t bytes, rt::StopToken token) {
   // Another loop that gives the overdraft back wakes nobody here.
   constexpr base::Duration kLookAgain = std::chrono::milliseconds(5);
   FrameBudget* budget = budget_;
   while (!fits(bytes)) {
-    if (budget->will_return() || budget->line_of(*this).one_is_over) {
+    if ((budget->will_return() && !may_overlap()) || budget->line_of(*this).one_is_over) {
       if (!co_await budget->returned_.wait(token)) co_return false;
       continue;
     }

@@ -2,11 +2,12 @@
 // arrived until their request is served. A small frame never waits. Who wants more than is free
 // waits in line, and nobody can deadlock: complete requests always end and give their bytes back,
 // and when hardly anything but half-read frames is left the first in line may go over the budget,
-// by its one frame; the next may when that frame is whole. Connections that have never sent a whole
-// frame get half of the budget and wait in a line of their own: so those who only ever begin one do
-// not hold up clients. A peer whose frame does not get on while others wait is cut off by the
-// Server. In a container, the frames that go over the budgets of all loops share an Overdraft until
-// their requests end. Units are bytes. One loop.
+// by its one frame; the next may when that frame is whole. So may a frame of more than a quarter of
+// the budget while the others keep within it: else the disk would idle while it arrives.
+// Connections that have never sent a whole frame get half of the budget and wait in a line of their
+// own: so those who only ever begin one do not hold up clients. A peer whose frame does not get on
+// while others wait is cut off by the Server. In a container, the frames that go over the budgets
+// of all loops share an Overdraft until their requests end. Units are bytes. One loop.
 #pragma once
 
 #include <algorithm>
@@ -94,6 +95,7 @@ class FrameBudget {
    private:
     friend class FrameBudget;
     [[nodiscard]] bool fits(std::size_t bytes) const;
+    [[nodiscard]] bool may_overlap() const;
     // As the first in line. False when the token stopped the wait.
     rt::Task<bool> wait_for(std::size_t bytes, rt::StopToken token);
 

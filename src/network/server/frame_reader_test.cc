@@ -278,6 +278,27 @@ TEST_F(FrameBudgetTest, WaitsForCompleteRequestsAndLetsOneHalfReadFrameOver) {
   EXPECT_EQ(order_, (std::vector<int>{1, 2, 3}));
 }
 
+// With requests of 16 MB the node either received or wrote.
+TEST_F(FrameBudgetTest, OneLargeFrameArrivesWhileAnotherIsServed) {
+  run([&]() -> rt::Task<> {
+    std::array<FrameBudget::Share, 3> shares{{{budget_, true}, {budget_, true}, {budget_, true}}};
+    const auto receive = [&](FrameBudget::Share* share) -> rt::Task<> {
+      share->expect(80 * kUnit);
+      EXPECT_TRUE(co_await share->take(80 * kUnit, {}));
+      share->complete();
+    };
+    for (FrameBudget::Share& share : shares) scope_.spawn(receive(&share));
+    co_await rt::sleep_for(loop_, 100ms);
+    EXPECT_EQ(budget_.used(), 160 * kUnit);
+    EXPECT_EQ(shares[2].bytes(), 0U);
+    shares[0].release();
+    co_await rt::sleep_for(loop_, 100ms);
+    EXPECT_EQ(shares[2].bytes(), 80 * kUnit);
+    shares[1].release();
+    co_await scope_.join();
+  });
+}
+
 // Regression: whoever went over the budget held up everybody until its frame was whole, though
 // there was room again; and who had left kept its place in the line, and its memory.
 TEST_F(FrameBudgetTest, WhoWentOverItHoldsUpNobodyWhoFits) {
