@@ -37,6 +37,9 @@ base::Offset Log::high_watermark() const { return state_->high_watermark; }
 void Log::set_high_watermark(base::Offset offset) {
   state_->high_watermark = std::clamp(offset, state_->log_start, state_->end);
   if (state_->producers != nullptr) state_->producers->advance_high_watermark(offset);
+  if (!state_->awaited_from) return;
+  state_->awaited_from = state_->high_watermark;
+  state_->tail_cache().trim(state_->store->loop->now());
 }
 
 base::Offset Log::last_stable_offset() const {
@@ -153,6 +156,7 @@ Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batc
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
   ASSERT(!batches.empty());
+  log.awaited_from.reset();
   base::Offset next = log.end;
   for (const record::StoredBatch& batch : batches) {
     if (batch.header.magic != record::kMagic2) {

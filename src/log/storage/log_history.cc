@@ -36,6 +36,7 @@ void Log::bound_fetched_gaps(base::Offset upto) {
 
 void Log::follower_fetches(base::BrokerId follower, base::Offset offset) {
   internal::LogState& log = *state_;
+  log.awaited_from = log.high_watermark;
   if (log.options->cleanup_compact && offset < log.high_watermark) {
     log.purge.hold_for(follower, offset, log.store->loop->now());
   } else {

@@ -121,7 +121,8 @@ struct LogStoreStats {
   std::uint64_t reserved_bytes = 0;   // blocks that segments got ahead of their end
   std::uint64_t reads_cached = 0;
   std::uint64_t reads_disk = 0;
-  std::uint64_t bytes_checked = 0;   // by reads from the disk
+  std::uint64_t bytes_read = 0;      // from segments, for readers
+  std::uint64_t bytes_checked = 0;   // of those
   std::uint64_t damaged_ranges = 0;  // taken out of segments, and kept beside them
   std::uint64_t lost_offsets = 0;    // of the records that were there
   std::uint64_t cleaner_runs = 0;    // logs compacted

@@ -54,6 +54,47 @@ TEST(TailCache, KeepsNothingWhileNobodyReads) {
   EXPECT_EQ(kept_after_a_budget(), 0U);
 }
 
+// Under load a third of the followers' reads went to the disk.
+TEST(TailCache, KeepsWhatFollowersLackWithinTheLimitOfUnsyncedBytes) {
+  World world(19, {}, 1);
+  world.options().store.tail_cache_bytes_max = 20'000;
+  world.options().store.pending_bytes_max = 100'000;
+  world.start();
+  Log* log = world.open("t");
+  const LogStore& store = world.storage->store(0);
+  world.storage->store(0).reader_came();
+  log->follower_fetches(base::BrokerId(2), Offset(0));
+  for (int i = 0; i < 40; ++i) append_durably(world, *log);
+  EXPECT_TRUE(is_cached(*log, 0));
+  log->set_high_watermark(Offset(20));
+  EXPECT_FALSE(is_cached(*log, 19));
+  EXPECT_TRUE(is_cached(*log, 20));
+  for (int i = 0; i < 100; ++i) append_durably(world, *log);
+  EXPECT_LE(store.stats().tail_cache_bytes, 100'000U);
+  log->set_high_watermark(log->end_offset());
+  EXPECT_LE(store.stats().tail_cache_bytes, 20'000U);
+}
+
+TEST(TailCache, CopiesFromALargeFrameOnlyWhatMayStayLong) {
+  struct Owner final : internal::TailOwner {
+    void all_durable() { evictable_below_ = Offset(INT64_MAX); }
+  } owner;
+  internal::TailCache cache(100'000, std::size_t{8} << 20);
+  base::ByteBuffer buffer;
+  std::ignore = buffer.extend(std::size_t{16} << 20);
+  const base::SharedBytes frame = buffer.freeze();
+  const auto is_copied = [&] {
+    record::StoredBatch batch = make_batch({});
+    batch.body = frame.slice(0, 200'000);
+    cache.add(owner, std::move(batch), 0);
+    return owner.tail().back().body.block() != frame.block();
+  };
+  EXPECT_TRUE(is_copied());
+  owner.all_durable();
+  cache.trim(base::Instant());
+  EXPECT_FALSE(is_copied()) << "nobody reads";
+}
+
 TEST(TailCache, KeepsForNobodyWhileThereIsRoom) {
   World world(18);
   world.start();

@@ -21,6 +21,7 @@
 #include "rt/stop.h"
 #include "rt/sync.h"
 #include "storage/internal/log/checked_spans.h"
+#include "storage/internal/log/checks_ahead.h"
 #include "storage/internal/log/committer.h"
 #include "storage/internal/log/log_state.h"
 #include "storage/internal/log/page_window.h"
@@ -70,8 +71,8 @@ struct StoreState {
   StoreState(rt::Loop& on, LogStoreOptions with)
       : loop(&on),
         options(with),
-        tail_cache(with.tail_cache_bytes_max),
-        metadata_tail_cache(std::min(with.tail_cache_bytes_max, kMetadataTailBytesMax)),
+        tail_cache(with.tail_cache_bytes_max, with.pending_bytes_max),
+        metadata_tail_cache(std::min(with.tail_cache_bytes_max, kMetadataTailBytesMax), 0),
         open_files(
             with.open_files_max,
             [this](rt::FileRef file, Outage& outage) { sync_and_close(std::move(file), outage); }),
@@ -125,6 +126,7 @@ struct StoreState {
   OpenFiles open_files;
   PageWindow page_window;
   CheckedSpans checked_spans;
+  ChecksAhead checks_ahead;
   bool forgetting = false;  // a task gives pages back
   std::deque<std::weak_ptr<Segment>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;

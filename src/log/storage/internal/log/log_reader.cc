@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -30,6 +31,10 @@ constexpr std::size_t kHeadersBytes = 4096;
 constexpr std::size_t kCheckedAtOnceBytes = std::size_t{2} << 20;
 // Less is cheaper to copy than to map.
 constexpr std::size_t kMappedBytesMin = std::size_t{64} << 10;
+// One read of small batches that are checked ahead. A large batch is read alone.
+constexpr std::size_t kAheadPieceBytes = std::size_t{512} << 10;
+// Kafka's default message.max.bytes. A larger batch waits for a fetch, which has memory for it.
+constexpr std::size_t kAheadBatchBytesMax = (std::size_t{1} << 20) + record::kLogOverheadBytes;
 
 Error out_of_range(const LogState& log, base::Offset offset) {
   return error(ErrorCode::kOffsetOutOfRange, "offset " + std::to_string(offset.value()) + " of " +
@@ -227,6 +232,17 @@ bool leaves_unread(Slice& slice, const ReadRequest& request) {
   return slice.withheld > 0;
 }
 
+// Fewer where the file ends.
+rt::Task<Result<base::SharedBytes>> read_bytes(LogState* log, rt::FileRef file,
+                                               std::uint64_t position, std::size_t size) {
+  base::ByteBuffer buffer(size);
+  const auto count = co_await disk_of(*log).read_at(file, position, buffer.extend(size));
+  if (!count) co_return io_error("read", file->path(), count.error());
+  buffer.shrink(*count);
+  log->store->stats.bytes_read += *count;
+  co_return buffer.freeze();
+}
+
 // Means nothing when the log was truncated or the segment replaced meanwhile.
 rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequest request) {
   // Its file, and even the log's directory, may not exist yet.
@@ -238,18 +254,18 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
   std::size_t wanted = std::min(request.bytes_max, kDiskReadBytesMax) + kIndexSlackBytes;
   std::uint64_t indexed = start.from_index ? start.position : 0;
+  // A fetch offers what is left of its limit to each further partition, where it often is less than
+  // a batch. So the first read only looks for the size.
+  bool probes = !request.at_least_one_batch && request.bytes_max >= kMappedBytesMin;
   for (;;) {
     if (start.position >= segment->written) {
       co_return Slice{
           .next_offset = request.from, .next_position = start.position, .reached_end = true};
     }
-    const auto size = static_cast<std::size_t>(
-        std::min<std::uint64_t>(wanted, segment->written - start.position));
-    base::ByteBuffer buffer(size);
-    const auto count = co_await disk_of(log).read_at(file, start.position, buffer.extend(size));
-    if (!count) co_return io_error("read", file->path(), count.error());
-    buffer.shrink(*count);
-    const base::SharedBytes bytes = buffer.freeze();
+    const std::uint64_t left = segment->written - start.position;
+    probes = probes && left > kMappedBytesMin;
+    const std::size_t size = std::min<std::uint64_t>(probes ? kIndexSlackBytes : wanted, left);
+    const base::SharedBytes bytes = CO_TRY(co_await read_bytes(&log, file, start.position, size));
     const base::Offset limit = limit_of(log, segment);
     std::expected<Slice, SliceFault> slice;
     if (size <= kCheckedAtOnceBytes) {
@@ -263,6 +279,8 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     if (!slice) {
       co_return note_damage(log, segment, slice.error().position, slice.error().text);
     }
+    const bool too_large = slice->unread && slice->wanted > request.bytes_max;
+    if (std::exchange(probes, false) && !too_large) continue;
     // If the index names the very offset that is missing, the batch there has a damaged base
     // offset. Only its overlap with the batch before shows that.
     if (slice->after_gap && indexed > 0) {
@@ -275,7 +293,7 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     const bool again =
         slice->wanted > 0 || (slice->reached_end && slice->next_position < segment->written);
     if (!again) co_return std::move(*slice);
-    if (slice->wanted > segment->written - slice->next_position || *count < size) {
+    if (slice->wanted > segment->written - slice->next_position || bytes.size() < size) {
       co_return note_damage(log, segment, slice->next_position, "the file ends within a batch");
     }
     if (slice->unread && slice->unread->last_offset() < request.from) {
@@ -290,11 +308,78 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   }
 }
 
+// All as of the read that began it: the task starts a turn later.
+struct AheadPlan {
+  std::unique_ptr<UseOfLog> use;
+  SegmentRef segment;
+  rt::FileRef file;
+  std::uint64_t checked_as = 0;
+  std::uint64_t truncations = 0;
+  ReadStart start;
+  std::uint64_t end_position = 0;
+  base::Offset upto{0};
+};
+
+// Adds batches to the checked spans. It ends silently at whatever is unusual: the reader's own read
+// will deal with that.
+rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
+  StoreState& store = *log->store;
+  const SegmentRef& segment = plan.segment;
+  ReadStart start = plan.start;
+  // The first read brings a header alone, and each other one the header behind its batches.
+  ReadRequest piece{.from = start.offset_min, .upto = plan.upto, .at_least_one_batch = false};
+  while (start.position < std::min(plan.end_position, segment->written) && piece.from < plan.upto) {
+    const std::size_t size = std::min<std::uint64_t>(piece.bytes_max + record::kBatchHeaderBytes,
+                                                     segment->written - start.position);
+    const auto bytes = co_await read_bytes(log, plan.file, start.position, size);
+    if (!bytes || bytes->size() < size || !log->is_open() || segment->deleted) break;
+    if (plan.truncations != log->truncations || plan.checked_as != segment->checked_as) break;
+    const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece).run();
+    if (!slice || (slice->batches.empty() && piece.bytes_max > 0)) break;
+    if (!find_doubted_epochs(*log, slice->batches).empty()) break;
+    store.stats.bytes_checked += slice->batches.size();
+    store.checked_spans.add(*segment, slice->spans, store.loop->now());
+    store.checks_ahead.reach(*log, slice->next_offset);
+    const auto next =
+        record::peek_batch_size(bytes->span().subspan(slice->next_position - start.position));
+    if (!next || !next->has_value() || **next > kAheadBatchBytesMax) break;
+    start = {.position = slice->next_position, .offset_min = slice->passed};
+    piece.from = slice->next_offset;
+    piece.bytes_max = **next >= CheckedSpans::kSpanBytes ? **next : kAheadPieceBytes;
+  }
+  store.checks_ahead.end(*log);
+  log->wake();
+}
+
+// While the reader is busy with `served`, the disk brings what it will probably ask for next.
+void begin_check_ahead(LogState& log, const SegmentRef& segment, const CheckedSpan& served,
+                       const ReadRequest& request) {
+  base::Offset upto = std::min(request.upto, request.mapped_upto);
+  if (!log.tail().empty()) upto = std::min(upto, log.tail().front().base_offset);
+  const std::size_t bytes = served.bytes + std::min(request.bytes_max, kDiskReadBytesMax);
+  const CheckedSpans& spans = log.store->checked_spans;
+  const CheckedSpan known = spans.extended(*segment, served, upto, bytes);
+  if (known.bytes + kMappedBytesMin > bytes || known.upto >= upto) return;
+  // A span that is too long to count, or one of another reader.
+  const auto other = spans.first_from(*segment, known.upto);
+  if (other && other->position < served.position + bytes) return;
+  if (!log.store->checks_ahead.try_begin(log, served.upto, known.upto)) return;
+  AheadPlan plan{.use = std::make_unique<UseOfLog>(log),
+                 .segment = segment,
+                 .file = segment->file,
+                 .checked_as = segment->checked_as,
+                 .truncations = log.truncations,
+                 .start = {.position = known.position + known.bytes, .offset_min = known.upto},
+                 .end_position = served.position + bytes,
+                 .upto = upto};
+  log.store->scope.spawn(check_ahead(&log, std::move(plan)));
+}
+
 // The answer from batches that were checked before; nothing when the file has to be read.
-std::optional<ReadResult> read_checked(LogState& log, Segment& segment, const CheckedSpan& first,
-                                       const ReadRequest& request) {
+std::optional<ReadResult> read_checked(LogState& log, const SegmentRef& segment,
+                                       const CheckedSpan& first, const ReadRequest& request) {
   const base::Offset upto = std::min(request.upto, request.mapped_upto);
-  if (first.from != request.from || first.upto > upto || segment.file == nullptr) {
+  if (first.from != request.from || first.upto > upto || segment->file == nullptr) {
     return std::nullopt;
   }
   if (first.bytes > request.bytes_max) {
@@ -302,26 +387,28 @@ std::optional<ReadResult> read_checked(LogState& log, Segment& segment, const Ch
     if (!request.at_least_one_batch) return ReadResult{.next_offset = request.from};
   }
   const CheckedSpan all = log.store->checked_spans.extended(
-      segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
+      *segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
   if (all.bytes < kMappedBytesMin) return std::nullopt;
   base::SharedBytes mapped = disk_of(log).map_cached(
-      {.file = segment.file, .position = all.position, .length = all.bytes});
+      {.file = segment->file, .position = all.position, .length = all.bytes});
   if (mapped.empty()) {
     // The kernel reads ahead, so other spans will come from the disk unchecked too.
-    CheckedSpans::forget(segment);
+    CheckedSpans::forget(*segment);
     return std::nullopt;
   }
-  log.store->open_files.touch(segment);
+  log.store->open_files.touch(*segment);
+  begin_check_ahead(log, segment, all, request);
   return ReadResult{.batches = base::ByteChain(std::move(mapped)), .next_offset = all.upto};
 }
 
 // The same, if a span begins at the offset. Else the request is changed to end where the next span
 // begins, so that the reader's next request finds it.
-std::optional<ReadResult> try_checked(LogState& log, Segment& segment, ReadRequest& request) {
+std::optional<ReadResult> try_checked(LogState& log, const SegmentRef& segment,
+                                      ReadRequest& request) {
   if (request.from >= request.mapped_upto) return std::nullopt;
   CheckedSpans& spans = log.store->checked_spans;
   spans.expire(log.store->loop->now());
-  const auto next = spans.first_from(segment, request.from);
+  const auto next = spans.first_from(*segment, request.from);
   if (!next) return std::nullopt;
   if (next->from > request.from && log.dense() && request.bytes_max >= CheckedSpans::kSpanBytes) {
     request.upto = std::min(request.upto, next->from);
@@ -331,17 +418,24 @@ std::optional<ReadResult> try_checked(LogState& log, Segment& segment, ReadReque
 
 // What was just read and checked: as a mapping where that is allowed, which saves the copy into the
 // socket.
-ReadResult result_of(LogState& log, Segment& segment, const Slice& slice,
+ReadResult result_of(LogState& log, const SegmentRef& segment, const Slice& slice,
                      const ReadRequest& request) {
   log.store->stats.bytes_checked += slice.batches.size();
   base::SharedBytes batches;
   if (slice.batches.size() >= kMappedBytesMin && slice.next_offset <= request.mapped_upto) {
-    log.store->checked_spans.add(segment, slice.spans, log.store->loop->now());
-    if (segment.file != nullptr) {
-      batches = disk_of(log).map_cached({.file = segment.file,
+    log.store->checked_spans.add(*segment, slice.spans, log.store->loop->now());
+    if (segment->file != nullptr) {
+      batches = disk_of(log).map_cached({.file = segment->file,
                                          .position = slice.spans.front().position,
                                          .length = slice.batches.size()});
     }
+  }
+  if (!batches.empty()) {
+    const CheckedSpan served{.from = slice.spans.front().from,
+                             .upto = slice.next_offset,
+                             .position = slice.spans.front().position,
+                             .bytes = batches.size()};
+    begin_check_ahead(log, segment, served, request);
   }
   return {.batches = base::ByteChain(batches.empty() ? slice.batches : batches),
           .next_offset = slice.next_offset};
@@ -412,13 +506,14 @@ std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const Read
 
 rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) {
   Mending mending(log);
+  while (log.store->checks_ahead.brings(log, request.from)) co_await log.changed.wait();
   for (;;) {
     if (auto cached = read_from_tail(log, request); cached.has_value())
       co_return std::move(*cached);
     SegmentRef segment = log.segment_for(request.from);
     if (segment == nullptr) segment = log.segments.front();
     ReadRequest part = request;
-    if (auto checked = try_checked(log, *segment, part)) {
+    if (auto checked = try_checked(log, segment, part)) {
       ++log.store->stats.reads_disk;
       log.last_disk_read = log.store->loop->now();
       co_return std::move(*checked);
@@ -466,7 +561,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .position = slice->next_position,
                          .passed = slice->passed});
     std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, slice->batches);
-    if (doubted.empty()) co_return result_of(log, *segment, *slice, request);
+    if (doubted.empty()) co_return result_of(log, segment, *slice, request);
     // Never as a mapping or a checked span: those show the file as it is.
     base::SharedBytes corrected = co_await correct_epochs(&log, slice->batches, std::move(doubted));
     if (truncations != log.truncations || request.from < log.log_start) continue;

@@ -32,7 +32,9 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
                   .body = std::move(batch.body)};
   if (entry.body.block() != last_block_) {
     const std::size_t pinned = entry.body.pinned();
-    if (pinned_bytes_ + pinned > kPinnedFactor * (bytes_ + cost(entry)) + kPinnedSlackBytes) {
+    // While nobody reads, a batch goes with the rest of its frame, and a copy would free nothing.
+    const std::size_t held = std::max(bytes_ + cost(entry), unread_ ? pending_bytes_max_ : 0);
+    if (pinned_bytes_ + pinned > kPinnedFactor * held + kPinnedSlackBytes) {
       entry.body = entry.body.compacted();
     }
     last_block_ = entry.body.block();
@@ -131,6 +133,13 @@ bool TailCache::is_unread(base::Instant now) const {
   return !last_read_ || now - *last_read_ > kUnreadAfter;
 }
 
+// A follower that misses the cache reads from the disk, and sends the log's next writes through the
+// page cache. acks=all keeps these bytes in the budget of requests anyway.
+bool TailCache::keeps_for_followers(const TailOwner& owner) const {
+  return owner.awaited_from && owner.tail_.front().last_offset >= *owner.awaited_from &&
+         bytes_ <= pending_bytes_max_ && arrivals_.size() <= kArrivalsMax;
+}
+
 void TailCache::reconsider(TailOwner& owner) {
   if (owner.place_ == TailOwner::kNoPlace) return;
   Place& at = places_[owner.place_];
@@ -140,13 +149,15 @@ void TailCache::reconsider(TailOwner& owner) {
 }
 
 void TailCache::trim(base::Instant now) {
-  const std::size_t budget = is_unread(now) ? 0 : bytes_max_;
+  unread_ = is_unread(now);
+  const std::size_t budget = unread_ ? 0 : bytes_max_;
   const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
   while (full() && !arrivals_.empty()) {
     Arrival& oldest = arrivals_.front();
     Place& at = places_[oldest.place];
     while (at.owner != nullptr && oldest.count > 0 && !at.owner->tail_.empty() && full() &&
            at.owner->tail_.front().last_offset < at.owner->evictable_below_) {
+      if (keeps_for_followers(*at.owner)) return;
       forget(at.owner->tail_.front());
       at.owner->tail_.pop_front();
       --oldest.count;

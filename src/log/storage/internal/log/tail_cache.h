@@ -6,7 +6,8 @@
 // is cached, new slices are copied (design.md rule 7). Headers, which the log has changed, are kept
 // apart, a few in one block. While nobody reads or waits for records (for kUnreadAfter, and a whole
 // budget has passed) nothing durable is kept:
-// docs/internals/decisions/0023-whole-frames-and-no-readers.md. One loop.
+// docs/internals/decisions/0023-whole-frames-and-no-readers.md. What followers have still to fetch
+// may fill the cache as far as what is not durable may. One loop.
 #pragma once
 
 #include <chrono>
@@ -46,6 +47,9 @@ class TailOwner {
   [[nodiscard]] LogTail& tail() { return tail_; }
   [[nodiscard]] const LogTail& tail() const { return tail_; }
 
+  // Followers will ask for the batches from here on. Nothing: the log has no followers.
+  std::optional<base::Offset> awaited_from;
+
  protected:
   ~TailOwner() = default;
   // Offsets below may be dropped from the tail.
@@ -63,7 +67,8 @@ class TailCache {
  public:
   static constexpr base::Duration kUnreadAfter = std::chrono::seconds(60);
 
-  explicit TailCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  TailCache(std::size_t bytes_max, std::size_t pending_bytes_max)
+      : bytes_max_(bytes_max), pending_bytes_max_(pending_bytes_max) {}
 
   void add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position);
   // Drops from the newest end: batches at and above `offset`.
@@ -99,12 +104,15 @@ class TailCache {
   static constexpr std::size_t kHeadersPerBlock = 16;
 
   [[nodiscard]] bool is_unread(base::Instant now) const;
+  [[nodiscard]] bool keeps_for_followers(const TailOwner& owner) const;
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
   void end_arrival();
   void free_place_if_unused(std::uint32_t place);
 
   std::size_t bytes_max_;
+  std::size_t pending_bytes_max_;
+  bool unread_ = false;  // as of the last trim()
   std::size_t bytes_ = 0;
   std::size_t pinned_bytes_ = 0;
   std::size_t readers_ = 0;
