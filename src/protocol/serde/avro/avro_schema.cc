@@ -1,9 +1,82 @@
+#include "base/heap_bytes.h"
+#include "base/result.h"
+#include "serde/avro/model.h"
 #include "serde/internal/formats.h"
+#include "serde/internal/reachable.h"
+
+namespace moldau::serde::avro {
+namespace {
+
+class AvroSchema final : public Schema {
+ public:
+  Result<void> load(std::string_view text, std::span<const Reference> references) {
+    references_.assign(references.begin(), references.end());
+    const auto reachable = TRY(internal::reachable_from<AvroSchema>(references));
+    std::vector<const Model*> models;
+    for (const Reference* reference : reachable) {
+      models.push_back(&static_cast<const AvroSchema&>(*reference->schema).model_);
+    }
+    model_.document = TRY(json::Document::parse(text, json::Source::kSchema));
+    return build(model_, models);
+  }
+
+  [[nodiscard]] std::span<const Reference> references() const { return references_; }
+
+  Format format() const override { return Format::kAvro; }
+
+  std::string text(TextForm form) const override {
+    return text_of(model_, form == TextForm::kNormalized);
+  }
+
+  std::size_t heap_bytes() const override {
+    constexpr std::size_t kEntry = base::map_entry_bytes<decltype(Type::positions)>();
+    std::size_t bytes = sizeof(*this) + model_.document.heap_bytes() + model_.named.size() * kEntry;
+    for (const auto& type : model_.types) {
+      bytes += base::heap_bytes(sizeof(Type)) + type->name.size() +
+               type->fields.size() * sizeof(Field) + type->inner.size() * sizeof(void*) +
+               type->positions.size() * kEntry;
+    }
+    return bytes;
+  }
+
+  std::vector<Error> cannot_read(const Schema& writer) const override {
+    return differences(*model_.root, *static_cast<const AvroSchema&>(writer).model_.root);
+  }
+
+  // In a union of several records, the payload tells which it is.
+  Result<std::string_view> record_name(base::Bytes payload) const override {
+    const Type* type = model_.root;
+    if (type->kind == Kind::kUnion && !payload.empty()) type = TRY(branch_of(*type, payload));
+    return type->name;
+  }
+
+  Result<void> validate(base::Bytes payload) const override { return check(*model_.root, payload); }
+
+  Result<void> to_json(base::Bytes payload, std::string& out) const override {
+    const std::size_t start = out.size();
+    Result<void> done = decode(*model_.root, payload, out);
+    if (!done) out.resize(start);
+    return done;
+  }
+
+  Result<std::string> from_json(std::string_view text, std::string_view) const override {
+    return encode(*model_.root, text);
+  }
+
+ private:
+  std::vector<Reference> references_;
+  Model model_;
+};
+
+}  // namespace
+}  // namespace moldau::serde::avro
 
 namespace moldau::serde::internal {
 
-Result<SchemaPtr> parse_avro(std::string_view, std::span<const Reference>) {
-  return std::unexpected(Error{.message = "This format is not served."});
+Result<SchemaPtr> parse_avro(std::string_view text, std::span<const Reference> references) {
+  auto schema = std::make_shared<avro::AvroSchema>();
+  TRY(schema->load(text, references));
+  return schema;
 }
 
 }  // namespace moldau::serde::internal

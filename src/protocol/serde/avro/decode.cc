@@ -1,0 +1,271 @@
+// Walks Avro's binary encoding. One walk serves validation and printing, so the two agree.
+#include <bit>
+#include <cmath>
+#include <concepts>
+#include <cstring>
+#include <utility>
+
+#include "base/endian.h"
+#include "base/text_file.h"
+#include "serde/avro/logical.h"
+#include "serde/avro/model.h"
+
+namespace moldau::serde::avro {
+namespace {
+
+// Most strings are short and ASCII, for which a call costs more than the check.
+[[gnu::always_inline]] inline bool is_text(std::string_view text) {
+  std::uint64_t bits = 0;
+  if (text.size() < 8) {
+    for (const char c : text) bits |= static_cast<unsigned char>(c);
+  } else {
+    std::memcpy(&bits, text.data() + text.size() - 8, 8);
+    for (std::size_t at = 0; at + 8 < text.size(); at += 8) {
+      std::uint64_t word = 0;
+      std::memcpy(&word, text.data() + at, 8);
+      bits |= word;
+    }
+  }
+  return (bits & 0x8080'8080'8080'8080) == 0 || base::is_valid_utf8(text);
+}
+
+template <std::floating_point T>
+void append_real(std::string& out, T value) {
+  if (std::isnan(value)) {
+    out += "\"NaN\"";
+  } else if (std::isinf(value)) {
+    out += value < 0 ? "\"-Infinity\"" : "\"Infinity\"";
+  } else {
+    const std::string text = fmt::format("{}", value);
+    out += text;
+    // SQL divides whole numbers without a remainder.
+    if (text.find_first_of(".e") == std::string::npos) out += ".0";
+  }
+}
+
+// Its functions return false after they have set the error.
+template <bool kPrints>
+class Decoder {
+ public:
+  Decoder(base::Bytes payload, std::string* out)
+      : at_(payload.data()),
+        end_(at_ + payload.size()),
+        steps_(kStepsPerRecord + kStepsPerByte * payload.size()),
+        out_(out),
+        out_end_(kPrints ? out->size() + kJsonBytesMax : 0) {}
+
+  Result<void> run(const Type& type) {
+    // Confluent's serializers write a schema of plain bytes without a length.
+    const bool ok = type.kind == Kind::kBytes ? binary(type, left()) : value(type);
+    if (!ok) return std::unexpected(std::move(error_));
+    if (left() > 0) return refuse("{} bytes are left after the schema's last value.", left());
+    return {};
+  }
+
+  Result<const Type*> branch(const Type& of_union) {
+    std::size_t index = 0;
+    if (read_index(of_union.inner.size(), index, "branches")) return of_union.inner[index];
+    return std::unexpected(std::move(error_));
+  }
+
+ private:
+  [[nodiscard]] std::size_t left() const { return static_cast<std::size_t>(end_ - at_); }
+
+  template <class... Args>
+  [[gnu::cold, gnu::noinline]] bool fail(fmt::format_string<Args&...> text, Args... args) {
+    error_ = errors::error(text, args...);
+    return false;
+  }
+
+  bool cut_short() { return fail("The bytes end within this value."); }
+
+  [[gnu::always_inline]] void put(std::string_view text) {
+    if constexpr (kPrints) out_->append(text);
+  }
+
+  [[gnu::always_inline]] bool read_long(std::int64_t& number) {
+    const std::byte* at = at_;
+    std::uint64_t bits = 0;
+    for (unsigned shift = 0;; shift += 7) {
+      if (at == end_) return cut_short();
+      const auto byte = std::to_integer<std::uint64_t>(*at++);
+      if (shift == 63 && byte > 1) return fail("The number has more than 64 bits.");
+      bits |= (byte & 0x7f) << shift;
+      if (byte < 0x80) break;
+    }
+    at_ = at;
+    number = static_cast<std::int64_t>((bits >> 1) ^ -(bits & 1));
+    return true;
+  }
+
+  [[gnu::always_inline]] bool read_length(std::size_t& length) {
+    std::int64_t number = 0;
+    if (!read_long(number)) return false;
+    length = static_cast<std::size_t>(number);
+    return length <= left() || fail("The length is {}, and {} bytes are left.", number, left());
+  }
+
+  [[gnu::always_inline]] bool read_index(std::size_t count, std::size_t& index, const char* what) {
+    std::int64_t number = 0;
+    if (!read_long(number)) return false;
+    index = static_cast<std::size_t>(number);
+    return index < count || fail("The index is {}, and there are {} {}.", number, count, what);
+  }
+
+  [[gnu::always_inline]] bool string(std::string_view& text) {
+    std::size_t length = 0;
+    if (!read_length(length)) return false;
+    text = base::as_text({std::exchange(at_, at_ + length), length});
+    if (!is_text(text)) return fail("The string is not UTF-8.");
+    if constexpr (kPrints) json::append_string(*out_, text);
+    return true;
+  }
+
+  bool binary(const Type& type, std::size_t length) {
+    if (length > left()) return cut_short();
+    if (type.logical == Logical::kDecimal && length > kDecimalBytesMax) {
+      return fail("The decimal has {} bytes, and the limit is {}.", length, kDecimalBytesMax);
+    }
+    if constexpr (kPrints) append_binary(*out_, type, base::as_text({at_, length}));
+    at_ += length;
+    return true;
+  }
+
+  template <class Real, class Bits>
+  [[gnu::always_inline]] bool real() {
+    if (left() < sizeof(Real)) return cut_short();
+    if constexpr (kPrints) {
+      append_real(*out_, std::bit_cast<Real>(std::byteswap(base::load_be<Bits>(at_))));
+    }
+    at_ += sizeof(Real);
+    return true;
+  }
+
+  [[gnu::always_inline]] bool value(const Type& declared) {
+    if constexpr (kPrints) {
+      if (out_->size() > out_end_) return fail("The JSON has over {} bytes.", kJsonBytesMax);
+    }
+    std::size_t size = 0;
+    if (declared.kind == Kind::kUnion && !read_index(declared.inner.size(), size, "branches")) {
+      return false;
+    }
+    const Type& type = declared.kind == Kind::kUnion ? *declared.inner[size] : declared;
+    std::int64_t number = 0;
+    std::string_view text;
+    switch (type.kind) {
+      case Kind::kNull:
+        put("null");
+        return true;
+      case Kind::kBoolean:
+        if (at_ == end_) return cut_short();
+        if (*at_ > std::byte{1}) return fail("A boolean is the byte 0 or 1.");
+        put(*at_++ == std::byte{1} ? "true" : "false");
+        return true;
+      case Kind::kInt:
+      case Kind::kLong:
+        if (!read_long(number)) return false;
+        if (type.kind == Kind::kInt && !std::in_range<std::int32_t>(number)) {
+          return fail("{} does not fit an int.", number);
+        }
+        if constexpr (kPrints) append_integer(*out_, type, number);
+        return true;
+      case Kind::kFloat:
+        return real<float, std::uint32_t>();
+      case Kind::kDouble:
+        return real<double, std::uint64_t>();
+      case Kind::kString:
+        return string(text);
+      case Kind::kBytes:
+        return read_length(size) && binary(type, size);
+      case Kind::kFixed:
+        return binary(type, type.size);
+      case Kind::kEnum:
+        if (!read_index(type.symbols.size(), size, "symbols")) return false;
+        if constexpr (kPrints) json::append_string(*out_, type.symbols[size].text);
+        return true;
+      default:
+        if (++depth_ > kDepthMax) return fail("Values nest more than {} deep.", kDepthMax);
+        if (!(type.kind == Kind::kRecord ? record(type) : blocks(type))) return false;
+        --depth_;
+        return true;
+    }
+  }
+
+  [[gnu::always_inline]] bool spend(std::uint64_t steps) {
+    if (steps > steps_) {
+      return fail("The record claims more values than the limit of {} and {} for each byte.",
+                  kStepsPerRecord, kStepsPerByte);
+    }
+    steps_ -= steps;
+    return true;
+  }
+
+  bool record(const Type& type) {
+    if (!spend(type.fields.size())) return false;
+    put("{");
+    for (const Field& field : type.fields) {
+      put(&field == type.fields.data() ? "\"" : ",\"");
+      put(field.name);
+      put("\":");
+      if (value(*field.type)) continue;
+      in_field(error_, field.name);
+      return false;
+    }
+    put("}");
+    return true;
+  }
+
+  bool blocks(const Type& type) {
+    const bool is_map = type.kind == Kind::kMap;
+    put(is_map ? "{" : "[");
+    for (std::size_t index = 0;;) {
+      std::int64_t count = 0;
+      if (!read_long(count)) return false;
+      if (count == 0) break;
+      // A negative count is followed by the block's size, by which readers skip it.
+      std::size_t size = 0;
+      if (count < 0 && !read_length(size)) return false;
+      const std::byte* const block_end = at_ + size;
+      const auto bits = static_cast<std::uint64_t>(count);
+      std::uint64_t items = count < 0 ? -bits : bits;
+      if (!spend(items)) return false;
+      for (; items > 0; --items, ++index) {
+        if (index > 0) put(",");
+        std::string_view key;
+        if (is_map && !string(key)) return false;
+        if (is_map) put(":");
+        if (value(*type.inner[0])) continue;
+        is_map ? in_field(error_, key) : in_item(error_, index);
+        return false;
+      }
+      if (count < 0 && at_ != block_end)
+        return fail("A block has not the {} bytes it claims.", size);
+    }
+    put(is_map ? "}" : "]");
+    return true;
+  }
+
+  const std::byte* at_;
+  const std::byte* const end_;
+  std::uint64_t steps_;
+  std::size_t depth_ = 0;
+  std::string* const out_;
+  const std::size_t out_end_;
+  Error error_;
+};
+
+}  // namespace
+
+Result<void> check(const Type& type, base::Bytes payload) {
+  return Decoder<false>(payload, nullptr).run(type);
+}
+
+Result<const Type*> branch_of(const Type& of_union, base::Bytes payload) {
+  return Decoder<false>(payload, nullptr).branch(of_union);
+}
+
+Result<void> decode(const Type& type, base::Bytes payload, std::string& out) {
+  return Decoder<true>(payload, &out).run(type);
+}
+
+}  // namespace moldau::serde::avro

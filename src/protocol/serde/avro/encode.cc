@@ -1,0 +1,304 @@
+// From plain JSON, or from a field's default, to Avro's binary encoding.
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <limits>
+#include <optional>
+#include <utility>
+
+#include "base/endian.h"
+#include "base/result.h"
+#include "serde/avro/logical.h"
+#include "serde/avro/model.h"
+#include "serde/internal/decimal.h"
+
+namespace moldau::serde::avro {
+namespace {
+
+// A default writes bytes as the characters U+0000 to U+00FF, and knows no logical types.
+enum class Notation : std::uint8_t { kPlain, kDefault };
+
+// How well a value of JSON suits a type, judged without looking inside. A union tries the best
+// first.
+enum class Fit : std::uint8_t { kExact, kGood, kPossible, kNone };
+
+template <class Real>
+std::optional<Real> real_in(const json::Value& value) {
+  using Limits = std::numeric_limits<Real>;
+  if (value.text == "NaN") return Limits::quiet_NaN();
+  if (value.text == "Infinity") return Limits::infinity();
+  if (value.text == "-Infinity") return -Limits::infinity();
+  Real number = 0;
+  const auto [end, code] = std::from_chars(value.text.begin(), value.text.end(), number);
+  if (code != std::errc() || end != value.text.end()) return std::nullopt;
+  return number;
+}
+
+template <class Real>
+Fit fit_of_real(const json::Value& value, Notation notation) {
+  if (value.is(json::Kind::kString)) {
+    const bool special = value.text == "NaN" || value.text.ends_with("Infinity");
+    return special || notation == Notation::kDefault ? Fit::kPossible : Fit::kNone;
+  }
+  if (!value.is(json::Kind::kNumber)) return Fit::kNone;
+  const std::optional<Real> number = real_in<Real>(value);
+  if (number &&
+      json::Decimal::parse(fmt::format("{}", *number)) == json::Decimal::parse(value.text)) {
+    return Fit::kGood;
+  }
+  return Fit::kPossible;
+}
+
+Fit fit_of(const Type& type, const json::Value& value, Notation notation) {
+  const Logical logical = notation == Notation::kPlain ? type.logical : Logical::kNone;
+  const auto when = [&value](json::Kind kind, Fit fit) {
+    return value.is(kind) ? fit : Fit::kNone;
+  };
+  switch (type.kind) {
+    case Kind::kNull:
+      return when(json::Kind::kNull, Fit::kExact);
+    case Kind::kBoolean:
+      return when(json::Kind::kBoolean, Fit::kExact);
+    case Kind::kInt:
+    case Kind::kLong:
+      if (logical == Logical::kNone) {
+        return when(json::Kind::kNumber, value.text.contains('.') ? Fit::kPossible : Fit::kExact);
+      }
+      return value.is(json::Kind::kString) ? Fit::kGood : when(json::Kind::kNumber, Fit::kPossible);
+    case Kind::kFloat:
+      return fit_of_real<float>(value, notation);
+    case Kind::kDouble:
+      return fit_of_real<double>(value, notation);
+    case Kind::kBytes:
+    case Kind::kFixed:
+      if (logical == Logical::kDuration) return when(json::Kind::kObject, Fit::kGood);
+      if (logical == Logical::kDecimal && value.is(json::Kind::kNumber)) return Fit::kGood;
+      return when(json::Kind::kString, Fit::kPossible);
+    case Kind::kString:
+      return when(json::Kind::kString, Fit::kGood);
+    case Kind::kEnum:
+      return when(json::Kind::kString, Fit::kExact);
+    case Kind::kRecord:
+      return when(json::Kind::kObject,
+                  type.fields.size() == value.items.size() ? Fit::kExact : Fit::kPossible);
+    case Kind::kMap:
+      return when(json::Kind::kObject, Fit::kGood);
+    case Kind::kArray:
+      return when(json::Kind::kArray, Fit::kExact);
+    case Kind::kUnion:
+      return Fit::kPossible;
+  }
+  std::unreachable();
+}
+
+Result<std::string> latin1_bytes(std::string_view text) {
+  std::string bytes;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto lead = static_cast<unsigned char>(text[i]);
+    if (lead > 0xc3) return refuse("A default of bytes has only characters up to U+00FF.");
+    bytes += lead < 0x80 ? text[i] : static_cast<char>(lead << 6 | (text[++i] & 0x3f));
+  }
+  return bytes;
+}
+
+class Encoder {
+ public:
+  explicit Encoder(std::int64_t& steps) : steps_(steps) {}
+
+  std::string take() { return std::move(out_); }
+
+  Result<void> put(const Type& type, const json::Value& value, Notation notation) {
+    if (!spend(value)) return refuse("The unions and defaults take too many steps to resolve.");
+    if (type.kind == Kind::kUnion) return put_union(type, value, notation);
+    if (fit_of(type, value, notation) == Fit::kNone) return unsuited(type, value);
+    switch (type.kind) {
+      case Kind::kNull:
+        return {};
+      case Kind::kBoolean:
+        out_ += value.is_true() ? '\1' : '\0';
+        return {};
+      case Kind::kInt:
+      case Kind::kLong:
+        return put_integer(type, value);
+      case Kind::kFloat:
+        return put_real<float, std::uint32_t>(type, value);
+      case Kind::kDouble:
+        return put_real<double, std::uint64_t>(type, value);
+      case Kind::kString:
+        put_string(value.text);
+        return {};
+      case Kind::kBytes:
+      case Kind::kFixed:
+        return put_binary(type, TRY(notation == Notation::kPlain ? parse_binary(type, value)
+                                                                 : latin1_bytes(value.text)));
+      case Kind::kEnum:
+        if (const auto found = type.positions.find(value.text); found != type.positions.end()) {
+          put_count(found->second);
+          return {};
+        }
+        return refuse("{} is no symbol of the {}.", cited(value.text), described(type));
+      default:
+        if (depth_ == kDepthMax) return refuse("Values nest more than {} deep.", kDepthMax);
+        ++depth_;
+        Result<void> done = type.kind == Kind::kRecord ? put_record(type, value, notation)
+                                                       : put_items(type, value, notation);
+        --depth_;
+        return done;
+    }
+  }
+
+ private:
+  static std::unexpected<Error> unsuited(const Type& type, const json::Value& value) {
+    return refuse("The value is {}, and its type is {}.", json::described(value.kind),
+                  described(type));
+  }
+
+  bool spend(const json::Value& value) {
+    return (steps_ -= 1 + (std::ssize(value.text) + std::ssize(value.key)) / 16) >= 0;
+  }
+
+  void put_long(std::int64_t number) {
+    auto bits =
+        (static_cast<std::uint64_t>(number) << 1) ^ static_cast<std::uint64_t>(number >> 63);
+    for (; bits >= 0x80; bits >>= 7) out_ += static_cast<char>(bits | 0x80);
+    out_ += static_cast<char>(bits);
+  }
+
+  void put_count(std::size_t count) { put_long(static_cast<std::int64_t>(count)); }
+
+  void put_string(std::string_view text) {
+    put_count(text.size());
+    out_ += text;
+  }
+
+  Result<void> put_integer(const Type& type, const json::Value& value) {
+    const bool is_time = value.is(json::Kind::kString);
+    const std::optional<std::int64_t> number =
+        is_time ? parse_time(type, value.text) : json::Decimal::parse(value.text).as_integer();
+    if (!number && is_time) {
+      std::string example;
+      append_integer(example, type, 0);
+      return refuse("{} does not fit the type. Write it like {}.", cited(value.text), example);
+    }
+    if (!number || (type.kind == Kind::kInt && !std::in_range<std::int32_t>(*number))) {
+      return refuse("The number {} is no {}.", cited(value.text), described(type));
+    }
+    put_long(*number);
+    return {};
+  }
+
+  template <class Real, class Bits>
+  Result<void> put_real(const Type& type, const json::Value& value) {
+    const std::optional<Real> number = real_in<Real>(value);
+    if (!number) return refuse("The number {} is no {}.", cited(value.text), described(type));
+    std::array<std::byte, sizeof(Real)> bytes{};
+    base::store_be(bytes.data(), std::byteswap(std::bit_cast<Bits>(*number)));
+    out_ += base::as_text(bytes);
+    return {};
+  }
+
+  Result<void> put_binary(const Type& type, std::string_view bytes) {
+    if (type.kind == Kind::kFixed && bytes.size() != type.size) {
+      return refuse("The value has {} bytes, and the {} has {}.", bytes.size(), described(type),
+                    type.size);
+    }
+    if (type.kind == Kind::kBytes) put_count(bytes.size());
+    out_ += bytes;
+    return {};
+  }
+
+  Result<void> put_record(const Type& type, const json::Value& value, Notation notation) {
+    for (const json::Value& item : value.items) {
+      if (notation == Notation::kDefault) break;
+      spend(item);
+      if (type.positions.contains(item.key)) continue;
+      return in_field<void>(refuse("The {} has no such field.", described(type)), item.key);
+    }
+    for (const Field& field : type.fields) {
+      const json::Value* given = value.find(field.name);
+      const json::Value* item = given != nullptr ? given : field.source->find("default");
+      if (item == nullptr) {
+        return in_field<void>(refuse("The field is missing, and has no default."), field.name);
+      }
+      Result<void> done = put(*field.type, *item, given ? notation : Notation::kDefault);
+      if (!done && given == nullptr && steps_ >= 0) {
+        done = refuse("The field is missing, and its default is no {}.", described(*field.type));
+      }
+      TRY(in_field(std::move(done), field.name));
+    }
+    return {};
+  }
+
+  Result<void> put_items(const Type& type, const json::Value& value, Notation notation) {
+    if (!value.items.empty()) put_count(value.items.size());
+    for (std::size_t i = 0; i < value.items.size(); ++i) {
+      const json::Value& item = value.items[i];
+      if (type.kind == Kind::kMap) put_string(item.key);
+      Result<void> done = put(*type.inner[0], item, notation);
+      TRY(type.kind == Kind::kMap ? in_field(std::move(done), item.key)
+                                  : in_item(std::move(done), i));
+    }
+    put_count(0);
+    return {};
+  }
+
+  Result<void> put_branch(const Type& type, std::size_t index, const json::Value& value,
+                          Notation notation) {
+    const std::size_t start = out_.size();
+    put_count(index);
+    Result<void> done = put(*type.inner[index], value, notation);
+    if (!done) out_.resize(start);
+    return done;
+  }
+
+  Result<void> put_union(const Type& type, const json::Value& value, Notation notation) {
+    std::optional<Error> first;
+    for (const Fit fit : {Fit::kExact, Fit::kGood, Fit::kPossible}) {
+      for (std::size_t i = 0; i < type.inner.size(); ++i) {
+        if (--steps_ < 0) return put(type, value, notation);  // says that the steps are used up
+        if (fit_of(*type.inner[i], value, notation) != fit) continue;
+        Result<void> done = put_branch(type, i, value, notation);
+        if (done || steps_ < 0) return done;
+        if (!first) first = std::move(done.error());
+      }
+    }
+    // Avro's own JSON names the branch: {"string": "a"}.
+    if (notation == Notation::kPlain && value.is(json::Kind::kObject) && value.items.size() == 1) {
+      const json::Value& inner = value.items[0];
+      auto named = std::ranges::find(type.inner, inner.key, &Type::label);
+      if (named == type.inner.end() && !inner.key.empty()) {
+        named = std::ranges::find(type.inner, inner.key, &Type::short_name);
+      }
+      const auto index = static_cast<std::size_t>(named - type.inner.begin());
+      if (named != type.inner.end()) return put_branch(type, index, inner, notation);
+    }
+    return first ? std::unexpected(std::move(*first)) : unsuited(type, value);
+  }
+
+  std::int64_t& steps_;
+  std::size_t depth_ = 0;
+  std::string out_;
+};
+
+}  // namespace
+
+Result<std::string> encode(const Type& type, std::string_view text) {
+  const json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
+  // More than for decoding: defaults fill in what the text leaves out, and unions are tried.
+  auto steps = static_cast<std::int64_t>(32 * kStepsPerRecord + kStepsPerByte * text.size());
+  Encoder encoder(steps);
+  TRY(encoder.put(type, document.root(), Notation::kPlain));
+  // Confluent's serializers write a schema of plain bytes without a length.
+  if (type.kind == Kind::kBytes) return parse_binary(type, document.root());
+  std::string payload = encoder.take();
+  // What the limits of a reader refuse is not written.
+  TRY(check(type, base::as_bytes(payload)));
+  return payload;
+}
+
+bool default_fits(const Type& type, const json::Value& value, std::int64_t& steps) {
+  return Encoder(steps).put(type, value, Notation::kDefault).has_value();
+}
+
+}  // namespace moldau::serde::avro

@@ -1,0 +1,285 @@
+#include "serde/avro/logical.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/endian.h"
+#include "serde/framing.h"
+#include "serde/internal/decimal.h"
+
+namespace moldau::serde::avro {
+namespace {
+
+struct TimeType {
+  std::string_view name;
+  Kind kind;
+  Logical logical;
+  int scale;
+};
+
+constexpr std::array<TimeType, 9> kTimeTypes = {{
+    {"date", Kind::kInt, Logical::kDate, 0},
+    {"time-millis", Kind::kInt, Logical::kTime, 3},
+    {"time-micros", Kind::kLong, Logical::kTime, 6},
+    {"timestamp-millis", Kind::kLong, Logical::kTimestamp, 3},
+    {"timestamp-micros", Kind::kLong, Logical::kTimestamp, 6},
+    {"timestamp-nanos", Kind::kLong, Logical::kTimestamp, 9},
+    {"local-timestamp-millis", Kind::kLong, Logical::kLocalTimestamp, 3},
+    {"local-timestamp-micros", Kind::kLong, Logical::kLocalTimestamp, 6},
+    {"local-timestamp-nanos", Kind::kLong, Logical::kLocalTimestamp, 9},
+}};
+constexpr std::array<std::string_view, 3> kDurationParts = {"months", "days", "milliseconds"};
+constexpr std::int64_t kSecondsPerDay = 86'400;
+constexpr std::int64_t kFirstDay = -719'162;  // 0001-01-01
+constexpr std::int64_t kLastDay = 2'932'896;  // 9999-12-31
+
+std::int64_t ticks_per_second(const Type& type) {
+  return type.scale == 3 ? 1'000 : type.scale == 6 ? 1'000'000 : 1'000'000'000;
+}
+
+std::int64_t integer_in(const json::Value* value, std::int64_t if_absent) {
+  if (value == nullptr) return if_absent;
+  if (!value->is(json::Kind::kNumber)) return -1;
+  return json::Decimal::parse(value->text).as_integer().value_or(-1);
+}
+
+// Takes the parts of a time off the front of a text. It fails once and stays failed.
+struct TimeText {
+  std::string_view rest;
+  bool ok = true;
+
+  bool skip(std::string_view any_of) {
+    if (rest.empty() || !any_of.contains(rest.front())) return false;
+    rest.remove_prefix(1);
+    return true;
+  }
+
+  void expect(std::string_view any_of) { ok = skip(any_of) && ok; }
+  [[nodiscard]] bool at_digit() const { return !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; }
+
+  int number(int digits, int most) {
+    int value = 0;
+    for (; digits > 0 && at_digit(); --digits, rest.remove_prefix(1)) {
+      value = value * 10 + (rest[0] - '0');
+    }
+    ok = ok && digits == 0 && value <= most;
+    return value;
+  }
+
+  std::int64_t days() {
+    const std::chrono::year year(number(4, 9999));
+    expect("-");
+    const int month = number(2, 12);
+    expect("-");
+    const std::chrono::year_month_day date = year / month / number(2, 31);
+    ok = ok && date.ok();
+    return ok ? std::chrono::sys_days(date).time_since_epoch().count() : 0;
+  }
+
+  std::int64_t ticks(const Type& type) {
+    std::int64_t value = number(2, 23);
+    for (int i = 0; i < 2; ++i) {
+      expect(":");
+      value = value * 60 + number(2, 59);
+    }
+    const bool has_fraction = skip(".");
+    for (int i = 0; i < type.scale; ++i) {
+      value = value * 10 + (has_fraction && at_digit() ? number(1, 9) : 0);
+    }
+    while (has_fraction && skip("0")) continue;
+    return value;
+  }
+
+  std::int64_t zone_seconds() {
+    if (skip("Zz")) return 0;
+    const int sign = rest.starts_with('-') ? -1 : 1;
+    expect("+-");
+    const int hours = number(2, 23);
+    skip(":");
+    return sign * (hours * 3600 + number(2, 59) * 60);
+  }
+};
+
+void negate(std::string& bytes) {
+  unsigned carry = 1;
+  for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte) {
+    carry += static_cast<unsigned char>(~*byte);
+    *byte = static_cast<char>(carry);
+    carry >>= 8;
+  }
+}
+
+bool has_sign_bit(std::string_view bytes) { return !bytes.empty() && (bytes[0] & 0x80) != 0; }
+
+void append_decimal(std::string& out, std::string bytes, std::size_t scale) {
+  constexpr std::uint64_t kGroup = 10'000'000'000'000'000;  // times 256 it still fits
+  if (has_sign_bit(bytes)) {
+    negate(bytes);
+    out += '-';
+  }
+  std::string digits;  // the lowest first
+  for (std::size_t first = 0; (first = bytes.find_first_not_of('\0', first)) != bytes.npos;) {
+    std::uint64_t rest = 0;
+    for (char& byte : std::span(bytes).subspan(first)) {
+      rest = rest << 8 | static_cast<unsigned char>(byte);
+      byte = static_cast<char>(rest / kGroup);
+      rest %= kGroup;
+    }
+    for (int i = 0; i < 16; ++i, rest /= 10) digits += static_cast<char>('0' + rest % 10);
+  }
+  digits.resize(std::max(digits.find_last_not_of('0') + 1, scale + 1), '0');
+  if (scale > 0) digits.insert(scale, 1, '.');
+  out.append(digits.rbegin(), digits.rend());
+}
+
+// Two's complement, in as few bytes as hold it.
+std::string unscaled_bytes(const json::Decimal& number, std::size_t zeros) {
+  std::string bytes(2 + (number.digits.size() + zeros) / 2, '\0');
+  for (const char digit : number.digits + std::string(zeros, '0')) {
+    auto carry = static_cast<unsigned>(digit - '0');
+    for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte) {
+      carry += static_cast<unsigned char>(*byte) * 10U;
+      *byte = static_cast<char>(carry);
+      carry >>= 8;
+    }
+  }
+  if (number.negative) negate(bytes);
+  std::string_view rest = bytes;
+  while (rest.size() > 1 && rest[0] == (has_sign_bit(rest.substr(1)) ? '\xff' : '\0')) {
+    rest.remove_prefix(1);
+  }
+  return std::string(rest);
+}
+
+Result<std::string> parse_decimal(const Type& type, const json::Value& value) {
+  // Writers of JSON often quote a decimal, to keep it from becoming a double.
+  const auto inner = json::Document::parse(value.text, json::Source::kRecord);
+  if (!inner || !inner->root().is(json::Kind::kNumber)) return refuse("A decimal is a number.");
+  const json::Decimal number = json::Decimal::parse(inner->root().text);
+  const std::int64_t zeros = number.exponent + type.scale;
+  if (zeros < 0 || (!number.digits.empty() && number.magnitude() + type.scale > type.precision)) {
+    return refuse("The number does not fit {} digits, of which {} follow the point.",
+                  type.precision, type.scale);
+  }
+  std::string bytes = unscaled_bytes(number, static_cast<std::size_t>(zeros));
+  if (bytes.size() < type.size) {
+    bytes.insert(0, type.size - bytes.size(), number.negative ? '\xff' : '\0');
+  }
+  return bytes;
+}
+
+Result<std::string> parse_duration(const json::Value& value) {
+  std::array<std::byte, 12> bytes{};
+  for (std::size_t i = 0; i < kDurationParts.size(); ++i) {
+    const std::int64_t part = integer_in(value.find(kDurationParts[i]), -1);
+    if (!std::in_range<std::uint32_t>(part) || value.items.size() != kDurationParts.size()) {
+      return refuse("A duration is an object with months, days and milliseconds.");
+    }
+    base::store_be(&bytes[4 * i], std::byteswap(static_cast<std::uint32_t>(part)));
+  }
+  return std::string(base::as_text(bytes));
+}
+
+}  // namespace
+
+void read_logical(Type& type) {
+  const json::Value* name = type.source->find("logicalType");
+  if (name == nullptr) return;
+  for (const TimeType& time : kTimeTypes) {
+    if (time.name != name->text || time.kind != type.kind) continue;
+    type.logical = time.logical;
+    type.scale = time.scale;
+  }
+  if (name->text == "uuid" && type.size == 16) type.logical = Logical::kUuid;
+  if (name->text == "duration" && type.size == 12) type.logical = Logical::kDuration;
+  if (name->text != "decimal" || (type.kind != Kind::kBytes && type.kind != Kind::kFixed)) return;
+  const std::int64_t precision = integer_in(type.source->find("precision"), -1);
+  const std::int64_t scale = integer_in(type.source->find("scale"), 0);
+  if (precision < 1 || precision > kPrecisionMax || scale < 0 || scale > precision) return;
+  const double digits_held = (8 * static_cast<double>(type.size) - 1) * 0.30102999566398;
+  if (type.kind == Kind::kFixed &&
+      (type.size > kDecimalBytesMax || static_cast<double>(precision) > digits_held)) {
+    return;
+  }
+  type.logical = Logical::kDecimal;
+  type.precision = static_cast<int>(precision);
+  type.scale = static_cast<int>(scale);
+}
+
+void append_integer(std::string& out, const Type& type, std::int64_t value) {
+  const std::int64_t second = ticks_per_second(type);
+  const std::int64_t day = type.logical == Logical::kDate ? 1 : second * kSecondsPerDay;
+  const std::int64_t days = value / day - (value % day < 0 ? 1 : 0);
+  const std::int64_t ticks = value % day + (value % day < 0 ? day : 0);
+  if (type.logical == Logical::kNone || days < kFirstDay || days > kLastDay ||
+      (type.logical == Logical::kTime && days != 0)) {
+    out += std::to_string(value);
+    return;
+  }
+  out += '"';
+  if (type.logical != Logical::kTime) {
+    const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days))};
+    out += fmt::format("{:04}-{:02}-{:02}", int{date.year()}, unsigned{date.month()},
+                       unsigned{date.day()});
+    if (type.logical != Logical::kDate) out += 'T';
+  }
+  if (type.logical != Logical::kDate) {
+    const std::int64_t seconds = ticks / second;
+    out += fmt::format("{:02}:{:02}:{:02}.{:0{}}", seconds / 3600, seconds / 60 % 60, seconds % 60,
+                       ticks % second, type.scale);
+  }
+  out += type.logical == Logical::kTimestamp ? "Z\"" : "\"";
+}
+
+std::optional<std::int64_t> parse_time(const Type& type, std::string_view text) {
+  TimeText time{.rest = text};
+  __int128_t value = type.logical == Logical::kTime ? time.ticks(type) : time.days();
+  if (type.logical == Logical::kTimestamp || type.logical == Logical::kLocalTimestamp) {
+    time.expect("Tt ");
+    value = value * kSecondsPerDay * ticks_per_second(type) + time.ticks(type);
+  }
+  if (type.logical == Logical::kTimestamp) value -= time.zone_seconds() * ticks_per_second(type);
+  if (!time.ok || !time.rest.empty() || value < INT64_MIN || value > INT64_MAX) return std::nullopt;
+  return static_cast<std::int64_t>(value);
+}
+
+void append_binary(std::string& out, const Type& type, std::string_view bytes) {
+  const std::byte* const data = base::as_bytes(bytes).data();
+  if (type.logical == Logical::kDecimal) {
+    append_decimal(out, std::string(bytes), static_cast<std::size_t>(type.scale));
+  } else if (type.logical == Logical::kUuid) {
+    json::append_string(out, guid_text({.msb = base::load_be<std::uint64_t>(data),
+                                        .lsb = base::load_be<std::uint64_t>(data + 8)}));
+  } else if (type.logical == Logical::kDuration) {
+    for (std::size_t i = 0; i < kDurationParts.size(); ++i) {
+      out += fmt::format("{}\"{}\":{}", i == 0 ? '{' : ',', kDurationParts[i],
+                         std::byteswap(base::load_be<std::uint32_t>(data + 4 * i)));
+    }
+    out += '}';
+  } else {
+    out.append("\"").append(base::to_base64(bytes)) += '"';
+  }
+}
+
+Result<std::string> parse_binary(const Type& type, const json::Value& value) {
+  if (type.logical == Logical::kDecimal) return parse_decimal(type, value);
+  if (type.logical == Logical::kDuration) return parse_duration(value);
+  if (type.logical == Logical::kUuid) {
+    const std::optional<base::Uuid> uuid = parse_guid(value.text);
+    if (!uuid) return refuse("{} is no UUID.", cited(value.text));
+    std::array<std::byte, 16> bytes{};
+    base::store_be(&bytes[0], uuid->msb);
+    base::store_be(&bytes[8], uuid->lsb);
+    return std::string(base::as_text(bytes));
+  }
+  std::optional<std::string> bytes = base::from_base64(value.text);
+  if (!bytes) return refuse("Bytes are written in base64, and {} is not.", cited(value.text));
+  return std::move(*bytes);
+}
+
+}  // namespace moldau::serde::avro

@@ -1,0 +1,247 @@
+"""Generated Avro schemas: our verdicts against Apache Avro's, and our bytes against fastavro's."""
+
+import base64
+import copy
+import datetime
+import decimal
+import io
+import itertools
+import json
+import random
+import struct
+import uuid
+
+import avro.compatibility
+import avro.schema
+import driver
+import fastavro
+
+PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
+
+
+def kind(schema):
+    return "union" if isinstance(schema, list) else schema if isinstance(schema, str) else schema["type"]
+
+
+class Generator:
+    def __init__(self, seed):
+        self.random = random.Random(seed)
+        self.numbers = itertools.count()
+        self.named = {}
+
+    def schema(self, depth=0):
+        pick = self.random
+        nested = ["record", "record", "array", "map", "union", "union"] if depth < 4 else []
+        leaves = ["primitive"] * 4 + ["enum", "fixed", "again"] if depth > 0 else []
+        choice = pick.choice(nested + leaves)
+        if choice == "again" and self.named:
+            return pick.choice(list(self.named))
+        if choice in ("primitive", "again"):
+            return pick.choice(PRIMITIVES)
+        if choice in ("array", "map"):
+            key = "items" if choice == "array" else "values"
+            return {"type": choice, key: self.schema(depth + 1)}
+        if choice == "union":
+            return self.union(depth)
+        name = f"{pick.choice(['a', 'a.b'])}.T{next(self.numbers)}"
+        schema = {"type": choice, "name": name}
+        if choice == "enum":
+            schema["symbols"] = pick.sample("ABCDE", pick.randint(1, 4))
+        elif choice == "fixed":
+            schema["size"] = pick.randint(1, 5)
+        else:
+            schema["fields"] = [self.field(depth) for _ in range(pick.randint(1, 4))]
+            if pick.random() < 0.2:
+                schema["fields"].append({"name": "next", "type": ["null", name]})
+        self.named[name] = schema
+        return schema
+
+    def field(self, depth):
+        return {"name": f"f{next(self.numbers)}", "type": self.schema(depth + 1)}
+
+    def union(self, depth):
+        branches = {}
+        for _ in range(self.random.randint(1, 4)):
+            before = dict(self.named)
+            branch = self.schema(depth + 1)
+            label = branch.get("name", kind(branch)) if isinstance(branch, dict) else kind(branch)
+            if label == "union" or label in branches:
+                self.named = before
+            else:
+                branches[label] = branch
+        return list(branches.values()) or ["null"]
+
+    def value(self, schema, depth=0):
+        """As fastavro takes it, and as plain JSON."""
+        pick = self.random
+        schema = self.named.get(schema, schema) if isinstance(schema, str) else schema
+        match kind(schema):
+            case "union":
+                branch = schema[0] if depth > 6 else pick.choice(schema)
+                label = branch if isinstance(branch, str) else branch.get("name", branch["type"])
+                datum, plain = self.value(branch, depth + 1)
+                return (label, datum), plain
+            case "record":
+                pairs = {f["name"]: self.value(f["type"], depth + 1) for f in schema["fields"]}
+            case "map":
+                keys = pick.sample(["k", "é", 'a"b'], pick.randint(0, 2))
+                pairs = {key: self.value(schema["values"], depth + 1) for key in keys}
+            case "array":
+                items = [self.value(schema["items"], depth + 1) for _ in range(pick.randint(0, 2))]
+                return [item[0] for item in items], [item[1] for item in items]
+            case "bytes" | "fixed":
+                data = pick.randbytes(pick.randint(0, 9) if schema == "bytes" else schema["size"])
+                return data, base64.b64encode(data).decode()
+            case _:
+                return (self.scalar(schema),) * 2
+        return {k: v[0] for k, v in pairs.items()}, {k: v[1] for k, v in pairs.items()}
+
+    def scalar(self, schema):
+        pick = self.random
+        if kind(schema) == "enum":
+            return pick.choice(schema["symbols"])
+        return {
+            "null": None,
+            "boolean": pick.random() < 0.5,
+            "int": pick.randrange(-(2**31), 2**31) >> pick.randrange(32),
+            "long": pick.randrange(-(2**63), 2**63) >> pick.randrange(64),
+            "float": pick.randint(-999, 999) / 8,
+            "double": struct.unpack("d", struct.pack("Q", pick.getrandbits(62)))[0],
+            "string": "".join(pick.choices('ab \n"\\é€😀', k=pick.randint(0, 12))),
+        }[schema]
+
+    def changed(self, schema):
+        """A copy with one change, which may not be a valid schema."""
+        pick = self.random
+        root = [copy.deepcopy(schema)]
+        holder, key = pick.choice(list(places(root, 0)))
+        old = holder[key]
+        if kind(old) == "record":
+            self.change_record(old)
+        elif kind(old) == "enum":
+            old["symbols"] = pick.sample("ABCDE", pick.randint(2, 5))
+            if pick.random() < 0.3:
+                old["default"] = old["symbols"][0]
+        elif kind(old) == "fixed":
+            old["size"] = pick.randint(1, 5)
+        elif kind(old) == "union":
+            holder[key] = pick.choice([old[::-1], old[:-1] or "null", [*old, "double"], old[0]])
+        else:
+            holder[key] = pick.choice([*PRIMITIVES, ["null", old], [old]])
+        return root[0]
+
+    def change_record(self, record):
+        field = self.random.choice(record["fields"])
+        change = self.random.randrange(6)
+        if change == 0 and len(record["fields"]) > 1:
+            record["fields"].remove(field)
+        elif change in (1, 2):
+            default = {"default": 1} if change == 1 else {}
+            record["fields"].append({"name": f"f{next(self.numbers)}", "type": "int", **default})
+        else:
+            renamed = field if change == 3 else record
+            if change < 5:
+                renamed["aliases"] = [renamed["name"]]
+            renamed["name"] += "x"
+
+
+def places(holder, key):
+    yield holder, key
+    schema = holder[key]
+    if isinstance(schema, list):
+        for index in range(len(schema)):
+            yield from places(schema, index)
+    elif isinstance(schema, dict):
+        for field in schema.get("fields", []):
+            yield from places(field, "type")
+        for inner in ("items", "values"):
+            if inner in schema:
+                yield from places(schema, inner)
+
+
+def written(schema, datum):
+    out = io.BytesIO()
+    fastavro.schemaless_writer(out, schema, datum)
+    return out.getvalue()
+
+
+class AgainstAvro(driver.DriverTest):
+    format = "AVRO"
+
+    def test_verdicts_are_those_of_apache_avro(self):
+        verdicts = []
+        for seed in range(2 * driver.SEEDS):
+            generator = Generator(seed)
+            old = generator.schema()
+            new = generator.changed(old)
+            try:
+                parsed = [avro.schema.parse(json.dumps(schema)) for schema in (old, new)]
+            except avro.errors.AvroException:
+                self.assertIn("error", self.ask(new), (seed, new))
+                continue
+            for reader, writer in ((0, 1), (1, 0)):
+                checker = avro.compatibility.ReaderWriterCompatibilityChecker()
+                theirs = checker.get_compatibility(parsed[reader], parsed[writer])
+                ours = self.ask((old, new)[reader], writer=(old, new)[writer])
+                verdicts.append(theirs.compatibility.name == "compatible")
+                self.assertEqual(ours.get("differences") == [], verdicts[-1], (seed, old, new, ours))
+        self.assertGreater(min(verdicts.count(True), verdicts.count(False)), driver.SEEDS / 2)
+
+    def test_canonical_text_is_the_same_schema(self):
+        form = fastavro.schema.to_parsing_canonical_form
+        for seed in range(driver.SEEDS):
+            schema = Generator(seed).schema()
+            text = self.ask(schema)["text"]
+            self.assertEqual(form(json.loads(text)), form(schema), seed)
+            self.assertEqual(self.ask(json.loads(text))["text"], text, seed)
+
+    def test_records_are_those_of_fastavro(self):
+        for seed in range(driver.SEEDS):
+            generator = Generator(seed)
+            schema = generator.schema()
+            datum, plain = generator.value(schema)
+            payload = written(schema, datum)
+            ours = self.ask(schema, payloads=[payload, payload + b"\0"], values=[json.dumps(plain)])
+            self.assertEqual(json.loads(ours["decoded"][0]["json"]), plain, (seed, schema))
+            self.assertIn("error", ours["decoded"][1], seed)
+            encoded = base64.b64decode(ours["encoded"][0]["payload"])
+            # Plain JSON does not say which branch of a union it came from.
+            if not any(isinstance(holder[key], list) for holder, key in places([schema], 0)):
+                self.assertEqual(encoded, payload, (seed, schema))
+            cuts = [payload[:size] for size in range(len(payload))][-20:]
+            again, *short = self.ask(schema, payloads=[encoded, *cuts])["decoded"]
+            self.assertEqual(json.loads(again["json"]), plain, (seed, schema))
+            self.assertTrue(all("error" in one for one in short), seed)
+
+    def test_logical_types_are_those_of_fastavro(self):
+        decimal.getcontext().prec = 80
+        for seed in range(driver.SEEDS):
+            pick = random.Random(seed)
+            scale = pick.randint(0, 30)
+            number = decimal.Decimal(pick.randint(-(10**40), 10**40) >> pick.randrange(140))
+            number = number.scaleb(-scale)
+            time = EPOCH + datetime.timedelta(microseconds=pick.randint(-6 * 10**16, 2 * 10**17))
+            local = time.replace(tzinfo=None)
+            stamp = local.isoformat(timespec="microseconds")
+            name = uuid.UUID(int=pick.getrandbits(128))
+            exact = {"logicalType": "decimal", "precision": 45, "scale": scale}
+            cases = [
+                ({"type": "bytes", **exact}, number, f"{number:f}"),
+                ({"type": "fixed", "name": "D", "size": 20, **exact}, number, f"{number:f}"),
+                ({"type": "int", "logicalType": "date"}, time.date(), f'"{stamp[:10]}"'),
+                ({"type": "long", "logicalType": "time-micros"}, time.time(), f'"{stamp[11:]}"'),
+                ({"type": "long", "logicalType": "timestamp-micros"}, time, f'"{stamp}Z"'),
+                ({"type": "long", "logicalType": "local-timestamp-micros"}, local, f'"{stamp}"'),
+                ({"type": "string", "logicalType": "uuid"}, name, f'"{name}"'),
+            ]
+            for items, datum, text in cases:
+                schema = {"type": "array", "items": items}
+                ours = self.ask(schema, payloads=[written(schema, [datum])], values=[f"[{text}]"])
+                self.assertEqual(ours["decoded"], [{"json": f"[{text}]"}], seed)
+                encoded = io.BytesIO(base64.b64decode(ours["encoded"][0]["payload"]))
+                self.assertEqual(fastavro.schemaless_reader(encoded, schema), [datum], seed)
+
+
+if __name__ == "__main__":
+    driver.main()
