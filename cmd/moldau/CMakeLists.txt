@@ -39,7 +39,7 @@ add_test_binary(moldau_test TIER unit
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
     sql/result_text_test.cc sql/result_text.cc
     group/offsets_file_test.cc group/offsets_file.cc
-  DEPS client survey sim_runtime)
+  DEPS client survey logformat sim_runtime)
 
 # What turns text into values.
 add_test_binary(moldau_rules_test TIER unit

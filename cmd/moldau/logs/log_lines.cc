@@ -5,23 +5,40 @@
 #include <tuple>
 #include <utility>
 
+#include <boost/json.hpp>
 #include <re2/re2.h>
 
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "cmd/moldau/records/record_filter.h"
 
 namespace moldau::cmd {
 namespace {
 
-std::string_view log_field(const boost::json::object& entry, std::string_view name) {
-  const boost::json::value* value = entry.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
+// A line with a member "message" stays as it is. Another gets our form, with its members as the
+// attributes.
+std::string log_json(const logformat::LogLine& line, logformat::LogEntry entry) {
+  boost::json::error_code error;
+  const boost::json::value document = boost::json::parse(
+      logformat::mended_json(with_valid_utf8(logformat::json_object_in(line.source)),
+                             boost::json::parse_options().max_depth),
+      error);
+  if (document.is_object() && line.has_message_member) return json_text(document);
+  const bool has_members = document.is_object() && line.message;
+  if (!has_members) entry.message = line.source;
+  std::string json;
+  logformat::EntryWriter writer(json, entry);
+  if (has_members) {
+    for (const auto& member : document.get_object()) {
+      writer.add_json(member.key(), json_text(member.value()));
+    }
+  }
+  writer.finish();
+  return json;
 }
 
 bool fits_any_pattern(const std::vector<std::string>& patterns, std::string_view text) {
   return patterns.empty() || std::ranges::any_of(patterns, [text](const std::string& pattern) {
-           return matches_pattern(pattern, text);
+           return logformat::matches_pattern(pattern, text);
          });
 }
 
@@ -37,17 +54,18 @@ std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(const s
   return std::unexpected("--grep is not a valid RE2 regular expression: " + compiled->error());
 }
 
-bool LogMatcher::passes(const logformat::LogEntry& entry) const {
-  if (entry.time < query_.since || entry.time >= query_.until) return false;
-  if (query_.severity && (!entry.severity || *entry.severity > *query_.severity)) return false;
-  if (!fits_any_pattern(query_.hosts, entry.host) || !fits_any_pattern(query_.apps, entry.app)) {
-    return false;
-  }
-  return query_.grep == nullptr ||
-         re2::RE2::PartialMatch({entry.message.data(), entry.message.size()}, *query_.grep);
+bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds written) const {
+  const auto is_within = [this](logformat::Microseconds time) {
+    return time >= query_.since && time < query_.until;
+  };
+  const bool in_time = (query_.clock != LogClock::kRecord && is_within(line.time.value_or(written))) ||
+                       (query_.clock != LogClock::kSender && is_within(written));
+  return in_time && (!query_.severity || line.is_at_least(*query_.severity)) &&
+         fits_any_pattern(query_.hosts, line.host) && fits_any_pattern(query_.apps, line.app) &&
+         std::ranges::all_of(query_.fields, [&](const auto& test) { return test.passes(line.source); });
 }
 
-std::string LogMatcher::shown(const logformat::LogEntry& entry) const {
+std::string LogMatcher::shown(const logformat::LogEntry& entry, const logformat::FoundField& found) const {
   using logformat::Severity;
   std::string line;
   logformat::append_time(line, entry.time);
@@ -63,40 +81,31 @@ std::string LogMatcher::shown(const logformat::LogEntry& entry) const {
   }
   line += " " + severity + " ";
   append_escaped(entry.message, Escape::kLine, line);
+  if (!found.name.empty()) append_escaped(" " + found.name + "=" + found.text, Escape::kLine, line);
   return line;
 }
 
-std::optional<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) {
-  boost::json::monotonic_resource memory(buffer_.data(), buffer_.size());
-  boost::json::error_code error;
-  parser_.reset(&memory);
-  parser_.write(value.data(), value.size(), error);
-  const boost::json::value document = error ? boost::json::value() : parser_.release();
-  parser_.reset();
-  const boost::json::object* object = document.if_object();
-  const boost::json::value* message = object == nullptr ? nullptr : object->if_contains("message");
-  const bool is_entry = message != nullptr && message->is_string();
+std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) const {
   constexpr std::int64_t kLatest = std::numeric_limits<std::int64_t>::max() / 1000 - 1;
-  logformat::LogEntry entry{.time = std::clamp<std::int64_t>(written.value(), 0, kLatest) * 1000,
-                            .message = value};
-  if (is_entry) {
-    entry = {.time = logformat::parse_rfc3339(log_field(*object, "time")).value_or(entry.time),
-             .host = log_field(*object, "host"),
-             .app = log_field(*object, "app"),
-             .severity = logformat::severity_named(log_field(*object, "severity")),
-             .message = message->get_string()};
-  }
-  if (!passes(entry)) return std::nullopt;
-  FoundLine found{.time = entry.time, .text = {}};
-  if (!query_.json) {
-    found.text = shown(entry);
-  } else if (is_entry) {
-    found.text = json_text(document);
-  } else {
-    logformat::EntryWriter(found.text, entry).finish();
-  }
-  found.text += '\n';
-  return found;
+  const logformat::Microseconds at = std::clamp<std::int64_t>(written.value(), 0, kLatest) * 1000;
+  const auto greps = [this](std::string_view text) {
+    return re2::RE2::PartialMatch({text.data(), text.size()}, *query_.grep);
+  };
+  std::vector<FoundLine> lines;
+  logformat::visit_log_lines(value, [&](const logformat::LogLine& line) {
+    if (!passes(line, at)) return;
+    const auto found = query_.grep == nullptr
+                           ? logformat::FoundField()
+                           : find_in_line(line, greps, query_.grep->pattern().contains('"'));
+    if (!found) return;
+    const logformat::LogEntry entry{.time = query_.clock == LogClock::kRecord ? at : line.time.value_or(at),
+                                    .host = line.host,
+                                    .app = line.app,
+                                    .severity = line.severity,
+                                    .message = line.text()};
+    lines.push_back({entry.time, (query_.json ? log_json(line, entry) : shown(entry, *found)) + "\n"});
+  });
+  return lines;
 }
 
 bool LogSorter::is_later(const Held& a, const Held& b) {

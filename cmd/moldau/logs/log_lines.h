@@ -1,7 +1,6 @@
 // What `moldau logs` does with records: which it takes, how it shows them, and in which order.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -12,10 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/json.hpp>
-
 #include "base/time.h"
-#include "logformat/log_entry.h"
+#include "logformat/log_line.h"
+#include "logformat/search.h"
 
 namespace re2 {
 class RE2;
@@ -23,14 +21,19 @@ class RE2;
 
 namespace moldau::cmd {
 
+// Which time of a line has to lie between `since` and `until`.
+enum class LogClock : std::uint8_t { kEither, kSender, kRecord };
+
 struct LogQuery {
   logformat::Microseconds since = std::numeric_limits<logformat::Microseconds>::min();
   logformat::Microseconds until = std::numeric_limits<logformat::Microseconds>::max();
+  LogClock clock = LogClock::kEither;
   std::shared_ptr<const re2::RE2> grep = nullptr;
   std::optional<logformat::Severity> severity = std::nullopt;  // this or a graver one
   // Any of them will do; a star stands for anything.
   std::vector<std::string> hosts = {};
   std::vector<std::string> apps = {};
+  std::vector<logformat::FieldTest> fields = {};  // all of them
   bool json = false;
   bool colour = false;
 };
@@ -48,16 +51,15 @@ class LogMatcher {
  public:
   explicit LogMatcher(LogQuery query) : query_(std::move(query)) {}
 
-  // A value that is no JSON object with a message is a message itself, of the record's time.
-  [[nodiscard]] std::optional<FoundLine> match(std::string_view value, base::Timestamp written);
+  // A value that is no log line is a message itself, of the record's time.
+  [[nodiscard]] std::vector<FoundLine> match(std::string_view value, base::Timestamp written) const;
 
  private:
-  [[nodiscard]] bool passes(const logformat::LogEntry& entry) const;
-  [[nodiscard]] std::string shown(const logformat::LogEntry& entry) const;
+  [[nodiscard]] bool passes(const logformat::LogLine& line, logformat::Microseconds written) const;
+  [[nodiscard]] std::string shown(const logformat::LogEntry& entry,
+                                  const logformat::FoundField& found) const;
 
   LogQuery query_;
-  std::array<unsigned char, std::size_t{16} << 10> buffer_{};
-  boost::json::parser parser_;
 };
 
 // Holds lines, and gives them out by their time; those of one time in the order of add().

@@ -124,8 +124,9 @@ LogSearch::Result LogSearch::take(client::ConsumedBatch& batch) {
     if (!record.value) continue;
     ++read_.records;
     read_.bytes += record.value->size();
-    auto line = matcher_.match(base::as_text(*record.value), record.timestamp);
-    if (line) sorter_.add(std::move(*line));
+    for (FoundLine& line : matcher_.match(base::as_text(*record.value), record.timestamp)) {
+      sorter_.add(std::move(line));
+    }
   }
   return {};
 }

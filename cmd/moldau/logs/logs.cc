@@ -20,6 +20,8 @@ struct LogsOptions {
   std::string severity;
   std::vector<std::string> hosts;
   std::vector<std::string> apps;
+  std::vector<std::string> fields;
+  std::string clock = "either";
   bool ignore_case = false;
   bool follow = false;
   bool quiet = false;
@@ -60,6 +62,13 @@ std::expected<LogSearchPlan, std::string> log_plan(const LogsOptions& options,
     if (plan.query.until <= plan.query.since)
       return std::unexpected("--until is not after --since");
   }
+  if (options.clock == "sender") plan.query.clock = LogClock::kSender;
+  if (options.clock == "record") plan.query.clock = LogClock::kRecord;
+  for (const std::string& field : options.fields) {
+    auto test = logformat::FieldTest::parse(field);
+    if (!test) return std::unexpected("--field " + field + ": " + test.error());
+    plan.query.fields.push_back(std::move(*test));
+  }
   if (!options.grep.empty()) plan.query.grep = TRY(compile_grep(options.grep, options.ignore_case));
   plan.query.severity = logformat::severity_named(options.severity);
   if (!options.severity.empty() && !plan.query.severity) {
@@ -88,14 +97,19 @@ rt::Task<int> search_logs(client::Cluster* cluster, const LogsOptions* options,
 
 void add_logs(CLI::App& app, Action& action) {
   auto options = std::make_shared<LogsOptions>();
-  CLI::App* command = app.add_subcommand("logs", "Search a topic of syslog or OTLP lines, by time");
+  CLI::App* command = app.add_subcommand("logs", "Search a topic of log lines, by time");
   options->client.add_to(*command);
   command->add_option("topic", options->topic, "The topic; syslog and OTLP go to logs by default")
       ->required();
   command->add_option("--since,-S", options->since,
                       "Only lines from then on: a time ago such as 1h, or an ISO time");
   CLI::Option* until = command->add_option("--until,-U", options->until, "Only lines before then");
-  command->add_option("--grep,-g", options->grep, "Only lines whose message has a match of this")
+  command
+      ->add_option("--clock", options->clock,
+                   "Which time counts for --since and --until: the line's own, its record's, or "
+                   "either (the default)")
+      ->check(CLI::IsMember({"either", "sender", "record"}));
+  command->add_option("--grep,-g", options->grep, "Only lines with a match of this in any field")
       ->type_name("REGEX");
   command->add_flag("--ignore-case,-i", options->ignore_case, "For --grep");
   command->add_option("--severity,-s", options->severity,
@@ -106,6 +120,11 @@ void add_logs(CLI::App& app, Action& action) {
   command->add_option("--app", options->apps, "Only these programs")
       ->allow_extra_args(false)
       ->type_name("PATTERN");
+  command
+      ->add_option("--field", options->fields,
+                   "Only lines with such a field: user.id=42, path=/api/*, status>=500")
+      ->allow_extra_args(false)
+      ->type_name("TEST");
   command->add_flag("--follow,-f", options->follow, "Follow new lines until Ctrl-C")
       ->excludes(until);
   command->add_flag("--quiet,-q", options->quiet, "No progress");

@@ -1,5 +1,5 @@
 // Which records `moldau consume` gives: by key and by headers, each exactly or by a pattern in
-// which a star stands for any bytes and \* for a star.
+// which a star stands for any bytes and \* for a star. JSON also matches by its meaning.
 #pragma once
 
 #include <expected>
@@ -9,11 +9,10 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "logformat/search.h"
 #include "record/reader.h"
 
 namespace moldau::cmd {
-
-[[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text);
 
 class RecordFilter {
  public:
@@ -29,12 +28,12 @@ class RecordFilter {
  private:
   struct Header {
     std::string name;
-    std::optional<std::string> value;
+    std::optional<logformat::WholeMatch> value;
   };
   [[nodiscard]] bool has_key(const record::RecordView& record) const;
   [[nodiscard]] bool has_headers(const record::RecordView& record) const;
 
-  std::vector<std::string> keys_;
+  std::vector<logformat::WholeMatch> keys_;
   std::vector<Header> headers_;
 };
 

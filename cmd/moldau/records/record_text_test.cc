@@ -167,6 +167,7 @@ TEST(RecordJson, NamesWhatIsWrong) {
 }
 
 TEST(RecordFilter, PatternsMatchWholeTexts) {
+  using logformat::matches_pattern;
   EXPECT_TRUE(matches_pattern("abc", "abc"));
   EXPECT_FALSE(matches_pattern("abc", "abcd"));
   EXPECT_FALSE(matches_pattern("abc", "ab"));

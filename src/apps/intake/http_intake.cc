@@ -141,7 +141,7 @@ class HttpIntake {
   rt::Task<Refusable<std::vector<std::string_view>>> split(Exchange* exchange,
                                                            std::string_view body, BodyKind kind,
                                                            std::size_t bytes_max);
-  rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> read_logs(Exchange* exchange,
+  rt::Task<Refusable<logformat::OtlpLogs>> read_logs(Exchange* exchange,
                                                                    OtlpEncoding encoding);
   rt::Task<Outcome> write_logs(Exchange* exchange, OtlpEncoding encoding);
 
@@ -204,7 +204,7 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   co_return console::Response{.body = offsets_json(topic, partition, *offsets)};
 }
 
-rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> HttpIntake::read_logs(
+rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(
     Exchange* exchange, OtlpEncoding encoding) {
   const std::string body = CO_TRY(co_await exchange->read_body());
   const logformat::OtlpRequest request{.body = body,
@@ -215,14 +215,14 @@ rt::Task<Refusable<std::vector<logformat::OtlpEntry>>> HttpIntake::read_logs(
   const auto turn = co_await parsing_.lock();
   // A small body can take long, and a stop would otherwise wait for each one in the queue.
   if (exchange->closed()) co_return refusal(503, "The connection is closed.");
-  auto entries =
+  auto logs =
       co_await rt::run_work(exchange->loop(), [&request] { return logformat::read_otlp(request); });
-  if (!entries) co_return refuse_body(entries.error());
+  if (!logs) co_return refuse_body(logs.error());
   std::size_t bytes = 0;
-  for (const logformat::OtlpEntry& entry : *entries)
+  for (const logformat::OtlpEntry& entry : logs->entries)
     bytes += entry.json.size() + kPostedRecordBytes;
   CO_TRY(exchange->take_memory(bytes));
-  co_return std::move(*entries);
+  co_return std::move(*logs);
 }
 
 rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encoding) {
@@ -231,10 +231,11 @@ rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encodi
   if (type != kProtobufType && type != console::kJsonType) {
     co_return refusal(415, "OTLP is application/x-protobuf or application/json.");
   }
-  auto entries = CO_TRY(co_await read_logs(exchange, encoding));
+  logformat::OtlpLogs logs = CO_TRY(co_await read_logs(exchange, encoding));
+  std::vector<logformat::OtlpEntry>& entries = logs.entries;
   Posting posting(*exchange, base::TopicName(settings_->otlp_topic));
   // An exporter never sends a refused request again, so one large record must not cost the others.
-  const std::size_t rejected = std::erase_if(entries, [&](const logformat::OtlpEntry& entry) {
+  const std::size_t large = std::erase_if(entries, [&](const logformat::OtlpEntry& entry) {
     return entry.host.size() + entry.json.size() > posting.record_bytes_max();
   });
   if (!entries.empty()) {
@@ -250,10 +251,13 @@ rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encodi
     counters_->otlp_written += posting.written();
     CO_TRY(std::move(offsets));
   }
+  std::string why = logs.why.sentence;
+  if (large > 0) {
+    why += (why.empty() ? "" : " ") + std::to_string(large) +
+           " of the records are larger than the topic's max.message.bytes.";
+  }
   co_return console::Response{
-      .content_type = type,
-      .body = logformat::otlp_response(encoding, rejected,
-                                       "they are larger than the topic's max.message.bytes")};
+      .content_type = type, .body = logformat::otlp_response(encoding, logs.rejected + large, why)};
 }
 
 rt::Task<Outcome> HttpIntake::post_logs(Exchange* exchange) {

@@ -27,17 +27,25 @@ class ValueChecker {
                                 std::to_string(bytes_max_) + "."});
     }
     if (!json_) return {};
-    boost::json::monotonic_resource memory(buffer_.data(), buffer_.size());
     boost::json::error_code error;
-    parser_.reset(&memory);
-    const std::size_t read = parser_.write(value.data(), value.size(), error);
-    parser_.reset();
+    std::size_t read = parse(value, error);
+    // The grammar allows half a surrogate pair, and JavaScript writes it for a text that was cut.
+    if (error) read = parse(mended_json(value, value.size()), error);
     if (!error) return {};
     return std::unexpected(BodyProblem{false, subject() + " is not JSON: " + error.message() +
                                                   " at byte " + std::to_string(read + 1) + "."});
   }
 
  private:
+  std::size_t parse(std::string_view value, boost::json::error_code& error) {
+    boost::json::monotonic_resource memory(buffer_.data(), buffer_.size());
+    error.clear();
+    parser_.reset(&memory);
+    const std::size_t read = parser_.write(value.data(), value.size(), error);
+    parser_.reset();
+    return read;
+  }
+
   static boost::json::parse_options options() {
     boost::json::parse_options deep;
     deep.max_depth = kJsonDepthMax;

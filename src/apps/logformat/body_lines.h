@@ -8,10 +8,11 @@
 #include <string_view>
 #include <vector>
 
+#include "logformat/json_fields.h"
+
 namespace moldau::logformat {
 
 inline constexpr std::size_t kBodyRecordsMax = 1'000'000;
-inline constexpr std::size_t kJsonDepthMax = 256;
 
 enum class BodyKind : std::uint8_t {
   kJsonLines,  // each line is JSON; blank ones are passed over

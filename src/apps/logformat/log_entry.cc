@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
+#include <cmath>
 #include <utility>
 
 #include "base/json_text.h"
@@ -74,6 +76,13 @@ std::optional<Severity> severity_named(std::string_view name) {
   return std::nullopt;
 }
 
+std::optional<Severity> severity_of_otlp(std::uint64_t number) {
+  constexpr std::array kByFour{Severity::kTrace,   Severity::kDebug, Severity::kInfo,
+                               Severity::kWarning, Severity::kError, Severity::kCritical};
+  if (number == 0 || number > kByFour.size() * 4) return std::nullopt;
+  return kByFour[(number - 1) / 4];
+}
+
 void append_time(std::string& out, Microseconds time) {
   time = std::clamp(time, kYear0, kYear10000 - 1);
   const std::chrono::sys_days day = day_of(time);
@@ -128,6 +137,35 @@ std::optional<Microseconds> parse_rfc3339(std::string_view text) {
   const auto offset = zone_offset(text.substr(at));
   if (!whole || !offset) return std::nullopt;
   return *whole + fraction - *offset;
+}
+
+std::optional<Microseconds> parse_zoned_time(std::string_view text) {
+  if (const auto exact = parse_rfc3339(text)) return exact;
+  if (text.size() < 20 || text.size() > 40) return std::nullopt;
+  std::string mended(text);
+  if (mended[10] == ' ') mended[10] = 'T';
+  if (mended[19] == ',') mended[19] = '.';
+  std::erase(mended, ' ');
+  if (mended.ends_with("UTC")) mended.replace(mended.size() - 3, 3, "Z");
+  const std::size_t sign = mended.find_first_of("+-", 19);
+  if (sign != std::string::npos && mended.size() == sign + 3) mended += "00";
+  if (sign != std::string::npos && mended.size() == sign + 5) mended.insert(sign + 3, ":");
+  return parse_rfc3339(mended);
+}
+
+std::optional<Microseconds> parse_epoch_time(std::string_view text) {
+  const char* end = text.data() + text.size();
+  double number = 0;
+  if (std::from_chars(text.data(), end, number).ptr != end || !(number >= 1e8 && number < 1e20)) {
+    return std::nullopt;
+  }
+  // A double does not hold all digits of nanoseconds.
+  std::uint64_t whole = 0;
+  if (number >= 1e17 && number < 1e19 && std::from_chars(text.data(), end, whole).ptr == end) {
+    return static_cast<Microseconds>(whole / 1000);
+  }
+  const double unit = number < 1e11 ? 1e6 : number < 1e14 ? 1e3 : number < 1e17 ? 1 : 1e-3;
+  return std::llround(number * unit);
 }
 
 EntryWriter::EntryWriter(std::string& out, const LogEntry& entry) : out_(&out) {

@@ -27,6 +27,8 @@ inline constexpr std::string_view kSeverityNames =
 [[nodiscard]] std::string_view name_of(Severity severity);
 // In any case; also emerg, crit, fatal, err, warn and informational.
 [[nodiscard]] std::optional<Severity> severity_named(std::string_view name);
+// OpenTelemetry has four numbers for each of its six, from 1 on.
+[[nodiscard]] std::optional<Severity> severity_of_otlp(std::uint64_t number);
 
 // Since 1970.
 using Microseconds = std::int64_t;
@@ -35,6 +37,10 @@ using Microseconds = std::int64_t;
 void append_time(std::string& out, Microseconds time);
 // RFC 3339, with any number of decimals.
 [[nodiscard]] std::optional<Microseconds> parse_rfc3339(std::string_view text);
+// Also with a space for the T or before the zone, a decimal comma, and a zone like +0100 or +01.
+[[nodiscard]] std::optional<Microseconds> parse_zoned_time(std::string_view text);
+// Seconds, milliseconds, microseconds or nanoseconds, whichever give a time from 1973 to 5138.
+[[nodiscard]] std::optional<Microseconds> parse_epoch_time(std::string_view text);
 
 struct CivilTime {
   int year = 0;

@@ -17,14 +17,9 @@ namespace moldau::logformat {
 namespace internal {
 namespace {
 
-// OpenTelemetry has four numbers for each of these, from 1 on.
 std::optional<Severity> severity_of(const OtlpRecord& record) {
-  constexpr std::array kByFour{Severity::kTrace,   Severity::kDebug, Severity::kInfo,
-                               Severity::kWarning, Severity::kError, Severity::kCritical};
-  if (record.severity == 0 || record.severity > kByFour.size() * 4) {
-    return severity_named(record.severity_text);
-  }
-  return kByFour[(record.severity - 1) / 4];
+  const auto numbered = severity_of_otlp(record.severity);
+  return numbered ? numbered : severity_named(record.severity_text);
 }
 
 // Of the text as a string of JSON, without making it: a control character grows sixfold.
@@ -78,7 +73,7 @@ std::string_view take_field(std::map<std::string_view, const OtlpValue*>& attrib
 }  // namespace
 
 std::unexpected<BodyProblem> malformed_otlp(const std::string& what) {
-  return std::unexpected(BodyProblem{false, "The body is no OTLP logs request: " + what + "."});
+  return std::unexpected(BodyProblem{false, "The OTLP logs are malformed: " + what + "."});
 }
 
 OtlpResult<void> OtlpNesting::check_depth() const {
@@ -130,8 +125,24 @@ OtlpResult<void> OtlpAttributes::set(std::string_view key, OtlpValue value) {
                                                " attributes."});
 }
 
-OtlpResult<void> OtlpEntries::add(const OtlpAttributes& resource, const OtlpScope& scope,
-                                  const OtlpRecord& record) {
+OtlpResult<void> OtlpEntries::add(const OtlpResult<OtlpAttributes>& resource,
+                                  const OtlpResult<OtlpScope>& scope,
+                                  const OtlpResult<OtlpRecord>& record) {
+  const auto reject = [this](const BodyProblem& why) -> OtlpResult<void> {
+    if (logs_.rejected++ == 0) logs_.why = why;
+    return {};
+  };
+  if (!resource) return reject(resource.error());
+  if (!scope) return reject(scope.error());
+  if (!record) return reject(record.error());
+  if (outgrows({}, {record->body.text}, request_->bytes_max)) {
+    return reject(entries_too_large(request_->bytes_max).error());
+  }
+  return write(*resource, *scope, *record);
+}
+
+OtlpResult<void> OtlpEntries::write(const OtlpAttributes& resource, const OtlpScope& scope,
+                                    const OtlpRecord& record) {
   // Of equal names, the record's wins over the scope's, and that over the resource's.
   std::map<std::string_view, const OtlpValue*> attributes;
   for (const OtlpAttributes* level : {&record.attributes, &scope.attributes, &resource}) {
@@ -151,7 +162,8 @@ OtlpResult<void> OtlpEntries::add(const OtlpAttributes& resource, const OtlpScop
                request_->bytes_max - bytes_)) {
     return entries_too_large(request_->bytes_max);
   }
-  OtlpEntry& made = entries_.emplace_back(std::string(entry.host), std::string());
+  if (time_ns == 0) ++logs_.undated;
+  OtlpEntry& made = logs_.entries.emplace_back(std::string(entry.host), std::string());
   EntryWriter writer(made.json, entry);
   const auto add_own = [&](std::string_view name, std::string_view text) {
     if (!text.empty() && !attributes.contains(name)) writer.add_text(name, text);
@@ -200,12 +212,14 @@ std::string quoted_json(std::string_view text) {
 
 }  // namespace
 
-std::expected<std::vector<OtlpEntry>, BodyProblem> read_otlp(const OtlpRequest& request) {
+std::expected<OtlpLogs, BodyProblem> read_otlp(const OtlpRequest& request) {
   internal::OtlpEntries entries(request);
   TRY(request.encoding == OtlpEncoding::kJson
           ? internal::read_otlp_json(request.body, entries)
           : internal::read_otlp_protobuf(request.body, entries));
-  return entries.take();
+  OtlpLogs logs = entries.take();
+  if (logs.entries.empty() && logs.rejected > 0) return std::unexpected(std::move(logs.why));
+  return logs;
 }
 
 std::string otlp_response(OtlpEncoding encoding, std::size_t rejected, std::string_view why) {

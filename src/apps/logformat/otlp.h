@@ -36,8 +36,17 @@ struct OtlpEntry {
   std::string json;
 };
 
-[[nodiscard]] std::expected<std::vector<OtlpEntry>, BodyProblem> read_otlp(
-    const OtlpRequest& request);
+struct OtlpLogs {
+  std::vector<OtlpEntry> entries;
+  std::size_t undated = 0;  // entries that got the request's time
+  // Records that could not be read, and what was wrong with the first.
+  std::size_t rejected = 0;
+  BodyProblem why;
+};
+
+// An exporter never sends a refused request again, so an odd record is only left out. The request
+// fails when its frame is malformed, it is too large, or all of its records are odd.
+[[nodiscard]] std::expected<OtlpLogs, BodyProblem> read_otlp(const OtlpRequest& request);
 
 // An ExportLogsServiceResponse; `why` counts when some were rejected.
 [[nodiscard]] std::string otlp_response(OtlpEncoding encoding, std::size_t rejected,

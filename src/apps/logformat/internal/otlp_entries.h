@@ -83,14 +83,19 @@ class OtlpEntries {
  public:
   explicit OtlpEntries(const OtlpRequest& request) : request_(&request) {}
 
-  [[nodiscard]] OtlpResult<void> add(const OtlpAttributes& resource, const OtlpScope& scope,
-                                     const OtlpRecord& record);
+  // A record counts as rejected when it, its scope or its resource could not be read.
+  [[nodiscard]] OtlpResult<void> add(const OtlpResult<OtlpAttributes>& resource,
+                                     const OtlpResult<OtlpScope>& scope,
+                                     const OtlpResult<OtlpRecord>& record);
   [[nodiscard]] OtlpNesting top() const { return {.bytes_max = request_->bytes_max}; }
-  [[nodiscard]] std::vector<OtlpEntry> take() { return std::move(entries_); }
+  [[nodiscard]] OtlpLogs take() { return std::move(logs_); }
 
  private:
+  [[nodiscard]] OtlpResult<void> write(const OtlpAttributes& resource, const OtlpScope& scope,
+                                       const OtlpRecord& record);
+
   const OtlpRequest* request_;
-  std::vector<OtlpEntry> entries_;
+  OtlpLogs logs_;
   std::size_t bytes_ = 0;
 };
 

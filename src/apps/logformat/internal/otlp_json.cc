@@ -146,21 +146,39 @@ OtlpResult<OtlpRecord> json_record(const json::value* from, OtlpNesting nesting)
   return record;
 }
 
+OtlpResult<OtlpScope> json_scope(const json::value* scope_logs, OtlpNesting nesting) {
+  const json::value* named = TRY(json_field(scope_logs, "scope"));
+  OtlpScope scope;
+  scope.name = TRY(json_text_of(named, "name"));
+  scope.version = TRY(json_text_of(named, "version"));
+  scope.attributes = TRY(json_attributes(named, nesting));
+  return scope;
+}
+
 OtlpResult<void> json_resource_logs(const json::value* logs, OtlpEntries& entries) {
   const json::value* described = TRY(json_field(logs, "resource"));
-  const OtlpAttributes resource = TRY(json_attributes(described, entries.top()));
+  const auto resource = json_attributes(described, entries.top());
   for (const json::value& scope_logs : TRY(json_list(logs, "scopeLogs"))) {
-    const json::value* named = TRY(json_field(&scope_logs, "scope"));
-    OtlpScope scope;
-    scope.name = TRY(json_text_of(named, "name"));
-    scope.version = TRY(json_text_of(named, "version"));
-    scope.attributes = TRY(json_attributes(named, entries.top()));
+    const auto scope = json_scope(&scope_logs, entries.top());
     for (const json::value& each : TRY(json_list(&scope_logs, "logRecords"))) {
-      const OtlpRecord record = TRY(json_record(&each, entries.top()));
-      TRY(entries.add(resource, scope, record));
+      TRY(entries.add(resource, scope, json_record(&each, entries.top())));
     }
   }
   return {};
+}
+
+OtlpResult<json::value> json_document(std::string_view body) {
+  json::parse_options options;
+  options.max_depth = kJsonDepthMax;
+  options.allow_invalid_utf8 = true;  // an entry has U+FFFD for it
+  json::parser parser({}, options);
+  parser.reset(json::make_shared_resource<json::monotonic_resource>());
+  json::error_code error;
+  const std::size_t read = parser.write(body.data(), body.size(), error);
+  if (!error) return parser.release();
+  const auto line = std::ranges::count(body.substr(0, read), '\n') + 1;
+  return malformed_otlp("their JSON fails in line " + std::to_string(line) + " with " +
+                        error.message());
 }
 
 }  // namespace
@@ -176,23 +194,15 @@ OtlpResult<void> read_otlp_json(std::string_view body, OtlpEntries& entries) {
         BodyProblem{true, "The body has too many JSON values. Send fewer logs in one request."});
   }
   if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);
-  json::parse_options options;
-  options.max_depth = kJsonDepthMax;
-  json::monotonic_resource memory;
-  json::parser parser({}, options);
-  parser.reset(&memory);
-  json::error_code error;
-  const std::size_t read = parser.write(body.data(), body.size(), error);
-  if (error) {
-    const auto line = std::ranges::count(body.substr(0, read), '\n') + 1;
-    return malformed_otlp("its JSON fails in line " + std::to_string(line) + " with " +
-                          error.message());
-  }
-  const json::value document = parser.release();
+  const auto as_sent = json_document(body);
+  // A value that the mending cuts is still too deep for its record, which is then rejected.
+  const auto mended = as_sent ? json::value() : json_document(mended_json(body, kJsonDepthMax));
+  if (!mended) return std::unexpected(mended.error());
+  const json::value& document = as_sent ? *as_sent : *mended;
   const json::value* logs = TRY(json_field(&document, "resourceLogs"));
   // Else a client that posts JSON of its own here would hear of success.
   if (logs == nullptr && !document.get_object().empty())
-    return malformed_otlp("it has no resourceLogs");
+    return malformed_otlp("the body has no resourceLogs");
   for (const json::value& each : TRY(json_list(&document, "resourceLogs"))) {
     TRY(json_resource_logs(&each, entries));
   }

@@ -26,7 +26,7 @@ class ProtobufFields {
     if (position() == message_.size()) return false;
     tag_ = in_.ReadTag();
     if (tag_ >> 3 != 0 && read_value()) return true;
-    return malformed_otlp("its Protobuf is damaged or cut off");
+    return malformed_otlp("their Protobuf is damaged or cut off");
   }
 
   // A field of another wire type counts as unknown, as in generated code.
@@ -147,9 +147,8 @@ OtlpResult<OtlpRecord> protobuf_record(std::string_view message, OtlpNesting nes
   return record;
 }
 
-// A ScopeLogs. Fields come in any order, so its scope is looked for first.
-OtlpResult<void> protobuf_scope_logs(std::string_view message, const OtlpAttributes& resource,
-                                     OtlpEntries& entries) {
+// Of a ScopeLogs.
+OtlpResult<OtlpScope> protobuf_scope(std::string_view message, OtlpNesting nesting) {
   OtlpScope scope;
   ProtobufFields heads(message);
   while (TRY(heads.next())) {
@@ -158,32 +157,38 @@ OtlpResult<void> protobuf_scope_logs(std::string_view message, const OtlpAttribu
     while (TRY(fields.next())) {
       if (fields.is_bytes(1)) scope.name = fields.bytes();
       if (fields.is_bytes(2)) scope.version = fields.bytes();
-      if (fields.is_bytes(3))
-        TRY(protobuf_attribute(fields.bytes(), scope.attributes, entries.top()));
+      if (fields.is_bytes(3)) TRY(protobuf_attribute(fields.bytes(), scope.attributes, nesting));
     }
   }
-  ProtobufFields records(message);
-  while (TRY(records.next())) {
-    if (!records.is_bytes(2)) continue;
-    const OtlpRecord record = TRY(protobuf_record(records.bytes(), entries.top()));
-    TRY(entries.add(resource, scope, record));
-  }
-  return {};
+  return scope;
 }
 
-OtlpResult<void> protobuf_resource_logs(std::string_view message, OtlpEntries& entries) {
+// Of a ResourceLogs.
+OtlpResult<OtlpAttributes> protobuf_resource(std::string_view message, OtlpNesting nesting) {
   OtlpAttributes resource;
   ProtobufFields heads(message);
   while (TRY(heads.next())) {
     if (!heads.is_bytes(1)) continue;
     ProtobufFields fields(heads.bytes());
     while (TRY(fields.next())) {
-      if (fields.is_bytes(1)) TRY(protobuf_attribute(fields.bytes(), resource, entries.top()));
+      if (fields.is_bytes(1)) TRY(protobuf_attribute(fields.bytes(), resource, nesting));
     }
   }
+  return resource;
+}
+
+// Fields come in any order, so the resource and each scope are looked for first.
+OtlpResult<void> protobuf_resource_logs(std::string_view message, OtlpEntries& entries) {
+  const auto resource = protobuf_resource(message, entries.top());
   ProtobufFields scopes(message);
   while (TRY(scopes.next())) {
-    if (scopes.is_bytes(2)) TRY(protobuf_scope_logs(scopes.bytes(), resource, entries));
+    if (!scopes.is_bytes(2)) continue;
+    const auto scope = protobuf_scope(scopes.bytes(), entries.top());
+    ProtobufFields records(scopes.bytes());
+    while (TRY(records.next())) {
+      if (!records.is_bytes(2)) continue;
+      TRY(entries.add(resource, scope, protobuf_record(records.bytes(), entries.top())));
+    }
   }
   return {};
 }

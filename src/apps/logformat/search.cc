@@ -1,0 +1,262 @@
+// Plain readings of JSON, patterns, and tests of fields.
+#include "logformat/search.h"
+
+#include <algorithm>
+#include <charconv>
+#include <compare>
+#include <cstring>
+#include <optional>
+#include <utility>
+
+namespace moldau::logformat {
+namespace {
+
+constexpr std::string_view kJsonSpaces = " \t\r\n";
+constexpr std::string_view kJsonPunctuation = "{}[]:,";
+
+using ReadingTest = std::function<bool(std::string_view)>;
+
+// Takes any text, since JSON also stands in the middle of lines, and since what is searched for is
+// only a piece of it.
+struct PlainReading {
+  bool in_string = false;
+  std::size_t brackets = 0;
+  std::string plain = {};
+
+  // Ends when `inner` holds for a string that has quotes in it.
+  bool read(std::string_view text, const ReadingTest& inner) {
+    plain.reserve(text.size());
+    std::size_t begun = 0;
+    while (!text.empty()) {
+      const char c = text[0];
+      if (c == '\\') {
+        take_json_escape(text, plain);
+      } else if (!in_string && brackets > 0 && kJsonSpaces.contains(c)) {
+        take_spaces(text);
+      } else if (in_string && c != '"') {
+        const auto stop = std::ranges::find_if(text, [](char x) { return x == '"' || x == '\\'; });
+        plain.append(text.begin(), stop);
+        text = {stop, text.end()};
+      } else {
+        const std::string_view string = std::string_view(plain).substr(begun);
+        if (in_string && string.contains('"') && inner(string)) return true;
+        if (c == '"') in_string = !in_string;
+        if (c == '{' || c == '[') ++brackets;
+        if ((c == '}' || c == ']') && brackets > 0) --brackets;
+        plain += c;
+        begun = plain.size();
+        text.remove_prefix(1);
+      }
+    }
+    return false;
+  }
+
+  void take_spaces(std::string_view& text) {
+    const std::string_view spaces = text.substr(0, text.find_first_not_of(kJsonSpaces));
+    text.remove_prefix(spaces.size());
+    const bool between_tokens = (!plain.empty() && kJsonPunctuation.contains(plain.back())) ||
+                                (!text.empty() && kJsonPunctuation.contains(text[0]));
+    if (!between_tokens) plain += spaces;
+  }
+};
+
+bool any_reading_from(std::string_view text, const ReadingTest& test, std::size_t depth) {
+  if (depth == kJsonInStringsMax) return false;
+  PlainReading reading;
+  return reading.read(text,
+                      [&](std::string_view in) { return any_reading_from(in, test, depth + 1); }) ||
+         test(reading.plain);
+}
+
+// JSON Schema's serializers write a zero byte and an id before the JSON.
+std::string_view without_schema_id(std::string_view text) {
+  constexpr std::size_t kFrameBytes = 5;
+  return text.size() > kFrameBytes && text[0] == '\0' ? text.substr(kFrameBytes) : text;
+}
+
+// A piece of JSON may begin within a string or between strings.
+std::vector<std::string> spellings_of(std::string wanted) {
+  std::vector<std::string> spellings{std::move(wanted)};
+  for (const bool in_string : {true, false}) {
+    if (!in_string && !spellings[0].contains('"') && !spellings[0].contains('[')) continue;
+    // So many brackets that the piece's own do not close them all.
+    PlainReading reading{.in_string = in_string, .brackets = spellings[0].size() + 1};
+    reading.read(spellings[0], [](std::string_view) { return false; });
+    if (std::ranges::count(spellings, reading.plain) == 0) spellings.push_back(reading.plain);
+  }
+  return spellings;
+}
+
+char lower_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+
+template <class Number>
+std::optional<Number> whole_number(std::string_view text) {
+  Number number = 0;
+  const char* end = text.data() + text.size();
+  const auto read = std::from_chars(text.data(), end, number);
+  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
+}
+
+// Integers are compared by their digits: a double cannot tell large ids apart.
+std::partial_ordering compare_numbers(std::string_view a, std::string_view b) {
+  const auto x = whole_number<double>(a);
+  const auto y = whole_number<double>(b);
+  if (!x || !y) return std::partial_ordering::unordered;
+  const auto is_large_integer = [](std::string_view text) {
+    return text.size() > 15 && text.find_first_not_of("-0123456789") == std::string_view::npos;
+  };
+  if (*x != *y || !is_large_integer(a) || !is_large_integer(b)) return *x <=> *y;
+  if (*x < 0) std::swap(a, b);
+  return std::pair(a.size(), a) <=> std::pair(b.size(), b);
+}
+
+}  // namespace
+
+bool any_plain_reading(std::string_view text, const ReadingTest& test) {
+  text = without_schema_id(text);
+  return (text.contains('"') || text.starts_with('[')) && any_reading_from(text, test, 0);
+}
+
+// After a mismatch the last star takes one byte more; earlier stars never need to.
+bool matches_pattern(std::string_view pattern, std::string_view text) {
+  std::size_t at = 0;
+  std::size_t in_text = 0;
+  std::optional<std::size_t> behind_star;
+  std::size_t star_text = 0;
+  while (in_text < text.size() || at < pattern.size()) {
+    if (at < pattern.size() && pattern[at] == '*') {
+      behind_star = ++at;
+      star_text = in_text;
+      continue;
+    }
+    const bool quoted = pattern.substr(at).starts_with("\\*");
+    const std::size_t letter = at + (quoted ? 1 : 0);
+    if (letter < pattern.size() && in_text < text.size() && pattern[letter] == text[in_text]) {
+      at = letter + 1;
+      ++in_text;
+      continue;
+    }
+    if (!behind_star || star_text == text.size()) return false;
+    at = *behind_star;
+    in_text = ++star_text;
+  }
+  return true;
+}
+
+WholeMatch::WholeMatch(std::string wanted, Stars stars)
+    : spellings_(spellings_of(std::move(wanted))), stars_(stars) {}
+
+bool WholeMatch::matches(std::string_view text) const {
+  const auto is = [this](std::string_view wanted, std::string_view given) {
+    return stars_ == Stars::kAreStars ? wanted == given : matches_pattern(wanted, given);
+  };
+  if (is(spellings_[0], text)) return true;
+  text = without_schema_id(text);
+  if (!is_json(text) || text.find_first_of("\"[") == std::string_view::npos) return false;
+  PlainReading reading;
+  reading.read(text, [](std::string_view) { return false; });
+  return std::ranges::any_of(spellings_, [&](const auto& one) { return is(one, reading.plain); });
+}
+
+TextSearch::TextSearch(std::string wanted)
+    : spellings_(spellings_of(std::move(wanted))),
+      spans_tokens_(spellings_[0].find_first_of(kJsonPunctuation) != std::string::npos) {
+  for (std::string& one : spellings_) std::ranges::transform(one, one.begin(), lower_letter);
+}
+
+bool TextSearch::holds(std::string_view text, std::size_t spellings) {
+  lowered_.resize(text.size());
+  std::ranges::transform(text, lowered_.begin(), [](char c) { return lower_letter(c); });
+  // Unlike find(), it takes linear time whatever the text is.
+  return std::ranges::any_of(std::span(spellings_).first(spellings), [this](const auto& one) {
+    return memmem(lowered_.data(), lowered_.size(), one.data(), one.size()) != nullptr;
+  });
+}
+
+bool TextSearch::is_in(std::string_view text) {
+  if (holds(text, 1)) return true;
+  if (!spans_tokens_ && spellings_.size() == 1 && !text.contains('\\')) return false;
+  return any_plain_reading(text,
+                           [this](std::string_view one) { return holds(one, spellings_.size()); });
+}
+
+std::expected<FieldTest, std::string> FieldTest::parse(std::string_view text) {
+  const auto trimmed = [](std::string_view part) {
+    part.remove_prefix(std::min(part.size(), part.find_first_not_of(' ')));
+    return part.substr(0, part.find_last_not_of(' ') + 1);
+  };
+  if (text.starts_with("$.")) text.remove_prefix(2);
+  const std::size_t at = std::min({text.find_first_of("=<>"), text.find("!="), text.size()});
+  FieldTest test;
+  test.name_ = trimmed(text.substr(0, at));
+  text.remove_prefix(at);
+  test.comparison_ = text.substr(0, text.size() > 1 && text[1] == '=' ? 2 : 1);
+  std::string_view wanted = trimmed(text.substr(test.comparison_.size()));
+  if (test.comparison_ == "==") test.comparison_ = "=";
+  test.wanted_ = wanted;
+  if (wanted.starts_with('"') && is_json(wanted)) {
+    visit_json(wanted, [&test](const JsonField& string) { test.wanted_ = string.text; });
+  }
+  if (test.name_.empty()) return std::unexpected("write NAME, NAME=PATTERN or NAME>NUMBER");
+  if (test.comparison_.find_first_of("<>") == 0 && !whole_number<double>(test.wanted_)) {
+    return std::unexpected(test.comparison_ + " needs a number");
+  }
+  return test;
+}
+
+bool FieldTest::fits(const JsonField& field) const {
+  if (comparison_.empty()) return field.kind != JsonField::Kind::kAtom || field.text != "null";
+  if (comparison_[0] == '<' || comparison_[0] == '>') {
+    // Also of strings: Protobuf's JSON has large integers so, and journald all.
+    const std::partial_ordering order = compare_numbers(field.text, wanted_);
+    return (comparison_[0] == '<' ? order < 0 : order > 0) ||
+           (comparison_.size() == 2 && order == 0);
+  }
+  if (!field.is_scalar()) {
+    return (wanted_.starts_with('{') || wanted_.starts_with('[') || wanted_ == "*") &&
+           WholeMatch(wanted_, WholeMatch::Stars::kStandForAnything).matches(field.text);
+  }
+  return matches_pattern(wanted_, field.text) ||
+         (field.kind == JsonField::Kind::kAtom && compare_numbers(field.text, wanted_) == 0);
+}
+
+bool FieldTest::finds(std::string_view json, std::size_t depth) const {
+  bool found = false;
+  const auto look = [&](const JsonField& field) {
+    if (found || field.path.empty()) return;
+    JsonField attribute = field;
+    if (field.path[0].name == "attributes") attribute.path = field.path.subspan(1);
+    found = (field.is_named(name_) || attribute.is_named(name_)) && fits(field);
+    if (found || field.kind != JsonField::Kind::kString || depth + 1 == kJsonInStringsMax) return;
+    const std::string_view inner = json_object_in(field.text);
+    if (inner.empty()) return;
+    found = finds(inner, depth + 1);
+    // The name may also lead through the string, as "message.user" does.
+    for (std::size_t dot = name_.find('.'); !found && dot != std::string::npos;
+         dot = name_.find('.', dot + 1)) {
+      if (!field.is_named(std::string_view(name_).substr(0, dot))) continue;
+      FieldTest rest = *this;
+      rest.name_.erase(0, dot + 1);
+      found = rest.finds(inner, depth + 1);
+    }
+  };
+  return visit_json(json, look) && found;
+}
+
+bool FieldTest::passes(std::string_view json) const {
+  return finds(without_schema_id(json), 0) != (comparison_ == "!=");
+}
+
+std::string_view json_object_in(std::string_view text) {
+  const auto skip_spaces = [&text] {
+    text.remove_prefix(std::min(text.size(), text.find_first_not_of(kJsonSpaces)));
+  };
+  text = without_schema_id(text);
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  skip_spaces();
+  if (text.starts_with("@cee:")) text.remove_prefix(5);
+  skip_spaces();
+  return text.starts_with('{') ? text : std::string_view();
+}
+
+}  // namespace moldau::logformat
