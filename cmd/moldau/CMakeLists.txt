@@ -44,7 +44,7 @@ add_test_binary(moldau_test TIER unit
 # What turns text into values.
 add_test_binary(moldau_rules_test TIER unit
   SOURCES common/profiles_test.cc common/profiles.cc cluster/samples_test.cc cluster/samples.cc
-    admin/acl_words_test.cc admin/acl_words.cc common/output.cc common/text_escape.cc
+    common/output.cc common/text_escape.cc
     node/settings_file.cc
   DEPS client config metadata survey)
 

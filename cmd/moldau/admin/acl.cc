@@ -6,13 +6,13 @@
 #include <set>
 
 #include "client/settings_admin.h"
-#include "cmd/moldau/admin/acl_words.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/access_settings.h"
 #include "metadata/acl_set.h"
-#include "wire/create_acls_request.h"
+#include "survey/access.h"
+#include "survey/acl_words.h"
 #include "wire/create_acls_response.h"
 #include "wire/delete_acls_request.h"
 #include "wire/delete_acls_response.h"
@@ -29,7 +29,7 @@ using Acls = std::set<Acl>;
 
 struct AclOptions {
   ClientOptions client;
-  AclWords words;
+  survey::AclWords words;
   std::string resource;  // of list and explain
   std::string address;   // of explain
   AclPermission permission = AclPermission::kAny;
@@ -41,43 +41,16 @@ int wrong_acl_words(const std::string& why) {
   return kExitUsage;
 }
 
-client::ClientError acl_refusal(const std::string& what, wire::ErrorCode code,
-                                const std::optional<std::string>& message) {
-  std::string why = message.value_or("");
-  if (code == wire::ErrorCode::kSecurityDisabled) {
-    why =
-        "the cluster has no ACLs, so every client may do everything; start each node with "
-        "authorizer.class.name=" +
-        std::string(config::kStandardAuthorizer);
-  } else if (code == wire::ErrorCode::kClusterAuthorizationFailed) {
-    why = "reading ACLs needs describe on the cluster, and changing them needs alter";
-  }
-  return client::fail(code, what + ": " + why + (why.empty() ? "(" : " (") + to_string(code) + ")")
-      .error();
-}
-
-template <class Message>
-Message acl_filter_message(const AclFilter& filter) {
-  Message message;
-  message.resource_type_filter = static_cast<std::int8_t>(filter.type);
-  message.pattern_type_filter = static_cast<std::int8_t>(filter.pattern);
-  message.resource_name_filter = filter.name;
-  message.principal_filter = filter.principal;
-  message.host_filter = filter.host;
-  message.operation = static_cast<std::int8_t>(filter.operation);
-  message.permission_type = static_cast<std::int8_t>(filter.permission);
-  return message;
-}
-
 rt::Task<client::ClientResult<Acls>> read_acls(client::Cluster* cluster,
                                                std::vector<AclFilter> filters) {
   Acls acls;
   for (const AclFilter& filter : filters) {
     const auto response = CO_TRY(co_await cluster->call_any<wire::DescribeAclsResponse>(
-        acl_filter_message<wire::DescribeAclsRequest>(filter), cluster->default_deadline()));
+        survey::acl_filter_message<wire::DescribeAclsRequest>(filter),
+        cluster->default_deadline()));
     if (response.error_code != wire::ErrorCode::kNone) {
       co_return std::unexpected(
-          acl_refusal("cannot read the ACLs", response.error_code, response.error_message));
+          survey::acl_refusal("cannot read the ACLs", response.error_code, response.error_message));
     }
     for (const auto& resource : response.resources) {
       for (const auto& acl : resource.acls) {
@@ -126,13 +99,13 @@ AclFilter acls_about(const metadata::AclTarget& target) {
 rt::Task<int> list_acls(client::Cluster* cluster, const AclOptions* options) {
   AclFilter filter;
   if (!options->resource.empty()) {
-    const auto target = acl_target_of(options->resource, options->words.literal);
+    const auto target = survey::acl_target_of(options->resource, options->words.literal);
     if (!target) co_return wrong_acl_words(target.error());
     filter = acls_about(*target);
   }
   std::vector<AclFilter> filters{filter};
   if (!options->words.principal.empty()) {
-    const auto principal = acl_principal_of(options->words.principal);
+    const auto principal = survey::acl_principal_of(options->words.principal);
     if (!principal) co_return wrong_acl_words(principal.error());
     filters[0].principal = *principal;
     filters.emplace_back(filter).principal = metadata::kAclEveryone;
@@ -157,25 +130,14 @@ rt::Task<int> list_acls(client::Cluster* cluster, const AclOptions* options) {
 }
 
 rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
-  const auto wanted = acls_of(options->words, options->permission);
+  const auto wanted = survey::acls_of(options->words, options->permission);
   if (!wanted) co_return wrong_acl_words(wanted.error());
   if (options->dry_run) {
     report_acls({wanted->begin(), wanted->end()}, *options, "would add");
     co_return kExitDone;
   }
-  wire::CreateAclsRequest request;
-  for (const auto& [target, entry] : *wanted) {
-    auto& creation = request.creations.emplace_back();
-    creation.resource_type = static_cast<std::int8_t>(target.type);
-    creation.resource_pattern_type = static_cast<std::int8_t>(target.pattern);
-    creation.resource_name = target.name;
-    creation.principal = entry.principal;
-    creation.host = entry.host;
-    creation.operation = static_cast<std::int8_t>(entry.operation);
-    creation.permission_type = static_cast<std::int8_t>(entry.permission);
-  }
   const auto response = co_await cluster->call_any<wire::CreateAclsResponse>(
-      std::move(request), cluster->default_deadline());
+      survey::acl_creations(*wanted), cluster->default_deadline());
   if (!response) co_return failed(response.error());
   Acls added;
   int status = response->results.size() == wanted->size() ? kExitDone : kExitFailed;
@@ -184,8 +146,8 @@ rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
     if (result.error_code == wire::ErrorCode::kNone) {
       added.insert((*wanted)[i]);
     } else {
-      status = failed(acl_refusal("cannot add \"" + to_text((*wanted)[i]) + "\"", result.error_code,
-                                  result.error_message));
+      status = failed(survey::acl_refusal("cannot add \"" + to_text((*wanted)[i]) + "\"",
+                                          result.error_code, result.error_message));
     }
   }
   report_acls(added, *options, "added");
@@ -193,7 +155,7 @@ rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
 }
 
 rt::Task<int> remove_acls(client::Cluster* cluster, const AclOptions* options) {
-  const auto filters = acl_filters_of(options->words, options->permission);
+  const auto filters = survey::acl_filters_of(options->words, options->permission);
   if (!filters) co_return wrong_acl_words(filters.error());
   Acls gone;
   int status = kExitDone;
@@ -205,14 +167,15 @@ rt::Task<int> remove_acls(client::Cluster* cluster, const AclOptions* options) {
     wire::DeleteAclsRequest request;
     for (const AclFilter& filter : *filters) {
       request.filters.push_back(
-          acl_filter_message<wire::DeleteAclsRequest::DeleteAclsFilter>(filter));
+          survey::acl_filter_message<wire::DeleteAclsRequest::DeleteAclsFilter>(filter));
     }
     const auto response = co_await cluster->call_any<wire::DeleteAclsResponse>(
         std::move(request), cluster->default_deadline());
     if (!response) co_return failed(response.error());
     const auto is_done = [&status](const auto& result) {
       if (result.error_code == wire::ErrorCode::kNone) return true;
-      status = failed(acl_refusal("cannot remove ACLs", result.error_code, result.error_message));
+      status = failed(
+          survey::acl_refusal("cannot remove ACLs", result.error_code, result.error_message));
       return false;
     };
     for (const auto& result : response->filter_results) {
@@ -272,10 +235,10 @@ struct AclAsked {
 
 std::expected<AclAsked, std::string> acl_asked_by(const AclOptions& options) {
   AclAsked asked;
-  asked.principal = TRY(acl_principal_of(options.words.principal));
-  asked.operation = TRY(acl_operation_of(options.words.operations));
-  asked.target = TRY(acl_target_of(options.resource, true));
-  TRY(check_acl_pair(asked.operation, asked.target.type));
+  asked.principal = TRY(survey::acl_principal_of(options.words.principal));
+  asked.operation = TRY(survey::acl_operation_of(options.words.operations));
+  asked.target = TRY(survey::acl_target_of(options.resource, true));
+  TRY(survey::check_acl_pair(asked.operation, asked.target.type));
   if (asked.operation == metadata::AclOperation::kAll) {
     return std::unexpected("\"all\" cannot be explained: name one operation, such as read");
   }
@@ -336,7 +299,7 @@ template <rt::Task<int> (*kTask)(client::Cluster*, const AclOptions*)>
 }
 
 void add_acl_words(CLI::App& command, AclOptions& options, const std::string& any) {
-  AclWords& words = options.words;
+  survey::AclWords& words = options.words;
   command.add_option("principal", words.principal, "alice or User:alice; '*' is everybody" + any)
       ->required();
   command

@@ -13,8 +13,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "security/scram.h"
-#include "wire/alter_user_scram_credentials_request.h"
-#include "wire/alter_user_scram_credentials_response.h"
+#include "survey/access.h"
 #include "wire/describe_user_scram_credentials_request.h"
 #include "wire/describe_user_scram_credentials_response.h"
 #include "wire/plain_users.h"
@@ -24,7 +23,6 @@ namespace {
 
 using security::ScramMechanism;
 using ScramUser = wire::DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult;
-using ScramChange = wire::AlterUserScramCredentialsRequest;
 
 struct UserOptions {
   ClientOptions client;
@@ -38,36 +36,14 @@ struct UserOptions {
   }
 };
 
-std::unexpected<client::ClientError> user_refusal(const std::string& what, wire::ErrorCode code,
-                                                  const std::optional<std::string>& message) {
-  const std::string detail = message.value_or("");
-  return client::fail(code, what + ": " + (detail.empty() ? wire::to_string(code) : detail));
-}
-
 rt::Task<client::ClientResult<std::vector<ScramUser>>> scram_users(client::Cluster* cluster) {
   auto response = CO_TRY(co_await cluster->call_any<wire::DescribeUserScramCredentialsResponse>(
       wire::DescribeUserScramCredentialsRequest(), cluster->default_deadline()));
   if (response.error_code != wire::ErrorCode::kNone) {
-    co_return user_refusal("cannot read the users", response.error_code, response.error_message);
+    co_return survey::user_refusal("cannot read the users", response.error_code,
+                                   response.error_message);
   }
   co_return std::move(response.results);
-}
-
-// Of the broker that responds; all of them when `name` is empty. None when the caller may not
-// describe the cluster, or the broker is Kafka or a release before 0.3.0.
-rt::Task<std::vector<wire::PlainUser>> plain_users(client::Cluster* cluster, std::string name) {
-  wire::DescribeUserScramCredentialsRequest request;
-  if (!name.empty()) request.users.emplace().emplace_back().name = name;
-  request.unknown_tags.push_back({.tag = wire::kPlainUsersTag, .bytes = {}});
-  const auto response = co_await cluster->call_any<wire::DescribeUserScramCredentialsResponse>(
-      std::move(request), cluster->default_deadline());
-  std::vector<wire::PlainUser> users;
-  if (!response) co_return users;
-  for (const wire::UnknownTag& field : response->unknown_tags) {
-    if (field.tag == wire::kPlainUsersTag) users = wire::plain_users_in(field.bytes);
-  }
-  if (!name.empty()) std::erase_if(users, [&name](const auto& user) { return user.name != name; });
-  co_return users;
 }
 
 void warn_of_plain_passwords(const std::vector<wire::PlainUser>& users) {
@@ -78,19 +54,6 @@ void warn_of_plain_passwords(const std::vector<wire::PlainUser>& users) {
         "sasl.enabled.mechanisms. A changed file needs a restart of its node.",
         printable(user.name), printable(user.listener), printable(user.source)));
   }
-}
-
-// A request may name a user only once, so there is one for each mechanism.
-rt::Task<client::ClientResult<void>> change_scram_user(client::Cluster* cluster,
-                                                       ScramChange change) {
-  const auto response = CO_TRY(co_await cluster->call_any<wire::AlterUserScramCredentialsResponse>(
-      std::move(change), cluster->default_deadline()));
-  for (const auto& result : response.results) {
-    if (result.error_code == wire::ErrorCode::kNone) continue;
-    co_return user_refusal("cannot change user " + result.user, result.error_code,
-                           result.error_message);
-  }
-  co_return {};
 }
 
 rt::Task<int> list_users(client::Cluster* cluster, const UserOptions* options) {
@@ -116,7 +79,7 @@ rt::Task<int> list_users(client::Cluster* cluster, const UserOptions* options) {
   } else {
     table.print();
   }
-  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, "");
+  const std::vector<wire::PlainUser> plain = co_await survey::plain_users(cluster, "");
   if (plain.empty()) co_return kExitDone;
   std::cout << "\nThe broker that was asked also has these users, which `moldau user` does not "
                "change:\n";
@@ -202,21 +165,13 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
     co_return kExitUsage;
   }
   // First: the caller may be changing its own password.
-  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, options->name);
+  const std::vector<wire::PlainUser> plain = co_await survey::plain_users(cluster, options->name);
   std::vector<ScramMechanism> done;
   int status = kExitDone;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     if (!options->concerns(mechanism)) continue;
-    const std::string salt = random_scram_bytes(cluster->loop());
-    ScramChange change;
-    change.upsertions.push_back(
-        {.name = options->name,
-         .mechanism = static_cast<std::int8_t>(mechanism),
-         .iterations = options->iterations,
-         .salt = base::SharedBytes::copy_of(salt),
-         .salted_password = base::SharedBytes::copy_of(
-             stretch_password(digest_for(mechanism), *password, salt, options->iterations))});
-    const auto changed = co_await change_scram_user(cluster, std::move(change));
+    const auto changed = co_await survey::set_scram_password(
+        cluster, options->name, mechanism, base::Secret(*password), options->iterations);
     if (changed) {
       done.push_back(mechanism);
     } else {
@@ -230,19 +185,13 @@ rt::Task<int> set_user(client::Cluster* cluster, const UserOptions* options) {
 }
 
 rt::Task<int> delete_user(client::Cluster* cluster, const UserOptions* options) {
-  const std::vector<wire::PlainUser> plain = co_await plain_users(cluster, options->name);
+  const std::vector<wire::PlainUser> plain = co_await survey::plain_users(cluster, options->name);
   std::vector<ScramMechanism> done;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     if (!options->concerns(mechanism)) continue;
-    ScramChange change;
-    change.deletions.push_back(
-        {.name = options->name, .mechanism = static_cast<std::int8_t>(mechanism)});
-    const auto changed = co_await change_scram_user(cluster, std::move(change));
-    if (changed) {
-      done.push_back(mechanism);
-    } else if (changed.error().code != wire::ErrorCode::kResourceNotFound) {
-      co_return failed(changed.error());
-    }
+    const auto had = co_await survey::delete_scram_password(cluster, options->name, mechanism);
+    if (!had) co_return failed(had.error());
+    if (*had) done.push_back(mechanism);
   }
   if (done.empty()) {
     print_error("user " + options->name + " has no such SCRAM password; see `moldau user list`");

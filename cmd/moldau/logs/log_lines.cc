@@ -58,14 +58,17 @@ bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds 
   const auto is_within = [this](logformat::Microseconds time) {
     return time >= query_.since && time < query_.until;
   };
-  const bool in_time = (query_.clock != LogClock::kRecord && is_within(line.time.value_or(written))) ||
-                       (query_.clock != LogClock::kSender && is_within(written));
+  const bool in_time =
+      (query_.clock != LogClock::kRecord && is_within(line.time.value_or(written))) ||
+      (query_.clock != LogClock::kSender && is_within(written));
   return in_time && (!query_.severity || line.is_at_least(*query_.severity)) &&
          fits_any_pattern(query_.hosts, line.host) && fits_any_pattern(query_.apps, line.app) &&
-         std::ranges::all_of(query_.fields, [&](const auto& test) { return test.passes(line.source); });
+         std::ranges::all_of(query_.fields,
+                             [&](const auto& test) { return test.passes(line.source); });
 }
 
-std::string LogMatcher::shown(const logformat::LogEntry& entry, const logformat::FoundField& found) const {
+std::string LogMatcher::shown(const logformat::LogEntry& entry,
+                              const logformat::FoundField& found) const {
   using logformat::Severity;
   std::string line;
   logformat::append_time(line, entry.time);
@@ -98,12 +101,14 @@ std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp
                            ? logformat::FoundField()
                            : find_in_line(line, greps, query_.grep->pattern().contains('"'));
     if (!found) return;
-    const logformat::LogEntry entry{.time = query_.clock == LogClock::kRecord ? at : line.time.value_or(at),
-                                    .host = line.host,
-                                    .app = line.app,
-                                    .severity = line.severity,
-                                    .message = line.text()};
-    lines.push_back({entry.time, (query_.json ? log_json(line, entry) : shown(entry, *found)) + "\n"});
+    const logformat::LogEntry entry{
+        .time = query_.clock == LogClock::kRecord ? at : line.time.value_or(at),
+        .host = line.host,
+        .app = line.app,
+        .severity = line.severity,
+        .message = line.text()};
+    lines.push_back(
+        {entry.time, (query_.json ? log_json(line, entry) : shown(entry, *found)) + "\n"});
   });
   return lines;
 }

@@ -25,8 +25,7 @@ bool RecordFilter::has_key(const record::RecordView& record) const {
   if (keys_.empty()) return true;
   if (!record.key) return false;
   const std::string_view key = base::as_text(*record.key);
-  return std::ranges::any_of(keys_,
-                             [&](const auto& wanted) { return wanted.matches(key); });
+  return std::ranges::any_of(keys_, [&](const auto& wanted) { return wanted.matches(key); });
 }
 
 bool RecordFilter::has_headers(const record::RecordView& record) const {

@@ -181,6 +181,15 @@ TEST(RecordFilter, PatternsMatchWholeTexts) {
   EXPECT_FALSE(matches_pattern("", "a"));
 }
 
+TEST(RecordFilter, JsonMatchesByItsMeaning) {
+  const base::Bytes json = base::as_bytes(R"({"name": "M\u00fcller"})");
+  const std::vector<record::NewHeader> headers{{.key = "who", .value = json}};
+  const Stored stored({.key = json, .headers = headers});
+  EXPECT_TRUE(RecordFilter::parse({R"({"name":"Müller"})"}, {"who=*Mü*"})->passes(stored.record));
+  EXPECT_TRUE(RecordFilter::parse({"*u00fc*"}, {})->passes(stored.record));
+  EXPECT_FALSE(RecordFilter::parse({"*Mö*"}, {})->passes(stored.record));
+}
+
 TEST(RecordFilter, AnyKeyAndAllHeaders) {
   const std::vector<record::NewHeader> headers{{.key = "a", .value = base::as_bytes("1")},
                                                {.key = "a", .value = base::as_bytes("2")},

@@ -141,8 +141,7 @@ class HttpIntake {
   rt::Task<Refusable<std::vector<std::string_view>>> split(Exchange* exchange,
                                                            std::string_view body, BodyKind kind,
                                                            std::size_t bytes_max);
-  rt::Task<Refusable<logformat::OtlpLogs>> read_logs(Exchange* exchange,
-                                                                   OtlpEncoding encoding);
+  rt::Task<Refusable<logformat::OtlpLogs>> read_logs(Exchange* exchange, OtlpEncoding encoding);
   rt::Task<Outcome> write_logs(Exchange* exchange, OtlpEncoding encoding);
 
   const config::IntakeSettings* settings_;
@@ -204,8 +203,8 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   co_return console::Response{.body = offsets_json(topic, partition, *offsets)};
 }
 
-rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(
-    Exchange* exchange, OtlpEncoding encoding) {
+rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(Exchange* exchange,
+                                                               OtlpEncoding encoding) {
   const std::string body = CO_TRY(co_await exchange->read_body());
   const logformat::OtlpRequest request{.body = body,
                                        .encoding = encoding,

@@ -14,15 +14,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   boost::json::parse_options deep;
   deep.max_depth = kJsonDepthMax;
   for (const OtlpEncoding encoding : {OtlpEncoding::kProtobuf, OtlpEncoding::kJson}) {
-    const auto entries = read_otlp({body, encoding, "::1", 0, std::size_t{1} << 20});
-    if (!entries) continue;
-    for (const OtlpEntry& entry : *entries) {
+    const auto logs = read_otlp({body, encoding, "::1", 0, std::size_t{1} << 20});
+    if (!logs) continue;
+    ASSERT(logs->rejected == 0 || (!logs->entries.empty() && !logs->why.sentence.empty()));
+    for (const OtlpEntry& entry : logs->entries) {
       boost::json::error_code error;
       ASSERT(boost::json::parse(entry.json, error, {}, deep).is_object());
     }
   }
   if (const auto values = split_body(body, BodyKind::kJsonLines, 1000)) {
-    for (const std::string_view value : *values) ASSERT(!value.empty() && !value.contains('\n'));
+    for (const std::string_view value : *values) ASSERT(is_json(value) && !value.contains('\n'));
   }
   return 0;
 }

@@ -21,6 +21,7 @@ std::string values_of(std::string_view body, BodyKind kind) {
 TEST(BodyLinesTest, LinesStayAsTheyAre) {
   EXPECT_EQ(values_of("\xef\xbb\xbf{ \"a\": 1.0}\r\n\n \n 2", BodyKind::kJsonLines),
             "{ \"a\": 1.0}| 2|");
+  EXPECT_EQ(values_of("1\n\"\\ud83d\"", BodyKind::kJsonLines), "1|\"\\ud83d\"|");
   EXPECT_EQ(values_of("a\r\n\n\xff\n", BodyKind::kTextLines), "a||\xff|");
   EXPECT_EQ(values_of("[1,\n2]\n", BodyKind::kJson), "[1,\n2]\n|");
   EXPECT_EQ(values_of("\xff\xfe\n", BodyKind::kBinary), "\xff\xfe\n|");
@@ -39,10 +40,10 @@ TEST(BodyLinesTest, AProblemNamesItsLine) {
 }
 
 std::string otlp_of(std::string_view body, OtlpEncoding encoding) {
-  const auto entries = read_otlp({body, encoding, "10.0.0.1", 5'000'000, 10'000});
-  if (!entries) return (entries.error().too_large ? "large: " : "") + entries.error().sentence;
-  std::string all;
-  for (const OtlpEntry& entry : *entries) all += entry.json;
+  const auto logs = read_otlp({body, encoding, "10.0.0.1", 5'000'000, 10'000});
+  if (!logs) return (logs.error().too_large ? "large: " : "") + logs.error().sentence;
+  std::string all = logs->rejected > 0 ? std::to_string(logs->rejected) + " rejected: " : "";
+  for (const OtlpEntry& entry : logs->entries) all += entry.json;
   return all;
 }
 
@@ -111,6 +112,26 @@ TEST(OtlpTest, MeasuresTextsAsTheyWillBeWritten) {
   // The array is refused before the damage behind it is read.
   const std::string twice = field(5, field(1, zeros) + field(1, zeros) + "\xff");
   EXPECT_TRUE(with_body(twice).starts_with("large: "));
+}
+
+TEST(OtlpTest, AnOddRecordCostsNoOther) {
+  const std::string good = R"({"body":{"stringValue":"cut \ud83d )"
+                           "\xff"
+                           R"("}})";
+  const std::string stored = otlp_of(json_logs(good), OtlpEncoding::kJson);
+  EXPECT_TRUE(stored.contains("\"cut \uFFFD \uFFFD\"")) << stored;
+  std::string deep = "{}";
+  for (int i = 0; i < 200; ++i) deep = R"({"arrayValue":{"values":[)" + deep + "]}}";
+  for (const std::string& odd : {R"({"traceId":"q80="})"s, R"({"timeUnixNano":-1})"s, "7"s,
+                                 R"({"body":"text"})"s, R"({"body":)" + deep + "}"}) {
+    EXPECT_EQ(otlp_of(json_logs(odd + "," + good), OtlpEncoding::kJson), "1 rejected: " + stored);
+  }
+  const std::string record = field(2, field(5, field(1, "cut \xff \xff")));
+  const std::string huge = field(2, field(5, field(1, std::string(2000, '\0'))));
+  const std::string odd_resource = field(1, field(1, "\xff") + field(2, record));
+  EXPECT_EQ(otlp_of(odd_resource + field(1, field(2, field(2, "\xff") + huge + record)),
+                    OtlpEncoding::kProtobuf),
+            "3 rejected: " + stored);
 }
 
 TEST(OtlpTest, RefusesWhatIsMalformedOrGrowsTooMuch) {

@@ -2,40 +2,13 @@
 #include "logformat/json_fields.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <vector>
+
+#include "base/json_escapes.h"
+#include "base/utf8.h"
 
 namespace moldau::logformat {
 namespace {
-
-constexpr std::size_t kUnitEscapeBytes = 6;
-
-// Of the \uXXXX that the text begins with.
-std::optional<std::uint32_t> escaped_unit(std::string_view text) {
-  if (text.size() < kUnitEscapeBytes || !text.starts_with("\\u")) return std::nullopt;
-  std::uint32_t unit = 0;
-  const char* end = text.data() + kUnitEscapeBytes;
-  if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
-  return unit;
-}
-
-// Takes \uXXXX or a pair of them. Nothing for half a pair.
-std::optional<std::uint32_t> take_code_point(std::string_view& text, std::uint32_t first) {
-  text.remove_prefix(kUnitEscapeBytes);
-  if (first < 0xd800 || first > 0xdfff) return first;
-  const std::uint32_t second = escaped_unit(text).value_or(0);
-  if (first > 0xdbff || second < 0xdc00 || second > 0xdfff) return std::nullopt;
-  text.remove_prefix(kUnitEscapeBytes);
-  return 0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00);
-}
-
-void append_code_point(std::string& out, std::uint32_t point) {
-  constexpr std::array<std::uint32_t, 4> kLeads{0, 0xc0, 0xe0, 0xf0};
-  std::size_t more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  out += static_cast<char>(kLeads[more] | point >> (6 * more));
-  while (more-- > 0) out += static_cast<char>(0x80 | (point >> (6 * more) & 0x3f));
-}
 
 bool is_json_atom(std::string_view word) {
   if (word == "true" || word == "false" || word == "null" || word == "NaN") return true;
@@ -86,7 +59,7 @@ class JsonVisit {
         rest_.remove_prefix(1);
         return scratch.empty() ? run : std::string_view(scratch.append(run));
       }
-      take_json_escape(rest_, scratch.append(run));
+      rest_.remove_prefix(base::append_json_escape(scratch.append(run), rest_));
     }
   }
 
@@ -177,30 +150,17 @@ bool is_json(std::string_view text) {
   return visit_json(text, [](const JsonField&) {});
 }
 
-void take_json_escape(std::string_view& text, std::string& out) {
-  constexpr std::string_view kWritten = "\"\\/bfnrt";
-  constexpr std::string_view kMeant = "\"\\/\b\f\n\r\t";
-  if (const auto unit = escaped_unit(text)) {
-    return append_code_point(out, take_code_point(text, *unit).value_or(0xfffd));
-  }
-  const std::size_t found = text.size() > 1 ? kWritten.find(text[1]) : std::string_view::npos;
-  out += found == std::string_view::npos ? '\\' : kMeant[found];
-  text.remove_prefix(found == std::string_view::npos ? 1 : 2);
-}
-
 std::string mended_json(std::string_view text, std::size_t depth_max) {
   std::string mended;
   mended.reserve(text.size());
   bool in_string = false;
   std::size_t depth = 0;
   while (!text.empty()) {
-    std::string_view piece = text.substr(0, text[0] == '\\' ? 2 : 1);
-    if (const auto unit = escaped_unit(text)) {
-      const std::string_view from = text;
-      piece = take_code_point(text, *unit) ? from.substr(0, from.size() - text.size()) : "\\ufffd";
-    } else {
-      text.remove_prefix(piece.size());
-    }
+    std::string meant;
+    std::string_view piece =
+        text.substr(0, text[0] == '\\' ? base::append_json_escape(meant, text) : 1);
+    text.remove_prefix(piece.size());
+    if (meant == base::kUtf8Replacement) piece = "\\ufffd";
     if (piece == "\"") in_string = !in_string;
     const bool opens = !in_string && (piece == "{" || piece == "[");
     if (opens && depth++ == depth_max) mended += "null";

@@ -38,10 +38,6 @@ struct JsonField {
 bool visit_json(std::string_view text, const std::function<void(const JsonField&)>& visit);
 [[nodiscard]] bool is_json(std::string_view text);
 
-// Takes the escape at whose backslash `text` begins, and appends what it means. Half a surrogate
-// pair is U+FFFD, and a backslash that begins no escape is itself.
-void take_json_escape(std::string_view& text, std::string& out);
-
 // The same JSON as Boost.JSON takes it: half a surrogate pair becomes \ufffd, and what is nested
 // deeper than `depth_max` becomes null.
 [[nodiscard]] std::string mended_json(std::string_view text, std::size_t depth_max);

@@ -106,8 +106,8 @@ std::optional<std::string> bytes_in_array(std::string_view array) {
     unsigned char byte = 0;
     const char* end = element.text.data() + element.text.size();
     const auto read = std::from_chars(element.text.data(), end, byte);
-    all = all && element.kind == JsonField::Kind::kAtom && read.ec == std::errc() &&
-          read.ptr == end;
+    all =
+        all && element.kind == JsonField::Kind::kAtom && read.ec == std::errc() && read.ptr == end;
     bytes += static_cast<char>(byte);
   });
   return all ? std::optional(bytes) : std::nullopt;
@@ -239,8 +239,8 @@ std::optional<FoundField> find_in_fields(std::string_view text,
                 !(parse_zoned_time(field.text) || parse_epoch_time(field.text));
     }
     const JsonStep& last = field.path.back();
-    matches = matches || (is_string && field.text.contains('\\') &&
-                          any_plain_reading(field.text, test));
+    matches =
+        matches || (is_string && field.text.contains('\\') && any_plain_reading(field.text, test));
     matches = matches || (!last.index && test(last.name) && !frames_each_line(field));
     if (matches) found = {field.dotted_name(), std::string(field.text)};
   };

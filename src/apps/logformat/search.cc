@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/json_escapes.h"
+
 namespace moldau::logformat {
 namespace {
 
@@ -30,7 +32,7 @@ struct PlainReading {
     while (!text.empty()) {
       const char c = text[0];
       if (c == '\\') {
-        take_json_escape(text, plain);
+        text.remove_prefix(base::append_json_escape(plain, text));
       } else if (!in_string && brackets > 0 && kJsonSpaces.contains(c)) {
         take_spaces(text);
       } else if (in_string && c != '"') {
@@ -63,9 +65,9 @@ struct PlainReading {
 bool any_reading_from(std::string_view text, const ReadingTest& test, std::size_t depth) {
   if (depth == kJsonInStringsMax) return false;
   PlainReading reading;
-  return reading.read(text,
-                      [&](std::string_view in) { return any_reading_from(in, test, depth + 1); }) ||
-         test(reading.plain);
+  return reading.read(text, [&](std::string_view in) {
+    return any_reading_from(in, test, depth + 1);
+  }) || test(reading.plain);
 }
 
 // JSON Schema's serializers write a zero byte and an id before the JSON.

@@ -263,7 +263,8 @@ bool take_tag(std::string_view& text, SyslogFields& fields) {
   std::string_view tag = text.substr(0, text.substr(0, kSyslogWordMax).find(' '));
   const bool marked =
       tag.ends_with(':') || (tag.ends_with(']') && tag.contains('[') && tag[0] != '[');
-  if (tag.size() < 2 || tag.size() > kSyslogWordMax || !marked || begins_stack_line(tag)) return false;
+  if (tag.size() < 2 || tag.size() > kSyslogWordMax || !marked || begins_stack_line(tag))
+    return false;
   text.remove_prefix(tag.size());
   take_char(text, ' ');
   if (tag.ends_with(':')) tag.remove_suffix(1);

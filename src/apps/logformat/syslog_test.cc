@@ -82,6 +82,28 @@ TEST(SyslogTest, ReadsRfc3164WithWhateverPartsItHas) {
     EXPECT_TRUE(entry_of(line).contains(part)) << entry_of(line);
 }
 
+TEST(SyslogTest, ReadsTheHeadersOfDevices) {
+  const std::vector<std::pair<std::string, std::string>> cases{
+      {"1 1772366287.25 sw1 events down", "<187>1 1772366287.25 sw1 events down"},
+      {"41: sw1: *Mar  1 11:58:07.250: %LINK-3: down", "%LINK-3: down"},
+      {"41: 000007: sw1: Mar  1 2026 11:58:07.25 CET: %LINK-3: down", "%LINK-3: down"},
+      {"sw1: 2026 Mar  1 11:58:07.25 UTC: %LINK-3: down", "%LINK-3: down"},
+      {"Mar 01 2026 11:58:07.25 sw1 : %ASA-3: down", "%ASA-3: down"},
+      {" Mar  1 11:58:07.25 2026 sw1 down", "down"},
+      {"2026-03-01T12:58:07.25+0100 sw1 down", "down"},
+      {"Mar  1 11:58:07.25 sw1 \tjava.io.IOException: x", "\\tjava.io.IOException: x"},
+      {"Mar  1 11:58:07.25 sw1 java.io.IOException: x", "java.io.IOException: x"}};
+  for (const auto& [line, message] : cases) {
+    EXPECT_TRUE(entry_of("<187>" + line)
+                    .starts_with(R"({"time":"2026-03-01T11:58:07.250000Z","host":"sw1","app":null,)"
+                                 R"("severity":"error","message":")" +
+                                 message + "\""))
+        << entry_of("<187>" + line);
+  }
+  EXPECT_TRUE(entry_of("<11>Mar  1 11:58:07 CRON: x").contains(R"("app":"CRON")"));
+  EXPECT_TRUE(entry_of("<11>Late: Mar  1 11:58:07 was missed").contains(R"("message":"Late: Mar)"));
+}
+
 TEST(SyslogTest, GuessesTheYearAndTheZone) {
   EXPECT_TRUE(
       entry_of("<11>Dec 31 23:59:00 h a: x", "2026-01-01T00:01:00Z").contains("2025-12-31T23:59"));
@@ -95,9 +117,14 @@ TEST(SyslogTest, GuessesTheYearAndTheZone) {
 }
 
 TEST(SyslogTest, KeepsWholeWhatItCannotParse) {
-  for (const std::string line :
-       {"plain", "<192>x", "<>x", "<13", "<13>1 yesterday h a - - - x",
-        "<13>1 - h a - - [id x=y] x", "<13>1 - h a", "<13>1 - h a - - -x"}) {
+  for (const std::string line : {"<13>1 yesterday h a - - - x", "<13>1 - h a - - [id x=y] x",
+                                 "<13>1 - h a", "<13>1 - h a - - -x"}) {
+    EXPECT_TRUE(entry_of(line).ends_with(
+        R"("app":null,"severity":"notice","message":")" + line +
+        R"(","attributes":{"source":"10.0.0.1","facility":"user","unparsed":true}})"))
+        << entry_of(line);
+  }
+  for (const std::string line : {"plain", "<192>x", "<>x", "<13"}) {
     EXPECT_TRUE(
         entry_of(line).ends_with(R"("severity":null,"message":")" + line +
                                  R"(","attributes":{"source":"10.0.0.1","unparsed":true}})"))

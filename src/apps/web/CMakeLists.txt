@@ -9,9 +9,10 @@ add_custom_command(
   COMMENT "Embedding the pages of the console")
 set_source_files_properties(${assets} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-add_module(web DEPS base config rt wire record security metadata client survey http metrics
+add_module(web DEPS base config rt wire record security metadata serde client schema_client
+                    logformat survey http metrics
            SOURCES ${assets} OWN_FUZZERS)
 add_fuzzer(web_text_fuzz
-  SOURCES text_fuzz.cc internal/record_scan.cc internal/sessions.cc
+  SOURCES text_fuzz.cc internal/record_scan.cc internal/shown_record.cc internal/sessions.cc
           ${PROJECT_SOURCE_DIR}/src/broker/apis/activity.cc
-  DEPS base wire record security)
+  DEPS base wire record security logformat)

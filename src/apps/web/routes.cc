@@ -7,6 +7,7 @@
 
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "survey/settings_rules.h"
 #include "web/internal/assets.h"
 #include "web/internal/door.h"
 #include "web/internal/views.h"
@@ -57,12 +58,19 @@ constexpr ApiRow kApiRows[] = {
     {"GET", "/v1/links", view_links},
     {"GET", "/v1/residency", view_residency},
     {"GET", "/v1/users", view_users},
+    {"POST", "/v1/users", set_user},
+    {"DELETE", "/v1/users/{user}", delete_user},
     {"GET", "/v1/acls", view_acls},
+    {"POST", "/v1/acls", create_acl},
+    {"POST", "/v1/acls/remove", remove_acl},
+    {"GET", "/v1/subjects", view_subjects},
+    {"GET", "/v1/subjects/{subject}", view_subject},
 };
 
 // The first segments of the addresses that pages/app.js knows.
-constexpr std::string_view kPagePaths[] = {"",      "topics",    "groups", "transactions", "moves",
-                                           "links", "residency", "users",  "acls",         "audit"};
+constexpr std::string_view kPagePaths[] = {"",      "topics", "groups",    "transactions",
+                                           "moves", "links",  "residency", "users",
+                                           "acls",  "audit",  "subjects"};
 
 constexpr std::string_view kSecurityPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
@@ -143,11 +151,13 @@ std::optional<Call> call_of(Web& web, Exchange& exchange, const ApiRow& row,
   if (!parameters) return std::nullopt;
   Call call;
   call.admin = &exchange.admin();
+  call.confidential = exchange.caller().tls || survey::is_loopback(exchange.caller().peer.host);
   call.scans = &web.scans;
   call.query = console::query_pairs(target);
   if (!parameters->empty()) call.name = parameters->front().value;
-  // A browser would take a group named "." or ".." out of the path, and "" cannot stand there.
-  if (row.path.contains("{group}") && call.name == "-") call.name = call.text("name").value_or("-");
+  // A browser would take the names "." and ".." out of the path, and "" cannot stand there.
+  if (!row.path.contains("{topic}") && call.name == "-")
+    call.name = call.text("name").value_or("-");
   return call;
 }
 

@@ -32,8 +32,9 @@ void append_code_point(std::string& out, std::uint32_t code) {
   }
 }
 
-// The text begins with a backslash. Yields how many of its bytes were used.
-std::size_t append_one_escape(std::string& out, std::string_view text) {
+}  // namespace
+
+std::size_t append_json_escape(std::string& out, std::string_view text) {
   const std::optional<std::uint32_t> unit = escaped_unit(text);
   if (!unit) {
     const std::size_t at =
@@ -54,13 +55,11 @@ std::size_t append_one_escape(std::string& out, std::string_view text) {
   return 2 * kUnitEscapeBytes;
 }
 
-}  // namespace
-
 void append_json_unescaped(std::string& out, std::string_view text) {
   for (std::size_t at = text.find('\\'); at != text.npos; at = text.find('\\')) {
     out += text.substr(0, at);
     text.remove_prefix(at);
-    text.remove_prefix(append_one_escape(out, text));
+    text.remove_prefix(append_json_escape(out, text));
   }
   out += text;
 }

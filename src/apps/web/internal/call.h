@@ -60,9 +60,10 @@ struct Call {
   client::Cluster* cluster = nullptr;
   broker::Admin* admin = nullptr;
   rt::Semaphore* scans = nullptr;  // of the node
-  std::string name;                // of the topic or group in the path
+  std::string name;                // of what the path names
   std::vector<console::HttpHeader> query;
   json::object body;
+  bool confidential = false;  // it came over TLS, or from this machine
   std::any kept;
   // Until a stream asks again.
   base::Duration pause = kShortestPause;

@@ -1,24 +1,60 @@
 // A key's current record by the index of a lookup topic, and forks.
+#include "base/json_text.h"
 #include "client/key_lookup.h"
 #include "client/topic_fork.h"
+#include "schema_client/stored_schema.h"
 #include "web/internal/ask.h"
+#include "web/internal/view_decoder.h"
 #include "web/internal/views.h"
 
 namespace moldau::web {
+namespace {
+
+// The key as a serializer writes it with the latest schema of TOPIC-key: from JSON, or from a
+// string without its quotes. None without such a schema.
+rt::Task<std::vector<base::SharedBytes>> framed_keys(Call* call, std::string key) {
+  schema_client::ClusterRegistry registry(*call->cluster, kSchemaPatience);
+  const auto latest = co_await schema_client::load_schema(
+      &registry, schema_client::subject_path(call->name + "-key") + "/versions/latest");
+  std::vector<base::SharedBytes> keys;
+  if (!latest) co_return keys;
+  std::string quoted;
+  base::append_json_string(quoted, key);
+  for (const std::string& text : {key, quoted}) {
+    const auto payload = latest->schema->from_json(text, "");
+    if (payload) keys.push_back(base::SharedBytes::copy_of(serde::frame(latest->id, *payload)));
+  }
+  co_return keys;
+}
+
+rt::Task<Refusable<std::optional<client::KeyVersion>>> newest_of(
+    Call* call, std::vector<base::SharedBytes> keys) {
+  if (keys.empty()) co_return std::nullopt;
+  client::KeyQuery query{.topic = base::TopicName(call->name), .keys = std::move(keys)};
+  const auto found = CO_TRY(refusable(co_await client::look_up(call->cluster, std::move(query))));
+  for (const client::KeyAnswer& one : found) {
+    if (one.newest() != nullptr) co_return *one.newest();
+  }
+  co_return std::nullopt;
+}
+
+}  // namespace
 
 rt::Task<Reply> view_key(Call* call) {
   const auto key = call->text("key");
   if (!key) co_return refusal(400, "Name the key, as in ?key=alice.");
-  client::KeyQuery query{.topic = base::TopicName(call->name),
-                         .keys = {base::SharedBytes::copy_of(*key)}};
   const TopicMetadata topic = CO_TRY(co_await ask_topic(call, call->name));
   if (!Rights{topic.topic_authorized_operations}.allow(metadata::AclOperation::kRead)) {
     co_return refusal(403, "The records need the ACL Read on the topic.");
   }
-  const auto answers = CO_TRY(refusable(co_await client::look_up(call->cluster, std::move(query))));
-  const client::KeyVersion* newest = answers.empty() ? nullptr : answers[0].newest();
+  std::vector<base::SharedBytes> keys{base::SharedBytes::copy_of(*key)};
+  auto newest = CO_TRY(co_await newest_of(call, std::move(keys)));
+  if (!newest) {
+    keys = co_await framed_keys(call, *key);
+    newest = CO_TRY(co_await newest_of(call, std::move(keys)));
+  }
   json::object document{{"newest", nullptr}};
-  if (newest != nullptr) {
+  if (newest) {
     document["newest"] = json::object{{"partition", newest->partition.value()},
                                       {"offset", newest->offset.value()},
                                       {"time", if_known(newest->timestamp.value())},

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstring>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -22,32 +21,6 @@ constexpr std::int32_t kScanFetchBytesMax = 1 << 20;
 constexpr std::size_t kWindowBytesMax = std::size_t{3} << 20;
 constexpr std::int64_t kWindowSpanMax = std::int64_t{1} << 40;
 constexpr int kCursorBase = 36;
-
-std::optional<ShownBytes> shown_bytes(std::optional<base::Bytes> bytes, std::size_t bytes_max) {
-  if (!bytes) return std::nullopt;
-  return ShownBytes{.first = std::string(base::as_text(*bytes).substr(0, bytes_max)),
-                    .size = bytes->size()};
-}
-
-ShownRecord shown_record(base::PartitionIndex partition, const record::RecordView& record,
-                         std::size_t bytes_max) {
-  ShownRecord shown{.partition = partition,
-                    .offset = record.offset,
-                    .time = record.timestamp,
-                    .key = shown_bytes(record.key, kShownKeyBytesMax),
-                    .value = shown_bytes(record.value, bytes_max),
-                    .headers = {},
-                    .header_count = static_cast<std::size_t>(record.header_count)};
-  std::size_t room = kShownKeyBytesMax;
-  for (const record::HeaderView& header : record.headers()) {
-    if (shown.headers.size() == kShownHeadersMax || header.key.size() >= room) break;
-    room -= header.key.size();
-    shown.headers.push_back(
-        {.key = std::string(header.key), .value = shown_bytes(header.value, room)});
-    room -= std::min(room, header.value.value_or(base::Bytes()).size());
-  }
-  return shown;
-}
 
 // Says for each batch of a response, in order, whether its transaction was aborted.
 class AbortedBatches {
@@ -79,14 +52,14 @@ class AbortedBatches {
 
 }  // namespace
 
-RecordScan::RecordScan(const std::vector<ScanRange>& ranges, ScanOptions options)
-    : options_(std::move(options)) {
+RecordScan::RecordScan(const std::vector<ScanRange>& ranges, ScanOptions wanted)
+    : choice_(std::move(wanted)) {
   for (const ScanRange& range : ranges) {
     Lane& lane = lanes_.emplace_back();
     lane.unread = {.partition = range.partition, .from = range.from, .to = range.to};
     lane.keep =
-        std::min(options_.limit, std::max<std::size_t>(4, 2 * options_.limit / ranges.size()));
-    lane.span = options_.filters() ? 1024 : static_cast<std::int64_t>(lane.keep);
+        std::min(options().limit, std::max<std::size_t>(4, 2 * options().limit / ranges.size()));
+    lane.span = options().filters() ? 1024 : static_cast<std::int64_t>(lane.keep);
     lane.fetch_bytes = kFirstFetchBytes;
     open_window(lane);
   }
@@ -94,7 +67,7 @@ RecordScan::RecordScan(const std::vector<ScanRange>& ranges, ScanOptions options
 
 void RecordScan::open_window(Lane& lane) const {
   lane.begin = lane.unread.from;
-  if (options_.backward) lane.begin = std::max(lane.begin, lane.unread.to - lane.span);
+  if (options().backward) lane.begin = std::max(lane.begin, lane.unread.to - lane.span);
   lane.at = lane.begin;
   lane.found.clear();
   lane.dropped = false;
@@ -102,7 +75,7 @@ void RecordScan::open_window(Lane& lane) const {
 }
 
 void RecordScan::close_window(Lane& lane) const {
-  if (!options_.backward) {
+  if (!options().backward) {
     lane.unread.from = lane.at;
   } else {
     const base::Offset before = lane.unread.to;
@@ -118,7 +91,7 @@ void RecordScan::close_window(Lane& lane) const {
       }
     }
   }
-  if (lane.found.size() >= lane.keep) lane.keep = std::min(options_.limit, 2 * lane.keep);
+  if (lane.found.size() >= lane.keep) lane.keep = std::min(options().limit, 2 * lane.keep);
   lane.ready = std::exchange(lane.found, {});
   open_window(lane);
 }
@@ -130,7 +103,7 @@ std::vector<RecordScan::Ask> RecordScan::asks() const {
   }
   std::ranges::sort(asks, {}, [this](const Ask& ask) {
     const std::int64_t time = std::max<std::int64_t>(-1, lanes_[ask.lane].reached.value());
-    return std::tuple(time >= 0, options_.backward ? -time : time, ask.lane);
+    return std::tuple(time >= 0, options().backward ? -time : time, ask.lane);
   });
   return asks;
 }
@@ -143,6 +116,7 @@ bool RecordScan::take(std::size_t index, const wire::FetchResponse::PartitionDat
                     " cannot be read: " + read.error().message);
     return true;
   }
+  if (std::exchange(lane.waits, false)) return true;
   // The log was cut since its end was asked for.
   if (lane.at == before && fetched.high_watermark <= before) lane.at = lane.unread.to;
   const bool moved = lane.at != before;
@@ -150,7 +124,7 @@ bool RecordScan::take(std::size_t index, const wire::FetchResponse::PartitionDat
     lane.fetch_bytes = std::min(4 * lane.fetch_bytes, kScanFetchBytesMax);
   }
   const std::int64_t left = lane.unread.to - lane.at;
-  if (!options_.backward || left <= 0) {
+  if (!options().backward || left <= 0) {
     close_window(lane);
   } else if (lane.window_bytes > kWindowBytesMax && std::cmp_greater(left, 2 * lane.keep)) {
     lane.span = left / 2;
@@ -176,7 +150,7 @@ record::Result<void> RecordScan::read_batches(Lane& lane,
     if (!is_full(lane)) lane.at = std::min(header.next_offset(), lane.unread.to);
     lane.reached = header.max_timestamp;
   }
-  lane.window_bytes += batches.position();
+  if (!lane.waits) lane.window_bytes += batches.position();
   return {};
 }
 
@@ -185,33 +159,20 @@ record::Result<void> RecordScan::read_batch(Lane& lane, const record::BatchView&
   record::RecordView record;
   while (!is_full(lane) && TRY(reader.next(record)) && record.offset < lane.unread.to) {
     if (record.offset < lane.at) continue;
+    auto shown = choice_.take(lane.unread.partition, record);
+    if (const auto& schema = choice_.awaited()) {
+      awaited_.insert(*schema);
+      lane.waits = true;
+      break;
+    }
     lane.at = record.offset + 1;
-    if (!matches(record)) continue;
-    lane.found.push_back(shown_record(lane.unread.partition, record, options_.bytes_max));
+    if (!shown) continue;
+    lane.found.push_back(std::move(*shown));
     if (lane.found.size() <= lane.keep) continue;
     lane.found.pop_front();
     lane.dropped = true;
   }
   return {};
-}
-
-bool RecordScan::matches(const record::RecordView& record) {
-  if (options_.key && (!record.key || base::as_text(*record.key) != *options_.key)) return false;
-  const auto holds_text = [this](std::optional<base::Bytes> bytes) {
-    if (!bytes || bytes->size() < options_.text.size()) return false;
-    lowered_.resize(bytes->size());
-    std::ranges::transform(base::as_text(*bytes), lowered_.begin(), [](char letter) {
-      return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter + ('a' - 'A')) : letter;
-    });
-    // Unlike find(), it takes linear time whatever the text is.
-    return memmem(lowered_.data(), lowered_.size(), options_.text.data(), options_.text.size()) !=
-           nullptr;
-  };
-  if (options_.text.empty() || holds_text(record.value) || holds_text(record.key)) return true;
-  return record.header_count > 0 &&
-         std::ranges::any_of(record.headers(), [&](const record::HeaderView& header) {
-           return holds_text(base::as_bytes(header.key)) || holds_text(header.value);
-         });
 }
 
 bool RecordScan::begins_at(std::size_t index, base::Offset start) {
@@ -227,11 +188,11 @@ void RecordScan::fail(std::size_t lane, std::string why) { lanes_[lane].failure 
 std::optional<ShownRecord> RecordScan::pop() {
   Lane* next = nullptr;
   for (Lane& lane : lanes_) {
-    if (lane.wants_fetch() && !options_.filters()) return std::nullopt;
+    if (lane.wants_fetch() && !options().filters()) return std::nullopt;
     if (lane.ready.empty()) continue;
-    const bool sooner =
-        next == nullptr || (options_.backward ? lane.ready.front().time > next->ready.front().time
-                                              : lane.ready.front().time < next->ready.front().time);
+    const bool sooner = next == nullptr ||
+                        (options().backward ? lane.ready.front().time > next->ready.front().time
+                                            : lane.ready.front().time < next->ready.front().time);
     if (sooner) next = &lane;
   }
   if (next == nullptr) return std::nullopt;
@@ -244,7 +205,7 @@ ScanRange RecordScan::rest(std::size_t index) const {
   const Lane& lane = lanes_[index];
   ScanRange range = lane.unread;
   if (lane.ready.empty()) return range;
-  if (options_.backward) {
+  if (options().backward) {
     range.to = lane.ready.front().offset + 1;
   } else {
     range.from = lane.ready.front().offset;

@@ -8,50 +8,19 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "record/reader.h"
+#include "web/internal/shown_record.h"
 #include "wire/fetch_response.h"
 
 namespace moldau::web {
-
-inline constexpr std::size_t kShownHeadersMax = 32;
-// Of a key, and of all headers of a record together.
-inline constexpr std::size_t kShownKeyBytesMax = 2048;
-
-struct ShownBytes {
-  std::string first;
-  std::size_t size = 0;  // of all
-};
-
-struct ShownHeader {
-  std::string key;
-  std::optional<ShownBytes> value;
-};
-
-struct ShownRecord {
-  base::PartitionIndex partition;
-  base::Offset offset;
-  base::Timestamp time;
-  std::optional<ShownBytes> key;
-  std::optional<ShownBytes> value;
-  std::vector<ShownHeader> headers;
-  std::size_t header_count = 0;
-};
-
-struct ScanOptions {
-  bool backward = true;
-  std::size_t limit = 50;
-  std::size_t bytes_max = 4096;  // of a value
-  std::string text;              // in the key, the value or a header; in lower case
-  std::optional<std::string> key;
-
-  [[nodiscard]] bool filters() const { return !text.empty() || key.has_value(); }
-};
 
 // From `from` on and before `to`.
 struct ScanRange {
@@ -68,12 +37,15 @@ class RecordScan {
     std::int32_t bytes = 0;
   };
 
-  RecordScan(const std::vector<ScanRange>& ranges, ScanOptions options);
+  RecordScan(const std::vector<ScanRange>& ranges, ScanOptions wanted);
 
   // For each range of which no record waits. The one whose turn it is by time comes first.
   [[nodiscard]] std::vector<Ask> asks() const;
   // False when it brought nothing. An error ends the range.
   bool take(std::size_t lane, const wire::FetchResponse::PartitionData& fetched);
+  // The schemas at which take() has stopped. Once they are fetched, asks() goes on from there.
+  [[nodiscard]] std::set<serde::SchemaName> take_awaited() { return std::exchange(awaited_, {}); }
+  [[nodiscard]] const std::string& undecoded() const { return choice_.undecoded(); }
   // Retention has passed the range's beginning. False when that explains nothing.
   bool begins_at(std::size_t lane, base::Offset start);
   void fail(std::size_t lane, std::string why);
@@ -95,6 +67,7 @@ class RecordScan {
     base::Offset at;
     std::deque<ShownRecord> found;
     bool dropped = false;  // it has older matches than `found`
+    bool waits = false;    // for a schema of the record at `at`
     std::size_t window_bytes = 0;
     std::int64_t span = 0;
     base::Offset crowded = base::kNoOffset;  // where the last window was given up as too long
@@ -113,15 +86,15 @@ class RecordScan {
   [[nodiscard]] record::Result<void> read_batches(
       Lane& lane, const wire::FetchResponse::PartitionData& fetched);
   [[nodiscard]] record::Result<void> read_batch(Lane& lane, const record::BatchView& batch);
-  [[nodiscard]] bool matches(const record::RecordView& record);
+  [[nodiscard]] const ScanOptions& options() const { return choice_.options(); }
   [[nodiscard]] bool is_full(const Lane& lane) const {
-    return !options_.backward && lane.found.size() >= lane.keep;
+    return lane.waits || (!options().backward && lane.found.size() >= lane.keep);
   }
 
-  ScanOptions options_;
+  RecordChoice choice_;
   std::vector<Lane> lanes_;
   record::CodecContexts contexts_;
-  std::string lowered_;
+  std::set<serde::SchemaName> awaited_;
 };
 
 // Where a scan goes on: an offset for each of its partitions, or none for one that was not seen.

@@ -65,7 +65,8 @@ using Found = std::vector<std::vector<std::pair<std::int64_t, std::string>>>;  /
 
 // One page, as a view makes it. It leaves in `ranges` what its cursor would say.
 std::vector<ShownRecord> page_of(std::vector<ModelLog>& logs, std::vector<ScanRange>& ranges,
-                                 const ScanOptions& options, int rounds_max = 10'000) {
+                                 const ScanOptions& options, int rounds_max = 10'000,
+                                 std::set<serde::SchemaName>* fetched = nullptr) {
   RecordScan scan(ranges, options);
   std::vector<ShownRecord> records;
   for (int round = 0; records.size() < options.limit;) {
@@ -76,6 +77,7 @@ std::vector<ShownRecord> page_of(std::vector<ModelLog>& logs, std::vector<ScanRa
     const auto asks = scan.asks();
     if (asks.empty() || ++round > rounds_max) break;
     for (const RecordScan::Ask& ask : asks) scan.take(ask.lane, logs[ask.lane].fetch(ask));
+    if (fetched != nullptr) fetched->merge(scan.take_awaited());
   }
   for (std::size_t lane = 0; lane < ranges.size(); ++lane) {
     EXPECT_EQ(scan.failure(lane), "");
@@ -91,6 +93,37 @@ std::vector<ScanRange> whole_ranges(const std::vector<ModelLog>& logs) {
         {base::PartitionIndex(static_cast<std::int32_t>(ranges.size())), base::Offset(0), log.end});
   }
   return ranges;
+}
+
+TEST(RecordScanTest, WaitsForEachSchemaAndLosesNoRecord) {
+  std::vector<ModelLog> logs(2);
+  for (int batch = 0; batch < 20; ++batch) {
+    logs[batch % 2 == 0].append(
+        {"#" + std::to_string(batch / 3), "plain", "#" + std::to_string(batch)});
+  }
+  logs[0].append({"#99"});
+  for (const bool backward : {false, true}) {
+    std::set<serde::SchemaName> fetched;
+    ScanOptions options{.backward = backward, .limit = 7, .text = "decoded"};
+    options.decode = [&](base::Bytes bytes, std::optional<base::Bytes>) -> std::optional<Decoding> {
+      const std::string text(base::as_text(bytes));
+      if (text.size() < 2 || text[0] != '#') return std::nullopt;
+      const serde::SchemaName name(std::stoi(text.substr(1)));
+      if (!fetched.contains(name)) return Decoding{.schema = name};
+      if (text == "#99") return Decoding{.state = Decoding::State::kFailed, .schema = name};
+      return Decoding{.state = Decoding::State::kDone, .schema = name, .text = "\"decoded\""};
+    };
+    std::vector<ScanRange> ranges = whole_ranges(logs);
+    std::multiset<std::pair<base::PartitionIndex, base::Offset>> found;
+    for (int page = 0; page < 8; ++page) {
+      for (const ShownRecord& record : page_of(logs, ranges, options, 1000, &fetched)) {
+        EXPECT_NE(record.offset.value() % 3, 1);
+        EXPECT_EQ(found.count({record.partition, record.offset}), 0U);
+        found.emplace(record.partition, record.offset);
+      }
+    }
+    EXPECT_EQ(found.size(), 40U);
+  }
 }
 
 std::vector<ModelLog> random_logs(base::Rng& rng) {

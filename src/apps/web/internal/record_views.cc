@@ -1,6 +1,7 @@
 // Records of a topic: a page, a step of a search, what is new since the last look; and how many
 // there are over time. Batches are unpacked and searched off the loop.
 #include <algorithm>
+#include <memory>
 
 #include <fmt/core.h>
 
@@ -9,6 +10,7 @@
 #include "rt/work.h"
 #include "web/internal/ask.h"
 #include "web/internal/record_scan.h"
+#include "web/internal/view_decoder.h"
 #include "web/internal/views.h"
 #include "wire/fetch_request.h"
 
@@ -18,6 +20,7 @@ namespace {
 // A cursor has an offset for each, and has to fit into the head of a request.
 constexpr std::size_t kScannedPartitionsMax = 500;
 constexpr std::int64_t kRecordsInPageMax = 500;
+constexpr std::size_t kFieldTestsMax = 16;
 constexpr std::int64_t kPreviewBytes = 4096;
 constexpr std::int64_t kPageValueBytesMax = 4 << 20;
 constexpr std::int32_t kRoundBytesOfLeader = 4 << 20;
@@ -36,7 +39,30 @@ struct RecordsWish {
   std::optional<ScanCursor> cursor;
   bool committed = true;
   bool follow = false;
+  bool decode = true;
 };
+
+// What a stream keeps from look to look.
+struct RecordsKept {
+  PartitionOffsets followed;
+  std::shared_ptr<ViewDecoder> decoder;
+};
+
+Refusable<void> read_line_filters(const Call& call, ScanOptions& scan) {
+  const std::string severity = call.text("severity").value_or("");
+  scan.severity = logformat::severity_named(severity);
+  if (!severity.empty() && !scan.severity) {
+    return refusal(400, fmt::format("severity must be one of: {}.", logformat::kSeverityNames));
+  }
+  for (const auto& [name, text] : call.query) {
+    if (name != "field" || text.empty()) continue;
+    auto test = logformat::FieldTest::parse(text);
+    if (!test) return refusal(400, fmt::format("The field {}: {}.", text, test.error()));
+    scan.fields.push_back(std::move(*test));
+  }
+  if (scan.fields.size() <= kFieldTestsMax) return {};
+  return refusal(400, fmt::format("A search may test at most {} fields.", kFieldTestsMax));
+}
 
 Refusable<RecordsWish> records_wish(const Call& call) {
   RecordsWish wish;
@@ -46,7 +72,9 @@ Refusable<RecordsWish> records_wish(const Call& call) {
   wish.committed = !TRY(call.flag("uncommitted"));
   wish.follow = TRY(call.flag("follow"));
   wish.scan.backward = TRY(call.choice("order", {"newest", "oldest"})) == "newest";
-  wish.scan.text = console::ascii_lower(call.text("search").value_or(""));
+  wish.scan.text = call.text("search").value_or("");
+  wish.decode = TRY(call.choice("decode", {"true", "false"})) == "true";
+  TRY(read_line_filters(call, wish.scan));
   wish.scan.key = call.text("key");
   const std::int64_t limit = TRY(call.number("limit", 1, kRecordsInPageMax)).value_or(50);
   const std::int64_t bytes =
@@ -206,7 +234,8 @@ std::vector<std::size_t> take_round(RecordScan& scan, const TopicMetadata& topic
 }
 
 rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* topic,
-                                            const RecordsWish* wish, RecordScan* scan) {
+                                            const RecordsWish* wish, RecordScan* scan,
+                                            ViewDecoder* decoder) {
   const base::Instant deadline =
       call->loop().now() + (wish->scan.filters() ? base::Duration(kSearchStepTime) : kPageTime);
   std::vector<ShownRecord> records;
@@ -225,6 +254,7 @@ rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* top
     const FetchRound round = co_await fetch_round(call, topic, std::move(asks), wish->committed);
     const auto gone =
         co_await rt::run_work(call->loop(), [&] { return take_round(*scan, *topic, round); });
+    for (const serde::SchemaName& name : scan->take_awaited()) co_await decoder->fetch(name);
     if (gone.empty()) continue;
     const PartitionOffsets starts = co_await ask_offsets(call, topic, kEarliestOffsets, false);
     for (const std::size_t lane : gone) {
@@ -253,6 +283,35 @@ std::optional<std::string_view> as_shown_text(const ShownBytes& bytes) {
   return all;
 }
 
+void add_decoding(json::object& document, const Decoding& decoding, std::size_t size) {
+  json::object schema{
+      {"id", nullptr}, {"guid", nullptr}, {"format", nullptr}, {"problem", nullptr}};
+  if (const auto* id = std::get_if<std::int32_t>(&decoding.schema)) schema["id"] = *id;
+  if (const auto* guid = std::get_if<base::Uuid>(&decoding.schema)) {
+    schema["guid"] = serde::guid_text(*guid);
+  }
+  if (decoding.state == Decoding::State::kDone) {
+    schema["format"] = decoding.format;
+    document["decoded"] = json::object{
+        {"bytes", size}, {"cut", decoding.text.size() < size}, {"text", decoding.text}};
+  } else {
+    schema["problem"] = decoding.text;
+  }
+  document["schema"] = std::move(schema);
+}
+
+json::value log_document(const std::optional<ShownLog>& log) {
+  if (!log) return {};
+  return json::object{
+      {"time", if_known(log->time.value_or(-1000) / 1000)},
+      {"severity", log->severity ? json::value(name_of(*log->severity)) : json::value()},
+      {"host", log->host},
+      {"app", log->app},
+      {"message", log->message},
+      {"stack", log->stack},
+      {"lines", log->lines}};
+}
+
 json::value bytes_document(const std::optional<ShownBytes>& bytes) {
   if (!bytes) return {};
   json::object document{{"bytes", bytes->size}, {"cut", bytes->first.size() < bytes->size}};
@@ -261,6 +320,7 @@ json::value bytes_document(const std::optional<ShownBytes>& bytes) {
   } else {
     document["base64"] = base::to_base64(bytes->first);
   }
+  if (bytes->decoding) add_decoding(document, *bytes->decoding, bytes->decoded_size);
   return document;
 }
 
@@ -277,7 +337,8 @@ json::array records_document(const std::vector<ShownRecord>& records) {
                                  {"key", bytes_document(record.key)},
                                  {"value", bytes_document(record.value)},
                                  {"headers", std::move(headers)},
-                                 {"header_count", record.header_count}});
+                                 {"header_count", record.header_count},
+                                 {"log", log_document(record.log)}});
   }
   return items;
 }
@@ -332,13 +393,21 @@ rt::Task<Reply> read_records(Call* call, const RecordsWish* wish) {
   NotSeen not_seen;
   CO_TRY(choose_partitions(topic, wish->partition, not_seen));
   ScanPlan plan = co_await plan_scan(call, &topic, wish);
-  const bool continued = wish->follow && leave_new_offsets(plan, call->keep<PartitionOffsets>());
-  RecordScan scan(plan.ranges, wish->scan);
-  const std::vector<ShownRecord> records = co_await run_scan(call, &topic, wish, &scan);
+  RecordsKept& kept = call->keep<RecordsKept>();
+  const bool continued = wish->follow && leave_new_offsets(plan, kept.followed);
+  if (kept.decoder == nullptr || kept.decoder->is_old()) {
+    kept.decoder = std::make_shared<ViewDecoder>(*call->cluster);
+  }
+  ScanOptions options = wish->scan;
+  if (wish->decode) options.decode = std::bind_front(&ViewDecoder::decode, kept.decoder);
+  RecordScan scan(plan.ranges, std::move(options));
+  const std::vector<ShownRecord> records =
+      co_await run_scan(call, &topic, wish, &scan, kept.decoder.get());
   json::object document = progress_document(scan, plan, wish->scan.backward, std::move(not_seen));
   document["items"] =
       co_await rt::run_work(call->loop(), [&records] { return records_document(records); });
   document["partitions"] = partitions;
+  document["undecoded"] = scan.undecoded().empty() ? json::value() : json::value(scan.undecoded());
   document["continued"] = continued;
   call->pause = kFollowPause + std::chrono::milliseconds(5 * topic.partitions.size());
   co_return document;

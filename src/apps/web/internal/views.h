@@ -36,6 +36,16 @@ rt::Task<Reply> fork_topic(Call* call);
 rt::Task<Reply> view_users(Call* call);
 rt::Task<Reply> view_acls(Call* call);
 
+// access_changes.cc
+rt::Task<Reply> create_acl(Call* call);
+rt::Task<Reply> remove_acl(Call* call);
+rt::Task<Reply> set_user(Call* call);
+rt::Task<Reply> delete_user(Call* call);
+
+// schema_views.cc
+rt::Task<Reply> view_subjects(Call* call);
+rt::Task<Reply> view_subject(Call* call);
+
 // changes.cc
 rt::Task<Reply> create_topic(Call* call);
 rt::Task<Reply> delete_topic(Call* call);

@@ -1,6 +1,6 @@
 // Reads the words of `moldau acl`. What could never match a request is refused: a denial that
 // matches nothing looks like protection.
-#include "cmd/moldau/admin/acl_words.h"
+#include "survey/acl_words.h"
 
 #include <algorithm>
 #include <cctype>
@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 using metadata::AclOperation;
@@ -172,4 +172,4 @@ std::expected<std::vector<metadata::AclFilter>, std::string> acl_filters_of(
   return filters;
 }
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

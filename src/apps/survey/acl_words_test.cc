@@ -1,9 +1,9 @@
 // What the words of `moldau acl` mean, and which are refused.
-#include "cmd/moldau/admin/acl_words.h"
+#include "survey/acl_words.h"
 
 #include <gtest/gtest.h>
 
-namespace moldau::cmd {
+namespace moldau::survey {
 namespace {
 
 std::string allowed_by(const AclWords& words) {
@@ -65,4 +65,4 @@ TEST(AclWords, AnySelectsEverythingAndAStarOnlyItself) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

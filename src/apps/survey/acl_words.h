@@ -9,7 +9,7 @@
 
 #include "metadata/acl.h"
 
-namespace moldau::cmd {
+namespace moldau::survey {
 
 // What the command line says about some ACLs.
 struct AclWords {
@@ -37,4 +37,4 @@ struct AclWords {
 [[nodiscard]] std::expected<std::vector<metadata::AclFilter>, std::string> acl_filters_of(
     const AclWords& words, metadata::AclPermission permission);
 
-}  // namespace moldau::cmd
+}  // namespace moldau::survey

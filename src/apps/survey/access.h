@@ -1,0 +1,55 @@
+// The requests about ACLs and SCRAM users that the commands and the web console both send. One
+// loop.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/secret.h"
+#include "client/cluster.h"
+#include "metadata/acl.h"
+#include "security/scram.h"
+#include "wire/create_acls_request.h"
+#include "wire/plain_users.h"
+
+namespace moldau::survey {
+
+// `what` failed; the error says what the cluster or the caller lacks.
+[[nodiscard]] client::ClientError acl_refusal(const std::string& what, wire::ErrorCode code,
+                                              const std::optional<std::string>& message);
+[[nodiscard]] wire::CreateAclsRequest acl_creations(const std::vector<metadata::Acl>& acls);
+
+template <class Message>
+[[nodiscard]] Message acl_filter_message(const metadata::AclFilter& filter) {
+  Message message;
+  message.resource_type_filter = static_cast<std::int8_t>(filter.type);
+  message.pattern_type_filter = static_cast<std::int8_t>(filter.pattern);
+  message.resource_name_filter = filter.name;
+  message.principal_filter = filter.principal;
+  message.host_filter = filter.host;
+  message.operation = static_cast<std::int8_t>(filter.operation);
+  message.permission_type = static_cast<std::int8_t>(filter.permission);
+  return message;
+}
+
+[[nodiscard]] std::unexpected<client::ClientError> user_refusal(
+    const std::string& what, wire::ErrorCode code, const std::optional<std::string>& message);
+
+// Of the broker that responds; all of them when `name` is empty. None when the caller may not
+// describe the cluster, or the broker is Kafka or a release before 0.3.0.
+rt::Task<std::vector<wire::PlainUser>> plain_users(client::Cluster* cluster, std::string name);
+
+// A request may name a user only once, so there is one for each mechanism. The password is
+// stretched here, off the loop, and is not sent.
+rt::Task<client::ClientResult<void>> set_scram_password(client::Cluster* cluster, std::string user,
+                                                        security::ScramMechanism mechanism,
+                                                        base::Secret password,
+                                                        std::int32_t iterations);
+// False when the user has none.
+rt::Task<client::ClientResult<bool>> delete_scram_password(client::Cluster* cluster,
+                                                           std::string user,
+                                                           security::ScramMechanism mechanism);
+
+}  // namespace moldau::survey
