@@ -9,6 +9,7 @@
 #include "controller/broker_defaults.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/metadata_version.h"
+#include "metadata/schemas_topic.h"
 #include "node/activity_recorder.h"
 #include "node/load_acls.h"
 #include "node/move_groups.h"
@@ -313,6 +314,11 @@ wire::BrokerRegistrationRequest Broker::registration() const {
     auto& synced = request.features.emplace_back();
     synced.name = metadata::kSyncedWritesFeature;
     synced.max_supported_version = 1;
+  }
+  if (config_.network.registry) {
+    auto& registry = request.features.emplace_back();
+    registry.name = metadata::kRegistryFeature;
+    registry.max_supported_version = 1;
   }
   controller::announce_topic_defaults(config_, request);
   request.rack = config_.rack;

@@ -106,6 +106,8 @@ constexpr HealthRule kHealthRules[] = {
      "auto.offset.reset.",
      "find the old offsets with `moldau log dump DIRECTORY --records`, then run `moldau group "
      "reset NAME --file FILE --execute`"},
+    {broker::HealthKind::kRegistryFailed, Gravity::kDanger,
+     "Producers cannot register a new schema.", "remove the cause; the registry goes on by itself"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

@@ -24,6 +24,7 @@ enum class HealthKind : std::uint8_t {
   kUnreachable,
   kCoordinatorFailed,
   kGroupMisplaced,
+  kRegistryFailed,
   kCleanupSuspended,
   kSettingUnreadable,
   kUnderReplicated,
@@ -40,7 +41,7 @@ struct HealthKindInfo {
   std::string_view many;  // follows any other count
 };
 
-inline constexpr std::array<HealthKindInfo, 18> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 19> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -64,6 +65,8 @@ inline constexpr std::array<HealthKindInfo, 18> kHealthKinds = {{
     {HealthKind::kGroupMisplaced, "group-misplaced",
      "group has offsets that its coordinator does not see",
      "groups have offsets that their coordinators do not see"},
+    {HealthKind::kRegistryFailed, "registry-failed", "schema registry takes no schemas",
+     "schema registries take no schemas"},
     {HealthKind::kCleanupSuspended, "cleanup-suspended",
      "topic has retention and compaction suspended",
      "topics have retention and compaction suspended"},

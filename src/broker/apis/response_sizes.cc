@@ -9,6 +9,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "coordinator/transaction_host.h"
+#include "metadata/schemas_topic.h"
 #include "wire/metadata_request.h"
 #include "wire/offset_fetch_request.h"
 
@@ -20,8 +21,9 @@ constexpr std::size_t kListedPartitionBytes = 320;
 // Of an ACL, a quota, a credential or a token with the longest strings, or of the settings of one
 // resource with their synonyms and documentation.
 constexpr std::size_t kListedEntryBytes = std::size_t{128} << 10;
-constexpr std::size_t kCreatedTopicBytes = std::size_t{8} << 10;  // its settings
-constexpr std::size_t kSourceReadBytes = std::size_t{4} << 20;    // one fetch from a link's source
+constexpr std::size_t kCreatedTopicBytes = std::size_t{8} << 10;   // its settings
+constexpr std::size_t kSourceReadBytes = std::size_t{4} << 20;     // one fetch from a link's source
+constexpr std::size_t kChangedSchemaBytes = std::size_t{2} << 20;  // a schema with its rules
 // The least that names a resource, or a topic to create, in a request.
 constexpr std::size_t kNamedResourceBytesMin = 5;
 constexpr std::size_t kNamedTopicBytesMin = 11;
@@ -184,6 +186,10 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
       return sizes.topics();
     case kReadSource:
       return kSourceReadBytes;
+    case kReadSchemas:
+      return metadata::kRegistryResponseBytesMax;
+    case kChangeSchemas:
+      return kChangedSchemaBytes;
     default:
       return std::nullopt;
   }

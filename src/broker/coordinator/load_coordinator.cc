@@ -44,7 +44,7 @@ Replayed replay(const record::BatchView& batch, base::Offset from, record::Codec
     const auto more = reader->next(view);
     if (!more) return unreadable(batch, more.error().message);
     if (!*more) return {};
-    if (view.offset < from) continue;
+    if (view.offset < from || (!view.key && core.skips_keyless())) continue;
     if (!view.key) return unreadable(batch, "a record has no key");
     coord::LoadedRecord loaded{.record = {.key = reader->share(*view.key), .value = {}},
                                .producer_id = batch.header().producer_id};
@@ -65,7 +65,13 @@ rt::Task<std::expected<base::Offset, std::string>> load_coordinator(ReplicaManag
   const auto prepared = co_await log.prepare();
   if (!prepared) co_return std::unexpected(prepared.error().message);
   const base::Offset end = partition->replica()->log_end();
-  base::Offset at = log.log_start_offset();
+  CO_TRY(co_await replay_range(replicas, partition, core, log.log_start_offset(), end, bytes_max));
+  co_return end;
+}
+
+rt::Task<Replayed> replay_range(ReplicaManager* replicas, Partition* partition, RecordReplay* core,
+                                base::Offset at, base::Offset end, std::size_t bytes_max) {
+  storage::Log& log = *partition->log();
   std::int32_t in_turn = 0;
   while (at < end && partition->is_leader()) {
     const auto read = co_await log.read({.from = at, .upto = end, .bytes_max = bytes_max});
@@ -87,7 +93,7 @@ rt::Task<std::expected<base::Offset, std::string>> load_coordinator(ReplicaManag
     }
     at = read->next_offset;
   }
-  co_return end;
+  co_return {};
 }
 
 }  // namespace moldau::broker

@@ -23,6 +23,8 @@ class RecordReplay {
   [[nodiscard]] virtual std::expected<void, std::string> replay(
       const coord::LoadedRecord& loaded) = 0;
   virtual void replay_marker(base::ProducerId producer_id, bool commit) = 0;
+  // When false, a record without a key ends the load.
+  [[nodiscard]] virtual bool skips_keyless() const { return false; }
 
  protected:
   ~RecordReplay() = default;
@@ -32,5 +34,10 @@ class RecordReplay {
 // any more. The caller keeps the partition in use.
 [[nodiscard]] rt::Task<std::expected<base::Offset, std::string>> load_coordinator(
     ReplicaManager* replicas, Partition* partition, RecordReplay* core, std::size_t bytes_max);
+
+// The same for the offsets from `at` to before `end`, of a log that is prepared.
+[[nodiscard]] rt::Task<std::expected<void, std::string>> replay_range(
+    ReplicaManager* replicas, Partition* partition, RecordReplay* core, base::Offset at,
+    base::Offset end, std::size_t bytes_max);
 
 }  // namespace moldau::broker

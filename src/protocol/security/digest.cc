@@ -5,6 +5,7 @@
 #include <openssl/hmac.h>
 
 #include "base/assert.h"
+#include "security/md5.h"
 
 namespace moldau::security {
 namespace {
@@ -26,6 +27,14 @@ std::string digest_of(Digest digest, std::string_view data) {
   std::string out(digest_bytes(digest), '\0');
   const int done = EVP_Digest(digest_input(data), data.size(), digest_output(out), nullptr,
                               method_of(digest), nullptr);
+  ASSERT(done == 1);
+  return out;
+}
+
+std::string md5_of(std::string_view data) {
+  std::string out(16, '\0');
+  const int done =
+      EVP_Digest(digest_input(data), data.size(), digest_output(out), nullptr, EVP_md5(), nullptr);
   ASSERT(done == 1);
   return out;
 }

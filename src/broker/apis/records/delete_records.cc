@@ -9,6 +9,7 @@
 #include "apis/may.h"
 #include "apis/on_partition.h"
 #include "controller_server/admin_changes.h"
+#include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 
@@ -112,7 +113,8 @@ rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
       if (!allowed) {
         error = wire::ErrorCode::kTopicAuthorizationFailed;
       } else if (error != wire::ErrorCode::kUnknownTopicOrPartition &&
-                 (is_internal_topic(name.view()) || name.view() == kAuditTopic)) {
+                 (is_internal_topic(name.view()) || name.view() == kAuditTopic ||
+                  metadata::is_registrys_topic(*image, name.view()))) {
         error = wire::ErrorCode::kInvalidTopicException;
       }
       answered.partitions.push_back(deleted_none(index, error));

@@ -14,6 +14,7 @@
 #include "apis/security/residency_gate.h"
 #include "apis/transactions/txn_verifier.h"
 #include "base/endian.h"
+#include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -293,12 +294,15 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
 }
 
 // What is wrong with the request as a whole, told for partitions that exist.
-ProduceOutcome check_request(const RequestContext& context, const wire::ProduceRequest& request,
-                             std::string_view name) {
+ProduceOutcome check_request(const metadata::Image& image, const RequestContext& context,
+                             const wire::ProduceRequest& request, std::string_view name) {
   ProduceOutcome outcome;
   if (name == kAuditTopic || (is_internal_topic(name) && context.client_id != kAdminClientId)) {
     outcome.error = wire::ErrorCode::kInvalidTopicException;
     outcome.message = "The topic " + std::string(name) + " is internal: clients may not write it.";
+  } else if (metadata::is_registrys_topic(image, name)) {
+    outcome.error = wire::ErrorCode::kInvalidTopicException;
+    outcome.message = "Only the cluster's schema registry writes _schemas: use its REST API.";
   } else if (request.acks < -1 || request.acks > 1) {
     outcome.error = wire::ErrorCode::kInvalidRequiredAcks;
   }
@@ -324,8 +328,9 @@ class Plan {
       const FoundTopic found = find_topic(*image, topic.name, topic.topic_id,
                                           context.api_version >= kProduceByIdVersion);
       const ProduceOutcome topic_checked = check_topic(shard, context, found);
-      const ProduceOutcome request_checked = check_request(
-          context, request, found.topic == nullptr ? std::string_view() : found.topic->name.view());
+      const ProduceOutcome request_checked =
+          check_request(*image, context, request,
+                        found.topic == nullptr ? std::string_view() : found.topic->name.view());
       for (const auto& data : topic.partition_data) {
         ProduceItem* item = add(found.topic, topic_checked, request_checked, data);
         if (item == nullptr || !request.transactional_id) continue;

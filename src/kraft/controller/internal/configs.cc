@@ -13,6 +13,7 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
+#include "controller/internal/schemas_guard.h"
 #include "controller/topic_name.h"
 
 namespace moldau::controller {
@@ -203,6 +204,10 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;
   if (auto error = check_own_keys(view, next); error.failed()) return error;
   if (auto error = check_merge_kind(view, resource.name, next, before); error.failed()) {
+    return error;
+  }
+  if (auto error = check_schemas_settings(view, context, resource.name, next, &before);
+      error.failed()) {
     return error;
   }
   if (resource.name == config::kAuditTopic) {

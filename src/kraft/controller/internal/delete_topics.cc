@@ -5,6 +5,7 @@
 #include "config/audit_topic.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
+#include "metadata/schemas_topic.h"
 
 namespace moldau::controller {
 namespace {
@@ -96,6 +97,12 @@ class Collector {
       answer(name, id, ErrorCode::kPolicyViolation,
              "The audit trail cannot be deleted while it is on. Restart all nodes with "
              "moldau.audit.enable=false first.");
+      return;
+    }
+    if (metadata::is_registrys_topic(view_.image(), name.view())) {
+      answer(name, id, ErrorCode::kPolicyViolation,
+             "_schemas cannot be deleted while the schema registry is on. Restart all brokers "
+             "without moldau.registry.listener first.");
       return;
     }
     if (!context_.may_change(view_.image().topic(id)->partitions.size())) {

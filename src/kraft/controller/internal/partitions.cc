@@ -5,6 +5,7 @@
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
+#include "controller/internal/schemas_guard.h"
 #include "metadata/snapshot.h"
 
 namespace moldau::controller {
@@ -48,6 +49,10 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
                   "The internal topic " + wanted.name.value() +
                       " cannot get more partitions: coordinators find their state, such as "
                       "committed offsets, by the number of its partitions.");
+  }
+  if (auto error = check_schemas_partitions(view, name, static_cast<std::size_t>(wanted.count));
+      error.failed()) {
+    return std::unexpected(std::move(error));
   }
   const std::int32_t additional = wanted.count - now;
   if (wanted.assignments && wanted.assignments->size() != static_cast<std::size_t>(additional)) {

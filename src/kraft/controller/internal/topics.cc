@@ -11,6 +11,7 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/fork_isr.h"
 #include "controller/internal/own_state.h"
+#include "controller/internal/schemas_guard.h"
 #include "controller/topic_name.h"
 #include "security/fork_ticket.h"
 
@@ -264,6 +265,10 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   if (auto error = check_link_keys(context, *configs, {}); error.failed()) {
     return std::unexpected(std::move(error));
   }
+  if (auto error = check_schemas_settings(view, context, topic.name.view(), *configs, nullptr);
+      error.failed()) {
+    return std::unexpected(std::move(error));
+  }
   if (topic.name.view() == config::kAuditTopic) {
     const auto valid = config::check_audit_topic(*configs, {});
     if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error());
@@ -276,6 +281,10 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
         error.failed()) {
       return std::unexpected(std::move(error));
     }
+  }
+  if (auto error = check_schemas_partitions(view, topic.name.view(), assignments->size());
+      error.failed()) {
+    return std::unexpected(std::move(error));
   }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
