@@ -136,12 +136,16 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def produce(port, topic, index):
-    """One record with acks=all. True when it is acknowledged; WireError when it is not."""
+def batch_of_one():
     now = int(time.time() * 1000)
     record = b"\x0e\0\0\0\x01\x02x\0"  # no key, the value x
     checked = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + record
-    batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+    return struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+
+
+def produce(port, topic, index):
+    """One record with acks=all. True when it is acknowledged; WireError when it is not."""
+    batch = batch_of_one()
     body = (struct.pack(">hhii", -1, -1, ANSWER_SECONDS_MAX * 1000, 1) + string(topic) +
             struct.pack(">iii", 1, index, len(batch)) + batch)
     (error,) = struct.unpack_from(">h", exchange(port, PRODUCE, 3, body), 14 + len(topic))
