@@ -105,7 +105,9 @@ class Broker final : public BrokerServices {
   [[nodiscard]] const std::string& cluster_id() const override { return cluster_id_; }
 
   // Any loop.
-  [[nodiscard]] ImagePtr image() const override { return publisher_->image(); }
+  [[nodiscard]] const rt::PublishedToLoops<metadata::Image>& images() const override {
+    return publisher_->images();
+  }
   [[nodiscard]] base::Offset image_offset() const override { return publisher_->image_offset(); }
   // Finalized kraft.version; it is a control record, not part of the image.
   [[nodiscard]] std::int16_t kraft_level() const override {

@@ -1,5 +1,5 @@
 // MetadataPublisher turns the committed metadata log into what this broker does: it keeps the
-// newest image, publishes it to all loops (rt::Published), and, once the broker is live, has
+// newest image, publishes it to all loops (rt::PublishedToLoops), and, once the broker is live, has
 // each loop open, change and delete its partitions, image by image, in order. A topic's settings
 // are its own, then those that the image has for this broker and for all brokers, then the file's.
 // Before go_live() it only follows: a partition starts with the registration that this incarnation
@@ -23,7 +23,7 @@
 #include "metadata/snapshot.h"
 #include "quorum/raft_listener.h"
 #include "replication/replication_services.h"
-#include "rt/published.h"
+#include "rt/published_to_loops.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
@@ -77,6 +77,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
 
   // Any loop.
   [[nodiscard]] ImagePtr image() const { return image_.load(); }
+  [[nodiscard]] const rt::PublishedToLoops<metadata::Image>& images() const { return image_; }
   // Offset of the last record in the image; any loop.
   [[nodiscard]] base::Offset image_offset() const {
     return base::Offset(image_offset_.load(std::memory_order_acquire));
@@ -131,7 +132,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   metadata::Loader loader_;
   std::optional<metadata::Delta> snapshot_;
   metadata::Provenance snapshot_at_;
-  rt::Published<metadata::Image> image_;
+  rt::PublishedToLoops<metadata::Image> image_;
   std::atomic<std::int64_t> image_offset_{-1};
   config::Layers layers_;  // the file, and over it what the newest image says of this broker
   std::set<std::string> warned_of_;  // keys

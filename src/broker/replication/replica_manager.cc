@@ -69,6 +69,12 @@ void ReplicaManager::give_back_work_contexts(record::CodecContexts contexts) {
   if (work_contexts_.size() < kWorkContextsKeptMax) work_contexts_.push_back(std::move(contexts));
 }
 
+ImagePtr ReplicaManager::image() const {
+  return loop_->is_current() && image_ ? node_->images().load(*image_) : node_->image();
+}
+
+void ReplicaManager::follow_images() { image_.emplace(); }
+
 base::Duration ReplicaManager::replica_lag_time_max() const {
   return node_->config().replication.lag_time_max;
 }

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -41,7 +42,11 @@ class ReplicaManager {
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] ReplicationServices& node() const { return *node_; }
   [[nodiscard]] base::BrokerId node_id() const { return node_->node_id(); }
-  [[nodiscard]] ImagePtr image() const { return node_->image(); }
+  // Any loop.
+  [[nodiscard]] ImagePtr image() const;
+  // From now on the loop keeps a copy of the image. To be called after each change of the metadata:
+  // an idle loop would keep an old image in memory.
+  void follow_images();
   [[nodiscard]] base::Duration replica_lag_time_max() const;
   [[nodiscard]] PartitionHost& partitions() { return partitions_; }
   [[nodiscard]] FetchSessionCache& fetch_sessions() { return fetch_sessions_; }
@@ -110,6 +115,7 @@ class ReplicaManager {
   ReplicationServices* node_;
   rt::Loop* loop_;
   Traffic* traffic_;
+  mutable std::optional<rt::PublishedToLoops<metadata::Image>::Copy> image_;
   bool serves_from_followers_;
   std::size_t held_bytes_max_;
   FetchSessionCache fetch_sessions_;

@@ -11,6 +11,7 @@
 #include "peers/peer_security.h"
 #include "replication/throttle.h"
 #include "rt/loop.h"
+#include "rt/published_to_loops.h"
 #include "storage/storage.h"
 
 namespace moldau::broker {
@@ -22,7 +23,8 @@ class ReplicationServices {
   // Any loop.
   [[nodiscard]] virtual const config::BrokerConfig& config() const = 0;
   [[nodiscard]] virtual rt::Loops loops() const = 0;
-  [[nodiscard]] virtual ImagePtr image() const = 0;
+  [[nodiscard]] virtual const rt::PublishedToLoops<metadata::Image>& images() const = 0;
+  [[nodiscard]] ImagePtr image() const { return images().load(); }
   [[nodiscard]] virtual ReplicationThrottles& throttles() = 0;
   [[nodiscard]] virtual const PeerSecurity& peer_security() const = 0;
   // Once storage is open.
