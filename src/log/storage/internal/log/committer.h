@@ -19,6 +19,7 @@
 #include "rt/scope.h"
 #include "rt/sync.h"
 #include "storage/internal/dirs/directory_sync.h"
+#include "storage/internal/dirs/space_share.h"
 #include "storage/internal/journal/journal.h"
 #include "storage/internal/journal/journal_stage.h"
 #include "storage/internal/journal/journaled_logs.h"
@@ -80,6 +81,7 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] DataDirectory& directory() const { return *directory_; }
   [[nodiscard]] Journal& journal() const { return *journal_; }
   [[nodiscard]] SpaceBudget& space() const { return *space_; }
+  [[nodiscard]] SpaceShare& append_space() { return append_space_; }
   // Of the logs in the directory.
   [[nodiscard]] DirectorySync& names() { return names_; }
   void start();
@@ -150,6 +152,7 @@ class Committer final : public JournalParticipant {
   DataDirectory* directory_;
   Journal* journal_;
   SpaceBudget* space_;
+  SpaceShare append_space_{*space_};
   DirectorySync names_;
   JournaledLogs journaled_logs_;
   JournalStage stage_;

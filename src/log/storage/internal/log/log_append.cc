@@ -135,9 +135,8 @@ Result<void> take_space(LogState& log, std::uint64_t bytes) {
   if (!log.segments.empty() && log.active().reserved > log.active().size) {
     bytes -= std::min(bytes, log.active().reserved - log.active().size);
   }
-  SpaceBudget& space = log.committer->space();
-  if (!space.take(bytes, log.space_use)) {
-    return space.refusal(log.committer->directory().path());
+  if (!log.committer->append_space().take(bytes, log.space_use)) {
+    return log.committer->space().refusal(log.committer->directory().path());
   }
   log.taken_bytes += bytes;
   return {};

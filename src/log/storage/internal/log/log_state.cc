@@ -151,7 +151,7 @@ void LogState::settle_pending(std::size_t bytes) {
   store->pending_bytes -= bytes;
   // What has blocks already was not taken, and lies before what was.
   if (taken_bytes <= pending_bytes) return;
-  committer->space().settle(taken_bytes - pending_bytes);
+  committer->append_space().settle(taken_bytes - pending_bytes);
   taken_bytes = pending_bytes;
 }
 
