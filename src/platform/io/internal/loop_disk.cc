@@ -107,7 +107,9 @@ void LoopDisk::abandon(rt::DiskOperation&) {
 void LoopDisk::flush() {
   if (calls_.size() > 0) loop_->shared().blocking.submit(std::exchange(calls_, {}));
   if (long_calls_.size() > 0) loop_->shared().bulk.submit(std::exchange(long_calls_, {}));
-  if (!writes_.waiting.empty()) flush_to(loop_->shared().writers, writes_, kBatchBytesMax);
+  if (!writes_.waiting.empty()) {
+    flush_to(loop_->shared().writers_of(loop_->index()), writes_, kBatchBytesMax);
+  }
   if (!syncs_together_.waiting.empty()) flush_syncs_together();
   if (ring_.is_open() && !ring_.gave_up()) {
     if (!reads_.waiting.empty()) flush_to_ring(reads_.waiting);

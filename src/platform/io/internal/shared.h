@@ -1,9 +1,9 @@
 // Shared is what the loops of one runtime have in common. Built before the loops, destroyed after.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstddef>
+#include <deque>
+#include <vector>
 
 #include "base/result.h"
 #include "io/internal/acceptor.h"
@@ -20,11 +20,19 @@ struct Shared {
       : options(wanted),
         disk_backend(backend),
         log(wanted.log_descriptor, wanted.log_format),
-        writers("io-write", std::clamp<std::size_t>(cores, 2, kWritersMax), log),
         syncs("io-sync", wanted.disk_threads_max, log),
         blocking("io-disk", wanted.disk_threads_max, log, Waking::kOneByOne),
         bulk("io-bulk", kBulkThreads, log, Waking::kOneByOne),
-        compute("io-work", cores, log) {}
+        compute("io-work", cores, log) {
+    for (std::size_t loop = 0; loop < cores; loop += kLoopsInWriterPool) {
+      writers.emplace_back("io-write", kLoopsInWriterPool, log);
+    }
+  }
+
+  // Each round of a loop has writes, so a pool for all loops would be their busiest lock.
+  [[nodiscard]] ThreadPool& writers_of(std::size_t loop) {
+    return writers[loop / kLoopsInWriterPool];
+  }
 
   // Fails when the process may not have a thread for each kind of work.
   [[nodiscard]] rt::IoResult<void> start() {
@@ -36,7 +44,7 @@ struct Shared {
     for (ThreadPool* pool : pools()) pool->close();
   }
 
-  static constexpr std::size_t kWritersMax = 8;
+  static constexpr std::size_t kLoopsInWriterPool = 2;  // and threads
   static constexpr std::size_t kBulkThreads = 2;
 
   const RuntimeOptions options;
@@ -46,16 +54,19 @@ struct Shared {
   DirectBuffers direct_buffers;
   FileLocks locks;
   // Apart from each other, so that what answers wait for never queues behind what may take long.
-  ThreadPool writers;   // buffered writes, in batches
-  ThreadPool syncs;     // syncs that the ring does not take, and writes with theirs
-  ThreadPool blocking;  // calls that somebody waits for; without a ring also cold reads
-  ThreadPool bulk;      // removing trees, closing files, giving memory back: nobody waits, or long
-  ThreadPool compute;   // rt::Work
-  Resolver resolver;    // host names
+  std::deque<ThreadPool> writers;  // buffered writes, in batches
+  ThreadPool syncs;                // syncs that the ring does not take, and writes with theirs
+  ThreadPool blocking;             // calls that somebody waits for; without a ring also cold reads
+  ThreadPool bulk;     // removing trees, closing files, giving memory back: nobody waits, or long
+  ThreadPool compute;  // rt::Work
+  Resolver resolver;   // host names
 
  private:
-  [[nodiscard]] std::array<ThreadPool*, 5> pools() {
-    return {&writers, &syncs, &blocking, &bulk, &compute};
+  [[nodiscard]] std::vector<ThreadPool*> pools() {
+    std::vector<ThreadPool*> all;
+    for (ThreadPool& pool : writers) all.push_back(&pool);
+    all.insert(all.end(), {&syncs, &blocking, &bulk, &compute});
+    return all;
   }
 };
 
