@@ -40,10 +40,10 @@ rt::Task<> ReplicaDirectories::run() {
       continue;
     }
     backoff.reset();
-    std::erase_if(untold_, [&](const auto& replica) {
-      const auto told = sent.find(replica.first);
-      return told != sent.end() && told->second == replica.second;
-    });
+    for (const auto& [replica, directory] : sent) {
+      const auto found = untold_.find(replica);
+      if (found != untold_.end() && found->second == directory) untold_.erase(found);
+    }
   }
   running_ = false;
 }
