@@ -158,6 +158,33 @@ void Controller::set_voters(std::vector<base::BrokerId> voters, std::int16_t kra
 
 // --- decisions ---
 
+std::unique_ptr<const Controller> Controller::frozen() const {
+  auto copy = std::make_unique<Controller>(settings_);
+  copy->state_ = state_;
+  copy->active_ = active_;
+  copy->began_cluster_ = began_cluster_;
+  copy->sessions_ = sessions_;
+  copy->disk_progress_ = disk_progress_;
+  return copy;
+}
+
+std::vector<metadata::Record> Controller::fence(base::BrokerId broker) const {
+  const metadata::BrokerRegistration* registration = image().broker(broker);
+  ASSERT(active_ && registration != nullptr);
+  return fence_broker(view(), *registration);
+}
+
+std::optional<wire::BrokerHeartbeatResponse> Controller::plain_response(
+    const wire::BrokerHeartbeatRequest& request) const {
+  ASSERT(active_);
+  if (may_move_leaders(view(), request)) return std::nullopt;
+  auto decision = heartbeat(view(), request);
+  if (!decision.records.empty() || decision.response.error_code != wire::ErrorCode::kNone) {
+    return std::nullopt;
+  }
+  return std::move(decision.response);
+}
+
 Decision<wire::BrokerRegistrationResponse> Controller::decide(
     const Context& context, const wire::BrokerRegistrationRequest& request) const {
   ASSERT(active_);
@@ -325,7 +352,11 @@ Upkeep Controller::tick(const Context& context) {
   for (const auto& [id, broker] : state_->image.brokers()) {
     if (broker.fenced || sessions_.valid(id, broker.epoch, context.now)) continue;
     // One at a time, so that the next decision sees what this one did.
-    upkeep.records = fence_broker(view(), broker);
+    if (context.defers_fencing) {
+      upkeep.to_fence = id;
+    } else {
+      upkeep.records = fence(id);
+    }
     const Sessions::Session* session = sessions_.find(id);
     upkeep.note =
         "fences broker " + std::to_string(id.value()) + " at epoch " +

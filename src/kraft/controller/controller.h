@@ -126,7 +126,8 @@ struct Context {
   // By a broker, which has checked what only it can know.
   bool forwarded = false;
   base::Timestamp wall_now{0};
-  bool by_link = false;  // it may change a topic's moldau.link.* settings
+  bool by_link = false;         // it may change a topic's moldau.link.* settings
+  bool defers_fencing = false;  // tick() only names the broker
 
   [[nodiscard]] bool may_change(std::size_t partitions) const {
     return quota == nullptr || quota->take(partitions);
@@ -143,6 +144,8 @@ struct Decision {
 struct Upkeep {
   std::vector<metadata::Record> records;
   std::string note;  // why, for the log; empty when it is not worth a line
+  // With Context::defers_fencing: the caller appends fence() of it, before it asks anything else.
+  std::optional<base::BrokerId> to_fence = std::nullopt;
 };
 
 // The answer to an election that is refused as a whole. The error stands beside each partition too:
@@ -196,6 +199,13 @@ class Controller {
   void set_voters(std::vector<base::BrokerId> voters, std::int16_t kraft_version);
 
   // --- decisions: only while active ---
+  // A copy that decides as this one would now, on any thread. It shares the state.
+  [[nodiscard]] std::unique_ptr<const Controller> frozen() const;
+  [[nodiscard]] std::vector<metadata::Record> fence(base::BrokerId broker) const;
+  // The response to a heartbeat of an unfenced broker that changes nothing. It moves no leader to
+  // find that out.
+  [[nodiscard]] std::optional<wire::BrokerHeartbeatResponse> plain_response(
+      const wire::BrokerHeartbeatRequest& request) const;
   [[nodiscard]] Decision<wire::BrokerRegistrationResponse> decide(
       const Context& context, const wire::BrokerRegistrationRequest& request) const;
   // Call heard() first: a heartbeat keeps the session even when it decides nothing.

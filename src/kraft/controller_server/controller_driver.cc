@@ -18,6 +18,8 @@ static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
 constexpr base::Duration kStall = std::chrono::milliseconds(250);
 // What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
 constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
+// From so many partitions on, a decision about all of them is made off the loop.
+constexpr std::size_t kLargePartitions = 20'000;
 
 // An operator should know what the cluster has finalized and does not get.
 void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
@@ -83,6 +85,43 @@ ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Re
   const Appended last = append(records);
   if (last) changes = changes_of(records, before, core_.image());
   return last;
+}
+
+bool ControllerDriver::is_large() const {
+  return core_.image().partition_count() >= kLargePartitions;
+}
+
+// At most two batches are uncommitted, so that no follower gets more than that to apply at once.
+rt::Task<ControllerDriver::Appended> ControllerDriver::append_in_turns(
+    base::LeaderEpoch epoch, const std::vector<metadata::Record>* records) {
+  std::span<const metadata::Record> left = *records;
+  while (leads_in(epoch)) {
+    if (left.empty()) co_return replayed_to_;
+    const base::Offset before = replayed_to_;
+    const auto batch = left.first(std::min(left.size(), raft::kAtomicRecordsMax));
+    const Appended last = append_batch(batch);
+    left = left.subspan(batch.size());
+    if (!last || left.empty()) co_return last;
+    const auto committed = co_await raft_->wait_committed(epoch, before, base::kNever);
+    if (!committed) co_return std::unexpected(committed.error());
+    co_await rt::sleep_for(*loop_, {});
+  }
+  co_return std::unexpected(wire::ErrorCode::kNotController);
+}
+
+rt::Task<ControllerDriver::Appended> ControllerDriver::fence_large(base::BrokerId broker) {
+  large_for_ = broker;
+  const base::LeaderEpoch epoch = epoch_;
+  const auto core = core_.frozen();
+  const auto records = co_await rt::run_work(*loop_, [&] { return core->fence(broker); });
+  const Appended last = co_await append_in_turns(epoch, &records);
+  end_large();
+  co_return last;
+}
+
+void ControllerDriver::end_large() {
+  large_for_.reset();
+  large_ended_.notify_all();
 }
 
 ControllerDriver::Appended ControllerDriver::append_batch(
@@ -195,15 +234,11 @@ std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
     const wire::BrokerHeartbeatRequest& request) {
   if (!core_.active()) return std::nullopt;
   core_.heard(request, loop_->now());
-  if (request.want_shut_down) return std::nullopt;
-  const metadata::BrokerRegistration* broker = core_.image().broker(request.broker_id);
-  if (broker == nullptr || broker->fenced || request.want_fence) return std::nullopt;
-  auto decision = core_.decide(context(), request);
-  if (!decision.records.empty() || decision.response.error_code != wire::ErrorCode::kNone) {
-    return std::nullopt;
-  }
-  add_session_tags(decision.response);
-  return std::move(decision.response);
+  // A broker that is losing its partitions must get no lease.
+  if (large_for_ == request.broker_id) return std::nullopt;
+  auto response = core_.plain_response(request);
+  if (response) add_session_tags(*response);
+  return response;
 }
 
 void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response) const {
@@ -212,7 +247,13 @@ void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response)
 }
 
 rt::Task<bool> ControllerDriver::room(base::Instant deadline) {
-  while (core_.active() && !core_.may_append() && !scope_.stop_requested()) {
+  while (core_.active() && (large_for_ || !core_.may_append())) {
+    if (scope_.stop_requested()) co_return !large_for_;
+    if (large_for_) {
+      if (loop_->now() >= deadline) co_return false;
+      co_await large_ended_.wait(deadline, scope_.token());
+      continue;
+    }
     const base::LeaderEpoch epoch = epoch_;
     const auto committed = co_await raft_->wait_committed(epoch, replayed_to_, deadline);
     // From here on it fails at once, until the feed has told us of the next leader.
@@ -230,19 +271,24 @@ rt::Task<> ControllerDriver::run_upkeep() {
     co_await pause_.wait(wake_at, scope_.token());
     lost = !co_await room(base::kNever);
     if (lost || scope_.stop_requested()) continue;
-    retry_at = do_upkeep() ? base::Instant() : loop_->now() + kRefusedUpkeepPause;
+    const bool done = co_await do_upkeep();
+    retry_at = done ? base::Instant() : loop_->now() + kRefusedUpkeepPause;
   }
 }
 
-bool ControllerDriver::do_upkeep() {
+rt::Task<bool> ControllerDriver::do_upkeep() {
   while (core_.active() && core_.may_append() && core_.wake_at() <= loop_->now()) {
     if (core_.wake_at() + kStall < loop_->now()) core_.stalled(loop_->now());
-    const controller::Upkeep upkeep = core_.tick(context());
-    if (!append(upkeep.records)) return false;
+    controller::Context now = context();
+    now.defers_fencing = is_large();
+    const controller::Upkeep upkeep = core_.tick(now);
+    Appended last = append(upkeep.records);
+    if (upkeep.to_fence) last = co_await fence_large(*upkeep.to_fence);
+    if (!last) co_return false;
     if (!upkeep.note.empty()) LOG_INFO(loop_->log(), "controller", "{}", upkeep.note);
     if (upkeep.records.empty()) break;
   }
-  return true;
+  co_return true;
 }
 
 void ControllerDriver::fail(std::string why) {

@@ -3,6 +3,11 @@
 // the quorum it also runs the core's upkeep (sessions, elections, NoOp records). It decides
 // nothing. A replay that fails means that log and code disagree: the node gives up the lead and
 // failed() says why. Lives on loop 0.
+//
+// A broker that comes or goes changes all its partitions. In a large cluster that would hold the
+// loop for longer than the voters wait for their leader, and each next leader would fail in the
+// same way. So there such a decision is made off the loop and appended a batch a turn. All other
+// decisions wait meanwhile, so the log gets the same records as if it had been one step.
 #pragma once
 
 #include <expected>
@@ -24,6 +29,7 @@
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "rt/sync.h"
+#include "rt/work.h"
 
 namespace moldau::broker {
 
@@ -77,20 +83,32 @@ class ControllerDriver final : public RaftListener {
 
  private:
   [[nodiscard]] controller::Context context(security::MutationQuota* quota = nullptr) const;
-  template <class Response, class Request>
-  controller::Decision<Response> decide_once(const controller::Context& asked,
-                                             const Request& request, const RequestRoute& route);
+  template <class Response, class Request, class Decide>
+  controller::Decision<Response> decide_once(const Request& request, const RequestRoute& route,
+                                             Decide decide);
   // Appends and replays at once: the last offset, or why the append was refused.
   using Appended = std::expected<base::Offset, wire::ErrorCode>;
   Appended append(std::span<const metadata::Record> records);
   Appended append_batch(std::span<const metadata::Record> records);
   Appended append(std::span<const metadata::Record> records, AdminChanges& changes);
+  [[nodiscard]] bool is_large() const;
+  [[nodiscard]] bool leads_in(base::LeaderEpoch epoch) const {
+    return core_.active() && epoch_ == epoch;
+  }
+  // Decides off the loop and appends.
+  template <class Request, class Response>
+  rt::Task<Appended> append_large(const Request* request, RequestRoute route,
+                                  controller::Decision<Response>* decision, AdminChanges* changes);
+  rt::Task<Appended> fence_large(base::BrokerId broker);
+  rt::Task<Appended> append_in_turns(base::LeaderEpoch epoch,
+                                     const std::vector<metadata::Record>* records);
+  void end_large();
   // Waits until the core may append, or does not lead; false when raft has lost the lead and the
   // core will hear so later, and when the deadline came first.
   rt::Task<bool> room(base::Instant deadline);
   rt::Task<> run_upkeep();
   // False when the quorum refuses its records.
-  [[nodiscard]] bool do_upkeep();
+  rt::Task<bool> do_upkeep();
   void end_dead_sessions();
   // The response to a heartbeat that only keeps a session. It waits for no commit: the broker sends
   // one heartbeat at a time, and a slow disk here would get it fenced.
@@ -112,22 +130,32 @@ class ControllerDriver final : public RaftListener {
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
   std::optional<std::string> failed_;
   rt::Signal pause_{*loop_};  // of the upkeep task
+  // While a large decision is under way: the broker that it is about, or kNoBroker.
+  std::optional<base::BrokerId> large_for_;
+  rt::Signal large_ended_{*loop_};
   // A snapshot that is being loaded.
   std::optional<metadata::Delta> snapshot_;
   base::Offset snapshot_end_{-1};
   rt::Scope scope_;  // last: its frames use the members above
 };
 
-template <class Response, class Request>
-controller::Decision<Response> ControllerDriver::decide_once(const controller::Context& asked,
-                                                             const Request& request,
-                                                             const RequestRoute& route) {
-  if (!route.attempt) return core_.decide(asked, request);
+// Whether it may change more partitions than it names. These use neither chance nor a quota.
+template <class Request>
+inline constexpr bool kMayBeLarge = std::is_same_v<Request, wire::BrokerHeartbeatRequest> ||
+                                    std::is_same_v<Request, wire::BrokerRegistrationRequest> ||
+                                    std::is_same_v<Request, wire::UnregisterBrokerRequest> ||
+                                    std::is_same_v<Request, wire::ElectLeadersRequest>;
+
+template <class Response, class Request, class Decide>
+controller::Decision<Response> ControllerDriver::decide_once(const Request& request,
+                                                             const RequestRoute& route,
+                                                             Decide decide) {
+  if (!route.attempt) return decide();
   const wire::ForwardId attempt = *route.attempt;
   if (auto stored = receipts_.response<Response>(attempt.id, route.api_version)) {
     return {.response = std::move(*stored)};
   }
-  auto decision = core_.decide(asked, request);
+  auto decision = decide();
   if (decision.records.empty()) {
     // After this response, a delayed attempt must not change anything either.
     receipts_.add(attempt.id, replayed_to_);
@@ -137,6 +165,25 @@ controller::Decision<Response> ControllerDriver::decide_once(const controller::C
     decision.records.push_back(Receipts::record(attempt.id, decision.response, route.api_version));
   }
   return decision;
+}
+
+template <class Request, class Response>
+rt::Task<ControllerDriver::Appended> ControllerDriver::append_large(
+    const Request* request, RequestRoute route, controller::Decision<Response>* decision,
+    AdminChanges* changes) {
+  large_for_ = base::kNoBroker;
+  if constexpr (requires { request->broker_id; }) large_for_ = request->broker_id;
+  const base::LeaderEpoch epoch = epoch_;
+  const auto core = core_.frozen();
+  const controller::Context asked = context();
+  auto decided = co_await rt::run_work(*loop_, [&] { return core->decide(asked, *request); });
+  if (leads_in(epoch)) {
+    *decision = decide_once<Response>(*request, route, [&] { return std::move(decided); });
+  }
+  const Appended last = co_await append_in_turns(epoch, &decision->records);
+  if (last) *changes = changes_of(decision->records, core->image(), core_.image());
+  end_large();
+  co_return last;
 }
 
 template <class Request, class Response>
@@ -150,14 +197,19 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
   if (loop_->now() >= deadline) co_return refuse_all(request, wire::ErrorCode::kRequestTimedOut);
   if (!room_left || !core_.active()) co_return refuse_all(request, wire::ErrorCode::kNotController);
   const base::LeaderEpoch epoch = epoch_;
-  controller::Context asked = context(quota);
-  asked.forwarded = route.forwarded;
-  auto decision = decide_once<Response>(asked, request, route);
+  controller::Decision<Response> decision;
   // What the answer relies on may not be committed either: it is not to tell of a change that a
   // lost lead undoes.
   Appended last = replayed_to_;
   AdminChanges appended;
-  if (!decision.records.empty()) last = append(decision.records, appended);
+  if (!kMayBeLarge<Request> || !is_large()) {
+    controller::Context asked = context(quota);
+    asked.forwarded = route.forwarded;
+    decision = decide_once<Response>(request, route, [&] { return core_.decide(asked, request); });
+    if (!decision.records.empty()) last = append(decision.records, appended);
+  } else if constexpr (kMayBeLarge<Request>) {
+    last = co_await append_large(&request, route, &decision, &appended);
+  }
   if (!last) co_return refuse_all(request, last.error());
   const auto committed = co_await raft_->wait_committed(epoch, *last, deadline);
   if (!committed) {

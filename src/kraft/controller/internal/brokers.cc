@@ -262,6 +262,13 @@ void take_directories_offline(const View& view, const BrokerRegistration& broker
   records.push_back(view.record(std::move(change)));
 }
 
+bool reports_failed_directory(const wire::BrokerHeartbeatRequest& request,
+                              const BrokerRegistration& broker) {
+  return std::ranges::any_of(request.offline_log_dirs, [&](const auto& dir) {
+    return std::ranges::find(broker.log_dirs, dir) != broker.log_dirs.end();
+  });
+}
+
 bool holds_a_replica(const View& view, base::BrokerId broker) {
   for (const auto& [id, topic] : view.image().topics()) {
     for (const auto& [index, partition] : topic->partitions) {
@@ -323,6 +330,12 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
   return decision;
 }
 
+bool may_move_leaders(const View& view, const wire::BrokerHeartbeatRequest& request) {
+  const BrokerRegistration* broker = view.image().broker(request.broker_id);
+  return broker == nullptr || !broker->active() || request.want_fence || request.want_shut_down ||
+         reports_failed_directory(request, *broker) || is_fenced_for_disk(view, *broker);
+}
+
 Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
                                                   const wire::BrokerHeartbeatRequest& request) {
   Decision<wire::BrokerHeartbeatResponse> decision;
@@ -338,10 +351,7 @@ Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
   Liveness next = next_of(view, now, request, caught_up);
   if (next == Liveness::kUnfenced && is_fenced_for_disk(view, broker)) next = Liveness::kFenced;
   // First the directories go, or it would be elected for what lies in them.
-  const bool loses_directories =
-      std::ranges::any_of(request.offline_log_dirs, [&](const auto& dir) {
-        return std::ranges::find(broker.log_dirs, dir) != broker.log_dirs.end();
-      });
+  const bool loses_directories = reports_failed_directory(request, broker);
   if (now == Liveness::kFenced && next == Liveness::kUnfenced && loses_directories) next = now;
   const bool still_leads =
       next == Liveness::kControlledShutdown && leads_something(view, request.broker_id);

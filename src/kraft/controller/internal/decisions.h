@@ -18,6 +18,7 @@ namespace moldau::controller {
 Decision<wire::BrokerRegistrationResponse> register_broker(
     const View& view, const Context& context, const DiskProgress& disks,
     const wire::BrokerRegistrationRequest& request);
+bool may_move_leaders(const View& view, const wire::BrokerHeartbeatRequest& request);
 Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
                                                   const wire::BrokerHeartbeatRequest& request);
 Decision<wire::UnregisterBrokerResponse> unregister_broker(

@@ -259,10 +259,13 @@ void move_leaders(const View& view, const Departure& departure,
     if (broker == departure.removed || broker == departure.unclean_shutdown) return false;
     return broker == departure.added || view.is_active(broker);
   };
+  // Records are large to move. The broker's own follow these.
+  constexpr std::size_t kRecordsBehind = 8;
+  records.reserve(records.size() + partitions.size() + kRecordsBehind);
   for (const auto& id : partitions) {
     const metadata::Topic* topic = view.image().topic(id.topic_id);
-    const Partition* partition = view.image().partition(id);
-    if (topic == nullptr || partition == nullptr) continue;
+    const Partition* partition = topic == nullptr ? nullptr : topic->partitions.find(id.partition);
+    if (partition == nullptr) continue;
     PartitionChange change = change_of(view, *topic, id.partition, *partition, may_lead);
     if (view.unclean_election(*topic)) change.election(Election::kUnclean);
     if (departure.unclean_shutdown != base::kNoBroker) {
