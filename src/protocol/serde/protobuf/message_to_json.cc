@@ -1,0 +1,308 @@
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/base64.h"
+#include "base/varint.h"
+#include "serde/avro/logical.h"
+#include "serde/internal/errors.h"
+#include "serde/protobuf/builtin.h"
+#include "serde/protobuf/encoding.h"
+#include "serde/protobuf/messages.h"
+
+namespace moldau::serde::protobuf {
+namespace {
+
+using Field = pb::FieldDescriptor;
+// The occurrences of one field. Those of a message that is not repeated are merged.
+using Occurrences = std::span<const WireField>;
+
+constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+
+// The known fields of a message, by number, and within a number in their order.
+class Gathered {
+ public:
+  Gathered(const Types& types, const pb::Descriptor& type, Occurrences parts) {
+    std::map<const pb::OneofDescriptor*, int> chosen;
+    WireField value;
+    for (const WireField& part : parts) {
+      for (std::string_view rest = part.bytes; !rest.empty();) {
+        if (take_field(rest, value, kDepthMax) != nullptr) break;
+        const Field* field = field_numbered(type, value.number, *types.pool);
+        if (field == nullptr) continue;
+        if (const auto* oneof = field->real_containing_oneof()) chosen[oneof] = value.number;
+        values_.push_back(value);
+      }
+    }
+    if (!chosen.empty()) {
+      std::erase_if(values_, [&](const WireField& one) {
+        const auto* oneof = field_numbered(type, one.number, *types.pool)->real_containing_oneof();
+        return oneof != nullptr && chosen[oneof] != one.number;
+      });
+    }
+    if (!std::ranges::is_sorted(values_, {}, &WireField::number)) {
+      std::ranges::stable_sort(values_, {}, &WireField::number);
+    }
+  }
+
+  [[nodiscard]] Occurrences all() const { return values_; }
+  [[nodiscard]] Occurrences of(int number) const {
+    return std::ranges::equal_range(values_, number, {}, &WireField::number);
+  }
+  // Zero or empty if there is none.
+  [[nodiscard]] WireField last(int number) const {
+    const Occurrences values = of(number);
+    return values.empty() ? WireField{} : values.back();
+  }
+
+ private:
+  std::vector<WireField> values_;
+};
+
+class JsonWriter {
+ public:
+  JsonWriter(const Types& types, std::string& out, std::size_t bytes_max)
+      : types_(types), out_(out), end_max_(out.size() + bytes_max) {}
+
+  [[nodiscard]] bool overflows() const { return out_.size() + skipped_ > end_max_; }
+
+  void message(const pb::Descriptor& type, Occurrences parts) {
+    if (overflows()) return;
+    const Gathered values(types_, type, parts);
+    if (special(type, values)) return;
+    out_ += '{';
+    for (int i = 0; i < type.field_count(); ++i) {
+      const Field& field = *type.field(i);
+      const Occurrences own = values.of(field.number());
+      if (own.empty() && field.has_presence() && !field.has_default_value()) {
+        ++skipped_;
+        continue;
+      }
+      member(field.name());
+      whole_field(field, own);
+    }
+    for (Occurrences rest = values.all(); type.extension_range_count() > 0 && !rest.empty();) {
+      const Occurrences own = values.of(rest.front().number);
+      rest = rest.subspan(own.size());
+      const Field& field = *field_numbered(type, own.front().number, *types_.pool);
+      if (!field.is_extension()) continue;
+      member("[" + field.full_name() + "]");
+      whole_field(field, own);
+    }
+    out_ += '}';
+  }
+
+ private:
+  void comma() {
+    if (out_.back() != '{' && out_.back() != '[') out_ += ',';
+  }
+  void member(std::string_view name) {
+    comma();
+    out_.append("\"").append(name).append("\":");
+  }
+
+  void whole_field(const Field& field, Occurrences values) {
+    if (field.is_map()) return map(*field.message_type(), values);
+    if (field.is_repeated()) return list(field, values);
+    if (field.message_type() != nullptr) return message(*field.message_type(), values);
+    scalar(field, values.empty() ? default_of(field) : values.back());
+  }
+
+  void list(const Field& field, Occurrences values) {
+    out_ += '[';
+    for (const WireField& value : values) {
+      if (overflows()) return;
+      if (value.type == WireType::kSized && field.is_packable()) {
+        WireField one;
+        for (std::string_view rest = value.bytes;
+             !overflows() && take_number(rest, wire_type_of(field), one.bits);) {
+          comma();
+          scalar(field, one);
+        }
+        continue;
+      }
+      comma();
+      field.message_type() != nullptr ? message(*field.message_type(), {&value, 1})
+                                      : scalar(field, value);
+    }
+    out_ += ']';
+  }
+
+  // Sorted by key, since writers order entries by chance. Of equal keys the last counts.
+  void map(const pb::Descriptor& entry, Occurrences values) {
+    std::map<std::string, const WireField*> entries;
+    for (const WireField& value : values) {
+      const std::size_t begin = out_.size();
+      scalar(*entry.field(0), Gathered(types_, entry, {&value, 1}).last(1));
+      const std::string key = out_.substr(begin);
+      out_.resize(begin);
+      entries[key.starts_with('"') ? key : '"' + key + '"'] = &value;
+    }
+    out_ += '{';
+    for (const auto& [key, value] : entries) {
+      if (overflows()) return;
+      comma();
+      out_.append(key) += ':';
+      whole_field(*entry.field(1), Gathered(types_, entry, {value, 1}).of(2));
+    }
+    out_ += '}';
+  }
+
+  static WireField default_of(const Field& field) {
+    const auto of_signed = [&field](std::int64_t value) -> WireField {
+      const bool zigzag = field.type() == Field::TYPE_SINT32 || field.type() == Field::TYPE_SINT64;
+      return {.bits = zigzag ? base::zigzag(value) : static_cast<std::uint64_t>(value)};
+    };
+    switch (field.cpp_type()) {
+      case Field::CPPTYPE_INT32:
+        return of_signed(field.default_value_int32());
+      case Field::CPPTYPE_INT64:
+        return of_signed(field.default_value_int64());
+      case Field::CPPTYPE_ENUM:
+        return of_signed(field.default_value_enum()->number());
+      case Field::CPPTYPE_UINT32:
+        return {.bits = field.default_value_uint32()};
+      case Field::CPPTYPE_UINT64:
+        return {.bits = field.default_value_uint64()};
+      case Field::CPPTYPE_BOOL:
+        return {.bits = field.default_value_bool() ? 1U : 0U};
+      case Field::CPPTYPE_FLOAT:
+        return {.bits = std::bit_cast<std::uint32_t>(field.default_value_float())};
+      case Field::CPPTYPE_DOUBLE:
+        return {.bits = std::bit_cast<std::uint64_t>(field.default_value_double())};
+      default:
+        return {.bytes = field.default_value_string()};
+    }
+  }
+
+  template <class Number>
+  void number(Number value) {
+    fmt::format_to(std::back_inserter(out_), "{}", value);
+  }
+  template <class Real>
+  void real(Real value) {
+    if (std::isfinite(value)) return number(value);
+    out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+  }
+
+  void scalar(const Field& field, const WireField& value) {
+    const auto low = static_cast<std::uint32_t>(value.bits);
+    switch (field.type()) {
+      case Field::TYPE_INT32:
+      case Field::TYPE_SFIXED32:
+        return number(static_cast<std::int32_t>(low));
+      case Field::TYPE_INT64:
+      case Field::TYPE_SFIXED64:
+        return number(static_cast<std::int64_t>(value.bits));
+      case Field::TYPE_UINT32:
+      case Field::TYPE_FIXED32:
+        return number(low);
+      case Field::TYPE_SINT32:
+        return number(base::unzigzag(low));
+      case Field::TYPE_SINT64:
+        return number(base::unzigzag(value.bits));
+      case Field::TYPE_BOOL:
+        return number(value.bits != 0);
+      case Field::TYPE_FLOAT:
+        return real(std::bit_cast<float>(low));
+      case Field::TYPE_DOUBLE:
+        return real(std::bit_cast<double>(value.bits));
+      case Field::TYPE_STRING:
+        return json::append_string(out_, value.bytes);
+      case Field::TYPE_BYTES:
+        return json::append_string(out_, base::to_base64(value.bytes));
+      case Field::TYPE_ENUM: {
+        const auto* known = field.enum_type()->FindValueByNumber(static_cast<std::int32_t>(low));
+        if (known == nullptr) return number(static_cast<std::int32_t>(low));
+        return json::append_string(out_, known->name());
+      }
+      default:
+        return number(value.bits);
+    }
+  }
+
+  // False if the message has no shape of its own, or a value that this shape cannot hold.
+  bool special(const pb::Descriptor& type, const Gathered& values) {
+    const Shape shape = shape_of(type);
+    if (shape == Shape::kObject) return false;
+    if (shape == Shape::kOnlyField) {
+      whole_field(*type.field(0), values.of(1));
+      return true;
+    }
+    if (shape == Shape::kValue) {
+      const int kind = values.all().empty() ? 1 : values.all().front().number;
+      if (kind == 1) out_ += "null";
+      if (kind != 1) whole_field(*type.FindFieldByNumber(kind), values.all());
+      return true;
+    }
+    if (shape == Shape::kDecimal) {
+      return decimal(values.last(1).bytes, static_cast<std::int32_t>(values.last(3).bits));
+    }
+    const auto seconds = static_cast<std::int64_t>(values.last(1).bits);
+    const auto nanos = static_cast<std::int32_t>(values.last(2).bits);
+    if (nanos <= -kNanosPerSecond || nanos >= kNanosPerSecond) return false;
+    return shape == Shape::kTimestamp ? timestamp(seconds, nanos) : duration(seconds, nanos);
+  }
+
+  // With six digits unless it has nanoseconds, so that most compare as text.
+  bool timestamp(std::int64_t seconds, std::int32_t nanos) {
+    constexpr std::int64_t kFirstSecond = -62'135'596'800;  // of the year 1
+    constexpr std::int64_t kLastSecond = 253'402'300'799;   // of the year 9999
+    const bool fine = nanos % 1000 != 0;
+    if (nanos < 0 || seconds < kFirstSecond || seconds > kLastSecond ||
+        (fine && std::abs(seconds) >= INT64_MAX / kNanosPerSecond)) {
+      return false;
+    }
+    avro::append_integer(out_, {.logical = avro::Logical::kTimestamp, .scale = fine ? 9 : 6},
+                         fine ? seconds * kNanosPerSecond + nanos
+                              : seconds * 1'000'000 + nanos / 1000);
+    return true;
+  }
+
+  bool duration(std::int64_t seconds, std::int32_t nanos) {
+    if ((seconds < 0 && nanos > 0) || (seconds > 0 && nanos < 0) || seconds == INT64_MIN) {
+      return false;
+    }
+    std::string text = fmt::format("\"{}{}.{:09}", seconds < 0 || nanos < 0 ? "-" : "",
+                                   std::abs(seconds), std::abs(nanos));
+    text.resize(text.find_last_not_of('0') + 1);
+    if (text.ends_with('.')) text.pop_back();
+    out_.append(text).append("s\"");
+    return true;
+  }
+
+  bool decimal(std::string_view unscaled, std::int32_t scale) {
+    if (scale < 0 || scale > avro::kPrecisionMax || unscaled.size() > avro::kDecimalBytesMax) {
+      return false;
+    }
+    avro::append_binary(out_, {.logical = avro::Logical::kDecimal, .scale = scale}, unscaled);
+    return true;
+  }
+
+  const Types& types_;
+  std::string& out_;
+  std::size_t end_max_;
+  std::size_t skipped_ = 0;  // fields that were not set; they take time too
+};
+
+}  // namespace
+
+Result<void> append_json(const Types& types, const pb::Descriptor& type, std::string_view bytes,
+                         std::string& out) {
+  const std::size_t begin = out.size();
+  const std::size_t bytes_max = kJsonBytesBase + kJsonBytesPerByte * bytes.size();
+  JsonWriter writer(types, out, bytes_max);
+  const WireField whole{.bytes = bytes};
+  writer.message(type, {&whole, 1});
+  if (!writer.overflows()) return {};
+  out.resize(begin);
+  return errors::refuse("With the fields at their defaults, the record's JSON has over {} bytes.",
+                        bytes_max);
+}
+
+}  // namespace moldau::serde::protobuf

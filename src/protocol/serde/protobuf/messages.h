@@ -1,0 +1,42 @@
+// One message's bytes: checked, written as JSON, and made from JSON. README.md has the mapping.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <google/protobuf/descriptor.h>
+
+#include "serde/internal/json.h"
+#include "serde/schema.h"
+
+namespace moldau::serde::protobuf {
+
+namespace pb = google::protobuf;
+
+// Fields at their defaults are written too, so two bytes can stand for much JSON.
+inline constexpr std::size_t kJsonBytesBase = std::size_t{4} << 20;
+inline constexpr std::size_t kJsonBytesPerByte = 32;
+
+// The types of one schema.
+struct Types {
+  const pb::DescriptorPool* pool = nullptr;
+  // Only of messages that have some, and sorted by number.
+  std::map<const pb::Descriptor*, std::vector<const pb::FieldDescriptor*>> required;
+
+  void note_required(const pb::Descriptor& type);  // with its nested messages
+};
+
+// Fields that the schema lacks pass if they are well-formed: a program may hand them on.
+[[nodiscard]] Result<void> check_message(const Types& types, const pb::Descriptor& type,
+                                         std::string_view bytes);
+// `bytes` have passed check_message().
+[[nodiscard]] Result<void> append_json(const Types& types, const pb::Descriptor& type,
+                                       std::string_view bytes, std::string& out);
+// The bytes may lack a required field, or nest too deep: check_message() tells.
+[[nodiscard]] Result<void> append_message(const Types& types, const pb::Descriptor& type,
+                                          const json::Value& value, std::string& out);
+
+}  // namespace moldau::serde::protobuf

@@ -1,0 +1,31 @@
+// Reads what a client sends as a Protobuf schema: the text of a .proto file, or its descriptor in
+// base64. libprotobuf trusts its input, so all that would make it recurse or take quadratic time is
+// limited here first.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include <google/protobuf/descriptor.pb.h>
+
+#include "serde/schema.h"
+
+namespace moldau::serde::protobuf {
+
+namespace pb = google::protobuf;
+
+// With its package and the messages around it. Each field holds a copy.
+inline constexpr std::size_t kFullNameBytesMax = 512;
+// Of reserved numbers and of extensions, in one file.
+inline constexpr std::size_t kRangesMax = 2000;
+// Of one file, message, field or other element.
+inline constexpr std::size_t kOptionsMax = 1000;
+
+// An error of libprotobuf, which may quote any bytes of a schema: as ASCII, and cut if it is long.
+[[nodiscard]] std::string printable(std::string_view message);
+
+// The result has no name, and no json_name that only repeats the default.
+[[nodiscard]] Result<pb::FileDescriptorProto> read_source(std::string_view source);
+
+}  // namespace moldau::serde::protobuf
