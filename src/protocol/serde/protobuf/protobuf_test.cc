@@ -1,0 +1,335 @@
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <google/protobuf/descriptor.pb.h>
+#include <gtest/gtest.h>
+
+#include "base/base64.h"
+#include "serde/protobuf/source.h"
+#include "serde/schema.h"
+
+namespace moldau::serde::protobuf {
+namespace {
+
+using namespace std::string_literals;
+
+std::string proto3(std::string_view body) { return "syntax = 'proto3'; " + std::string(body); }
+
+SchemaPtr proto(const std::string& text, const std::vector<Reference>& references = {}) {
+  auto schema = parse(Format::kProtobuf, text, references);
+  EXPECT_TRUE(schema) << schema.error().text();
+  return schema ? *schema : *parse(Format::kProtobuf, "message Failed {}");
+}
+
+std::string refusal(const std::string& text, const std::vector<Reference>& references = {}) {
+  const auto schema = parse(Format::kProtobuf, text, references);
+  return schema ? "accepted" : schema.error().text();
+}
+
+std::string canonical(const std::string& text) { return proto(text)->text(TextForm::kCanonical); }
+
+std::string decoded(const Schema& schema, const std::string& payload) {
+  std::string out;
+  const auto done = schema.to_json(base::as_bytes(payload), out);
+  return done ? out : done.error().text() + out;
+}
+
+std::string encoded(const Schema& schema, std::string_view json, std::string_view type = {}) {
+  const auto payload = schema.from_json(json, type);
+  return payload ? *payload : payload.error().text();
+}
+
+std::string repeated(std::string_view text, std::size_t times) {
+  std::string all;
+  while (times-- > 0) all += text;
+  return all;
+}
+
+constexpr std::string_view kBet = R"(syntax = "proto3";
+package bets.v1;
+
+import "google/protobuf/timestamp.proto";
+import "confluent/meta.proto";
+
+option java_package = "com.example";
+
+message Bet {
+  reserved 20 to 29, 40;
+  reserved "old";
+  int64 bet_id = 1 [(confluent.field_meta) = { doc: "its \"id\"" tags: "PII" }];
+  optional string note = 2 [json_name = "remark"];
+  map<string, Bet.Leg> by_name = 3;
+
+  message Leg {
+    double odds = 1;
+    string event = 2;
+  }
+
+  map<int32, bool> flags = 4;
+  repeated Bet.Leg legs = 5;
+  oneof pay {
+    string card = 6;
+    uint64 wallet = 7;
+  }
+  google.protobuf.Timestamp placed = 8;
+  State state = 9;
+  repeated sint32 deltas = 10;
+}
+
+enum State {
+  OPEN = 0;
+  WON = 1;
+}
+)";
+
+TEST(ProtobufText, IsStoredAsItReads) { EXPECT_EQ(canonical(std::string(kBet)), kBet); }
+
+TEST(ProtobufText, AndTheDescriptorAreOneSchemaWhateverItsCompilerAdds) {
+  pb::FileDescriptorProto file;
+  const std::string serialized = proto(std::string(kBet))->text(TextForm::kSerialized);
+  ASSERT_TRUE(file.ParseFromString(base::from_base64(serialized).value_or("")));
+  EXPECT_EQ(file.message_type(0).field(0).json_name(), "betId");
+  file.set_name("some/folder/bet.proto");
+  file.mutable_source_code_info()->add_location()->set_leading_comments("a comment");
+  EXPECT_EQ(canonical(base::to_base64(file.SerializeAsString())), kBet);
+}
+
+TEST(ProtobufText, HasOneSpelling) {
+  const std::string text = canonical(proto3("package p; message A { map<string, A> m = 1; }"));
+  EXPECT_EQ(canonical("\xef\xbb\xbf// hi\r\nsyntax=\"proto3\";package p;message A{\r\n"
+                      "map<string,.p.A>m=0x1[json_name='m'];}"),
+            text);
+  // As Confluent's registry stores a descriptor.
+  EXPECT_EQ(canonical(proto3("package p; message A { repeated .p.A.MEntry m = 1; message MEntry {"
+                             "option map_entry = true; string key = 1; .p.A value = 2; } }")),
+            text);
+}
+
+TEST(ProtobufText, KeepsTheMeaningOfShadowedNames) {
+  const std::string text = canonical(proto3(
+      "package p; message A { message B {} .p.B outer = 1; B inner = 2; .p.string s = 3; }"
+      "message B {} message string {}"));
+  EXPECT_TRUE(text.contains(" .p.B outer") && text.contains(" A.B inner") &&
+              text.contains(" .p.string s"))
+      << text;
+}
+
+TEST(ProtobufText, NormalizedSortsFieldsAndKeepsTheIndexesOfMessages) {
+  const SchemaPtr schema = proto(proto3(
+      "message A { map<string, string> z = 9; message B {} map<string, string> y = 1; }"));
+  const std::string normalized = schema->text(TextForm::kNormalized);
+  EXPECT_LT(normalized.find(" y = 1"), normalized.find(" z = 9"));
+  for (const SchemaPtr& one : {schema, proto(normalized)}) {
+    EXPECT_EQ(one->record_name(base::as_bytes("\x04\x00\x02"s)).value_or("none"), "A.B");
+  }
+}
+
+TEST(ProtobufText, OfProto2KeepsGroupsDefaultsExtensionsAndServices) {
+  const std::string text = canonical(R"(
+      message A {
+        required bytes b = 1 [default = "\001\377"]; optional float f = 2 [default = -inf];
+        repeated group Item = 3 { optional sint32 n = 4 [default = -2]; }
+        extensions 100 to max; }
+      extend A { optional string tag = 100; }
+      service S { rpc Call(stream A) returns (A) { option deprecated = true; } })");
+  EXPECT_EQ(canonical(text), text);
+  const SchemaPtr schema = proto(text);
+  const std::string payload = encoded(*schema, R"({"b":"","item":[{}],"[tag]":"x"})");
+  EXPECT_EQ(payload, "\x00\x0a\x00\x1b\x1c\xa2\x06\x01x"s);
+  EXPECT_EQ(decoded(*schema, payload), R"({"b":"","f":"-Infinity","item":[{"n":-2}],"[tag]":"x"})");
+  EXPECT_EQ(decoded(*schema, "\0"s), "b: The field is required.");
+  EXPECT_TRUE(text.contains(R"("\001\377")") && text.contains("rpc Call(stream A) returns (A) {"));
+}
+
+TEST(ProtobufText, IsRefusedWithTheCauseAndNothingIsLogged) {
+  pb::FileDescriptorProto edition;
+  edition.set_name("a.proto");
+  edition.set_syntax("editions");
+  std::string ranges = "message A { reserved 1";
+  for (std::size_t i = 0; i < kRangesMax; ++i) ranges += "," + std::to_string(i + 2);
+  const std::vector<std::pair<std::string, std::string_view>> cases = {
+      {" \n", "is empty"},
+      {"// c\nedition = \"2023\"; message A {}", "editions"},
+      {base::to_base64(edition.SerializeAsString()), "editions"},
+      {"AAAA", "neither the text"},
+      {R"({"type":"string"})", "line 1, column 1"},
+      {"message A {\n optional int32 a = ; }", "line 2, column 21"},
+      {"message A { optional B b = 1; }", "A.b: \"B\" is not defined"},
+      {"import 'b.proto';", "imports \"b.proto\", and has no reference"},
+      {"message A { optional google.type.Date d = 1; }", "not imported"},
+      {repeated("message A {", 50'000), "nests deeper"},
+      {"option (a) = {" + repeated("a<", 50'000) + "};", "nests deeper"},
+      {"package a" + repeated(".a", 50'000) + ";", "nests deeper"},
+      {"message " + repeated("A", 600) + " {}", "more than 512 bytes"},
+      {"message A { reserved 1 to 5, 5; }", "overlap at the number 5"},
+      {ranges + "; }", "more than 2000 ranges"},
+  };
+  testing::internal::CaptureStderr();
+  for (const auto& [text, cause] : cases) {
+    EXPECT_TRUE(refusal(text).contains(cause)) << refusal(text) << " is not: " << cause;
+  }
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+}
+
+TEST(ProtobufImports, ComeFromReferencesAlsoThroughOthers) {
+  const SchemaPtr money = proto(proto3(
+      "package m; import public 'google/type/money.proto'; message Tax { float rate = 1; }"));
+  const SchemaPtr price = proto(
+      proto3("import 'm.proto'; message Price { google.type.Money net = 1; m.Tax tax = 2; }"),
+      {{"m.proto", money}});
+  const SchemaPtr order =
+      proto(proto3("import 'p.proto'; message Order { Price price = 1; }"), {{"p.proto", price}});
+  const std::string json =
+      R"({"price":{"net":{"currency_code":"EUR","units":3,"nanos":0},"tax":{"rate":0.19}}})";
+  EXPECT_EQ(decoded(*order, encoded(*order, json)), json);
+  EXPECT_TRUE(refusal(proto3("import 'm.proto';"), {{"m.proto", price}}).contains("a cycle"));
+}
+
+TEST(ProtobufImports, AKnownOneMayBeRegisteredToo) {
+  const SchemaPtr own = proto(proto3("package google.protobuf; message Timestamp { bool b = 1; }"));
+  EXPECT_EQ(decoded(*own, "\0"s), R"({"b":false})");
+  const SchemaPtr user = proto(std::string(kBet), {{"google/protobuf/timestamp.proto", own}});
+  EXPECT_EQ(user->text(TextForm::kCanonical), kBet);
+}
+
+TEST(ProtobufRecords, HaveTheirDefaultsAndTheSchemasNames) {
+  const SchemaPtr schema = proto(std::string(kBet));
+  EXPECT_EQ(decoded(*schema, "\0"s),
+            R"({"bet_id":0,"by_name":{},"flags":{},"legs":[],"state":"OPEN","deltas":[]})");
+  const std::string json =
+      R"({"bet_id":-9223372036854775808,"note":"","by_name":{"a\"":{"odds":1.1,"event":"é"}},)"
+      R"("flags":{"-1":false},"legs":[{"odds":"NaN","event":""}],"wallet":18446744073709551615,)"
+      R"("placed":"1969-12-31T23:59:59.500000Z","state":7,"deltas":[-1,0,2147483647]})";
+  EXPECT_EQ(decoded(*schema, encoded(*schema, json)), json);
+  EXPECT_EQ(encoded(*schema, R"({"state":"WON","betId":"150","remark":null,"deltas":[-1,1]})"),
+            "\x00\x08\x96\x01\x48\x01\x52\x02\x01\x02"s);
+  EXPECT_EQ(encoded(*schema, R"({"event":"x"})", "Bet.Leg"), "\x04\x00\x02\x12\x01x"s);
+}
+
+TEST(ProtobufRecords, AreReadAsAParserMergesThem) {
+  const SchemaPtr schema = proto(proto3(
+      "message A { int32 n = 1; A a = 2; oneof o { bool x = 3; bool y = 4; } repeated int32 r = 5; }"));
+  // Twice n, a in two parts, both of the oneof, r in both forms, and a field that is unknown.
+  EXPECT_EQ(decoded(*schema, "\x00\x08\x01\x12\x02\x08\x05\x20\x01\x18\x01\x08\x02\x12\x02\x28\x07"
+                             "\x28\x01\x2a\x02\x02\x03\x78\x01"s),
+            R"({"n":2,"a":{"n":5,"r":[7]},"x":true,"r":[1,2,3]})");
+}
+
+TEST(ProtobufRecords, ShowWellKnownTypesAsValues) {
+  const SchemaPtr schema = proto(proto3(R"(
+      import "google/protobuf/struct.proto"; import "google/protobuf/wrappers.proto";
+      import "google/protobuf/duration.proto"; import "google/protobuf/timestamp.proto";
+      import "confluent/types/decimal.proto";
+      message A {
+        google.protobuf.Struct s = 1; google.protobuf.Int32Value w = 2;
+        repeated google.protobuf.Duration d = 3; repeated google.protobuf.Timestamp t = 4;
+        repeated confluent.type.Decimal m = 5; })"));
+  const std::string json =
+      R"({"s":{"a":[1.5,null,"x",true,{}]},"w":0,"d":["-0.25s","10s","0s"],)"
+      R"("t":["2026-01-31T12:00:00.000000001Z",{"seconds":1,"nanos":-1}],"m":[-12.50,0]})";
+  EXPECT_EQ(decoded(*schema, encoded(*schema, json)), json);
+}
+
+TEST(ProtobufRecords, ThatDoNotFitNameTheField) {
+  const SchemaPtr schema = proto(std::string(kBet));
+  const std::vector<std::pair<std::string, std::string_view>> payloads = {
+      {""s, "The message indexes"},
+      {"\x02\x02"s, "The message indexes"},
+      {"\x00\x2a\x00\x2a\x03\x12\x01\xff"s, "legs[1].event: The string is not UTF-8."},
+      {"\x00\x2a\x02\x08\x01"s, "legs[0].odds: The field has the type double, and the record has"},
+      {"\x00\x12\x05x"s, "note: The value is cut off."},
+      {"\x00\x52\x01\x80"s, "deltas: The list's last number is cut off."},
+      {"\x00\x00"s, "The bytes are not Protobuf"},
+      {"\0"s + repeated("\x7b", 100'000), "Field 15 is not in the schema. Groups nest too deep."},
+  };
+  for (const auto& [payload, cause] : payloads) {
+    const auto valid = schema->validate(base::as_bytes(payload));
+    ASSERT_FALSE(valid) << cause;
+    EXPECT_TRUE(valid.error().text().starts_with(cause)) << valid.error().text();
+    EXPECT_EQ(decoded(*schema, payload), valid.error().text());
+  }
+  const std::vector<std::pair<std::string_view, std::string_view>> texts = {
+      {R"({"legs":[{},{"ods":1}]})", "legs[1].ods: The message Leg has no such field."},
+      {R"({"deltas":[2147483648]})", "deltas[0]: \"2147483648\" is no sint32."},
+      {R"({"bet_id":1.5})", "bet_id: \"1.5\" is no int64."},
+      {R"({"card":"a","wallet":1})", "wallet: Another field of the oneof pay is set already."},
+      {R"({"state":"LOST"})", "state: The enum State lacks \"LOST\"."},
+      {R"({"placed":"today"})", "placed: \"today\" is no time"},
+  };
+  for (const auto& [json, cause] : texts) {
+    EXPECT_TRUE(encoded(*schema, json).starts_with(cause)) << encoded(*schema, json);
+  }
+}
+
+TEST(ProtobufRecords, AreLimitedInDepthAndInTheirJson) {
+  const SchemaPtr schema = proto(proto3("message A { repeated A a = 1; int32 " +
+                                        repeated("n", 400) + " = 2; }"));
+  std::string deep;
+  for (std::size_t i = 0; i <= kDepthMax; ++i) {
+    const std::size_t size = deep.size();
+    deep = std::string{'\x0a', static_cast<char>(size % 128 + 128), static_cast<char>(size / 128)} +
+           deep;
+  }
+  EXPECT_TRUE(decoded(*schema, '\0' + deep).ends_with("nests deeper than 100 levels."));
+  EXPECT_TRUE(decoded(*schema, '\0' + repeated("\x0a\x00"s, 20'000)).ends_with(" bytes."));
+}
+
+// The names of the changes for which `reader` cannot read what `writer` wrote.
+std::string changes(const SchemaPtr& writer, const SchemaPtr& reader) {
+  std::string names;
+  for (const Error& error : reader->cannot_read(*writer)) {
+    names += (names.empty() ? "" : " ") + error.message.substr(0, error.message.find(':'));
+  }
+  return names;
+}
+
+TEST(ProtobufEvolution, FollowsTheRulesOfRegistries) {
+  struct Case {
+    std::string_view writer, reader, changes;
+  };
+  const std::vector<Case> cases = {
+      {"int32 a = 1; bool b = 2;", "int64 renamed = 1; string c = 3;", ""},
+      {"string a = 1; E e = 2;", "repeated bytes a = 1; uint32 e = 2;", ""},
+      {"int32 a = 1;", "sint32 a = 1;", "FIELD_SCALAR_KIND_CHANGED"},
+      {"float a = 1;", "double a = 1;", "FIELD_SCALAR_KIND_CHANGED"},
+      {"map<string, int32> a = 1;", "map<string, int64> b = 1;", ""},
+      {"map<string, int32> a = 1;", "map<int32, int32> a = 1;", "FIELD_SCALAR_KIND_CHANGED"},
+      {"map<string, A> a = 1;", "repeated A a = 1;", "FIELD_KIND_CHANGED"},
+      {"bytes a = 1;", "B a = 1;", "FIELD_KIND_CHANGED"},
+      {"A a = 1;", "B a = 1;", "FIELD_NAMED_TYPE_CHANGED"},
+      {"repeated int32 a = 1;", "int32 a = 1;", "FIELD_NUMERIC_LABEL_CHANGED"},
+      {"int32 a = 1;", "optional int32 a = 1; message N {}", ""},
+      {"message N {}", "", "MESSAGE_REMOVED"},
+      {"int32 a = 1;", "oneof o { int32 a = 1; int32 b = 2; }", ""},
+      {"int32 a = 1; int32 b = 2;", "oneof o { int32 a = 1; int32 b = 2; }",
+       "MULTIPLE_FIELDS_MOVED_TO_ONEOF"},
+      {"oneof o { int32 a = 1; } int32 b = 2;", "oneof o { int32 a = 1; int32 b = 2; }",
+       "FIELD_MOVED_TO_EXISTING_ONEOF"},
+      {"oneof o { int32 a = 1; int32 b = 2; }", "oneof o { int32 a = 1; }", "ONEOF_FIELD_REMOVED"},
+      {"oneof o { int32 a = 1; int32 b = 2; }", "oneof p { int32 a = 1; int32 b = 2; }", ""},
+  };
+  const auto file = [](std::string_view body) {
+    return proto(proto3("message A { " + std::string(body) + " } message B {} enum E { Z = 0; }"));
+  };
+  for (const Case& one : cases) {
+    EXPECT_EQ(changes(file(one.writer), file(one.reader)), one.changes) << one.reader;
+  }
+  const SchemaPtr required = proto("message A { required int32 a = 1; }");
+  EXPECT_EQ(changes(proto("message A {}"), required), "REQUIRED_FIELD_ADDED");
+  EXPECT_EQ(changes(required, proto("message A {}")), "REQUIRED_FIELD_REMOVED");
+  EXPECT_EQ(changes(required, proto("package p; message A {}")), "PACKAGE_CHANGED");
+}
+
+TEST(ProtobufEvolution, LooksIntoReferences) {
+  const auto with = [](std::string_view imported) {
+    return proto(proto3("import 'b.proto'; message A { B b = 1; }"),
+                 {{"b.proto", proto(proto3(imported))}});
+  };
+  const SchemaPtr first = with("message B { int32 n = 1; B next = 2; } message Unused {}");
+  EXPECT_EQ(changes(first, with("message B { int64 n = 1; B next = 2; }")), "");
+  EXPECT_EQ(changes(first, with("message B { string n = 1; }")), "FIELD_SCALAR_KIND_CHANGED");
+}
+
+}  // namespace
+}  // namespace moldau::serde::protobuf
