@@ -1,13 +1,13 @@
 #include "serde/protobuf/builtin.h"
 
 #include <algorithm>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/stubs/logging.h>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include <fmt/core.h>
-#include <google/protobuf/descriptor.pb.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include "base/assert.h"
 #include "serde/protobuf/source.h"

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-
 #include <google/protobuf/descriptor.h>
 
 namespace moldau::serde::protobuf {

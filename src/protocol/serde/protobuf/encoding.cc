@@ -1,9 +1,8 @@
 #include "serde/protobuf/encoding.h"
 
 #include <array>
-#include <utility>
-
 #include <google/protobuf/wire_format_lite.h>
+#include <utility>
 
 #include "base/varint.h"
 
@@ -82,7 +81,8 @@ const char* take_field(std::string_view& rest, WireField& field, std::size_t dep
 void put_number(std::string& out, WireType type, std::uint64_t bits) {
   if (type == WireType::kVarint) {
     std::array<std::byte, base::kVarint64BytesMax> bytes{};
-    out += base::as_text(base::Bytes(bytes.data(), base::write_unsigned_varint(bytes.data(), bits)));
+    out +=
+        base::as_text(base::Bytes(bytes.data(), base::write_unsigned_varint(bytes.data(), bits)));
     return;
   }
   for (int i = 0; i < (type == WireType::kFixed32 ? 4 : 8); ++i) {

@@ -4,10 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <google/protobuf/descriptor.h>
 #include <string>
 #include <string_view>
-
-#include <google/protobuf/descriptor.h>
 
 namespace moldau::serde::protobuf {
 
@@ -28,6 +27,7 @@ struct WireField {
   WireType type = WireType::kVarint;
   std::uint64_t bits = 0;  // of a number
   std::string_view bytes;  // of a sized value, or between the tags of a group
+  std::size_t place = 0;   // among the fields of its message, for a reader that counts them
 };
 
 [[nodiscard]] WireType wire_type_of(const pb::FieldDescriptor& field);

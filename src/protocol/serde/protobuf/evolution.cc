@@ -48,9 +48,10 @@ class Evolution {
  public:
   std::vector<Error> compare(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
     if (reader.package() != writer.package()) {
-      return {errors::error("PACKAGE_CHANGED: The package is {} in the reader's schema and {} in "
-                            "the writer's.",
-                            errors::cited(reader.package()), errors::cited(writer.package()))};
+      return {
+          errors::error("PACKAGE_CHANGED: The package is {} in the reader's schema and {} in "
+                        "the writer's.",
+                        errors::cited(reader.package()), errors::cited(writer.package()))};
     }
     for (int i = 0; i < writer.message_type_count(); ++i) {
       const pb::Descriptor& written = *writer.message_type(i);
@@ -158,10 +159,10 @@ class Evolution {
 
   void compare_fields(const Field& reader, const Field& writer) {
     if (const std::string_view change = type_change(reader, writer); !change.empty()) {
-      return report(reader.full_name(),
-                    fmt::format("{}: Field {} is {} in the reader's schema and {} in the writer's.",
-                                change, reader.number(), described_type(reader),
-                                described_type(writer)));
+      return report(
+          reader.full_name(),
+          fmt::format("{}: Field {} is {} in the reader's schema and {} in the writer's.", change,
+                      reader.number(), described_type(reader), described_type(writer)));
     }
     // A reader of one number skips a packed list.
     const bool changed = reader.is_repeated() != writer.is_repeated() &&

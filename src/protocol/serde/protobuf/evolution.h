@@ -2,9 +2,8 @@
 // know, which are stricter than the wire: a message may not go, nor a field's type get a new name.
 #pragma once
 
-#include <vector>
-
 #include <google/protobuf/descriptor.h>
+#include <vector>
 
 #include "serde/schema.h"
 

@@ -147,14 +147,15 @@ Result<void> put_duration(std::string_view text, std::string& out) {
 // The scale is the number of digits after the point, as written.
 Result<void> put_decimal(const json::Value& value, std::string& out) {
   const std::size_t point = value.text.find('.');
-  std::int64_t scale = point == std::string_view::npos ? 0 : std::ssize(value.text.substr(point + 1));
+  std::int64_t scale =
+      point == std::string_view::npos ? 0 : std::ssize(value.text.substr(point + 1));
   if (value.is(JsonKind::kNumber) && value.text.find_first_of("eE") != std::string_view::npos) {
     scale = -json::Decimal::parse(value.text).exponent;
   }
   const avro::Type type{
       .logical = avro::Logical::kDecimal,
-      .precision = 2 * avro::kPrecisionMax,
-      .scale = static_cast<int>(std::clamp<std::int64_t>(scale, 0, avro::kPrecisionMax))};
+      .scale = static_cast<int>(std::clamp<std::int64_t>(scale, 0, avro::kPrecisionMax)),
+      .precision = 2 * avro::kPrecisionMax};
   put_sized(out, 1, TRY(avro::parse_binary(type, value)));
   put_unless_zero(out, 3, type.scale);
   return {};

@@ -36,6 +36,7 @@ class Gathered {
         const Field* field = field_numbered(type, value.number, *types.pool);
         if (field == nullptr) continue;
         if (const auto* oneof = field->real_containing_oneof()) chosen[oneof] = value.number;
+        value.place = values_.size();
         values_.push_back(value);
       }
     }
@@ -46,7 +47,8 @@ class Gathered {
       });
     }
     if (!std::ranges::is_sorted(values_, {}, &WireField::number)) {
-      std::ranges::stable_sort(values_, {}, &WireField::number);
+      std::ranges::sort(values_, {},
+                        [](const WireField& one) { return std::pair(one.number, one.place); });
     }
   }
 
@@ -258,9 +260,9 @@ class JsonWriter {
         (fine && std::abs(seconds) >= INT64_MAX / kNanosPerSecond)) {
       return false;
     }
-    avro::append_integer(out_, {.logical = avro::Logical::kTimestamp, .scale = fine ? 9 : 6},
-                         fine ? seconds * kNanosPerSecond + nanos
-                              : seconds * 1'000'000 + nanos / 1000);
+    avro::append_integer(
+        out_, {.logical = avro::Logical::kTimestamp, .scale = fine ? 9 : 6},
+        fine ? seconds * kNanosPerSecond + nanos : seconds * 1'000'000 + nanos / 1000);
     return true;
   }
 

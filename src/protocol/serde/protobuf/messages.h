@@ -2,12 +2,11 @@
 #pragma once
 
 #include <cstddef>
+#include <google/protobuf/descriptor.h>
 #include <map>
 #include <string>
 #include <string_view>
 #include <vector>
-
-#include <google/protobuf/descriptor.h>
 
 #include "serde/internal/json.h"
 #include "serde/schema.h"

@@ -1,6 +1,10 @@
 #include "serde/protobuf/proto_text.h"
 
 #include <algorithm>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/dynamic_message.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/text_format.h>
 #include <limits>
 #include <memory>
 #include <set>
@@ -9,10 +13,6 @@
 #include <vector>
 
 #include <fmt/core.h>
-#include <google/protobuf/descriptor.pb.h>
-#include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/text_format.h>
 
 #include "base/text_file.h"
 
@@ -321,8 +321,9 @@ class TextWriter {
     for (int i = 0; i < type.value_count(); ++i) values.push_back(type.value(i));
     // The first value is the default.
     if (normalized_) {
-      std::ranges::stable_sort(values.begin() + 1, values.end(), {},
-                               &pb::EnumValueDescriptor::number);
+      std::ranges::sort(values.begin() + 1, values.end(), {}, [](const auto* value) {
+        return std::pair(value->number(), value->index());
+      });
     }
     for (const pb::EnumValueDescriptor* value : values) {
       const std::string options = joined(options_of(value->options(), type.full_name()));
@@ -339,11 +340,11 @@ class TextWriter {
     write_options(service.options(), scope);
     for (int i = 0; i < service.method_count(); ++i) {
       const pb::MethodDescriptor& method = *service.method(i);
-      const std::string head = fmt::format(
-          "rpc {}({}{}) returns ({}{})", method.name(), method.client_streaming() ? "stream " : "",
-          name_in(scope, method.input_type()->full_name()),
-          method.server_streaming() ? "stream " : "",
-          name_in(scope, method.output_type()->full_name()));
+      const std::string head = fmt::format("rpc {}({}{}) returns ({}{})", method.name(),
+                                           method.client_streaming() ? "stream " : "",
+                                           name_in(scope, method.input_type()->full_name()),
+                                           method.server_streaming() ? "stream " : "",
+                                           name_in(scope, method.output_type()->full_name()));
       if (options_of(method.options(), scope).empty()) {
         line(head + ";");
         continue;

@@ -3,9 +3,8 @@
 // had, which libprotobuf's own printer does not ensure beside maps.
 #pragma once
 
-#include <string>
-
 #include <google/protobuf/descriptor.h>
+#include <string>
 
 namespace moldau::serde::protobuf {
 

@@ -127,9 +127,10 @@ class ProtobufSchema final : public Schema {
       if (pool_.FindFileByName(name) != nullptr) continue;
       const auto source = sources_.find(name);
       if (source == sources_.end()) {
-        return refuse("The schema imports {}, and has no reference of that name. Register that "
-                      "file, and refer to it.",
-                      cited(name));
+        return refuse(
+            "The schema imports {}, and has no reference of that name. Register that "
+            "file, and refer to it.",
+            cited(name));
       }
       if (depth == kDepthMax) {
         return refuse("The imports form a cycle, or a chain of more than {} files, at {}.",
@@ -187,7 +188,8 @@ class ProtobufSchema final : public Schema {
   [[nodiscard]] Result<const pb::Descriptor*> message_named(std::string_view name) const {
     if (file_->message_type_count() == 0) return refuse("The schema has no message.");
     if (name.empty()) return file_->message_type(0);
-    for (const std::string& full : {file_->package() + "." + std::string(name), std::string(name)}) {
+    for (const std::string& full :
+         {file_->package() + "." + std::string(name), std::string(name)}) {
       const pb::Descriptor* type = pool_.FindMessageTypeByName(full);
       if (type != nullptr && type->file() == file_) return type;
     }

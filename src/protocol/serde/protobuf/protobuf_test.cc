@@ -1,8 +1,8 @@
+#include <google/protobuf/descriptor.pb.h>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <google/protobuf/descriptor.pb.h>
 #include <gtest/gtest.h>
 
 #include "base/base64.h"
@@ -107,17 +107,17 @@ TEST(ProtobufText, HasOneSpelling) {
 }
 
 TEST(ProtobufText, KeepsTheMeaningOfShadowedNames) {
-  const std::string text = canonical(proto3(
-      "package p; message A { message B {} .p.B outer = 1; B inner = 2; .p.string s = 3; }"
-      "message B {} message string {}"));
+  const std::string text = canonical(
+      proto3("package p; message A { message B {} .p.B outer = 1; B inner = 2; .p.string s = 3; }"
+             "message B {} message string {}"));
   EXPECT_TRUE(text.contains(" .p.B outer") && text.contains(" A.B inner") &&
               text.contains(" .p.string s"))
       << text;
 }
 
 TEST(ProtobufText, NormalizedSortsFieldsAndKeepsTheIndexesOfMessages) {
-  const SchemaPtr schema = proto(proto3(
-      "message A { map<string, string> z = 9; message B {} map<string, string> y = 1; }"));
+  const SchemaPtr schema = proto(
+      proto3("message A { map<string, string> z = 9; message B {} map<string, string> y = 1; }"));
   const std::string normalized = schema->text(TextForm::kNormalized);
   EXPECT_LT(normalized.find(" y = 1"), normalized.find(" z = 9"));
   for (const SchemaPtr& one : {schema, proto(normalized)}) {
@@ -175,9 +175,9 @@ TEST(ProtobufText, IsRefusedWithTheCauseAndNothingIsLogged) {
 TEST(ProtobufImports, ComeFromReferencesAlsoThroughOthers) {
   const SchemaPtr money = proto(proto3(
       "package m; import public 'google/type/money.proto'; message Tax { float rate = 1; }"));
-  const SchemaPtr price = proto(
-      proto3("import 'm.proto'; message Price { google.type.Money net = 1; m.Tax tax = 2; }"),
-      {{"m.proto", money}});
+  const SchemaPtr price =
+      proto(proto3("import 'm.proto'; message Price { google.type.Money net = 1; m.Tax tax = 2; }"),
+            {{"m.proto", money}});
   const SchemaPtr order =
       proto(proto3("import 'p.proto'; message Order { Price price = 1; }"), {{"p.proto", price}});
   const std::string json =
@@ -208,11 +208,13 @@ TEST(ProtobufRecords, HaveTheirDefaultsAndTheSchemasNames) {
 }
 
 TEST(ProtobufRecords, AreReadAsAParserMergesThem) {
-  const SchemaPtr schema = proto(proto3(
-      "message A { int32 n = 1; A a = 2; oneof o { bool x = 3; bool y = 4; } repeated int32 r = 5; }"));
+  const SchemaPtr schema =
+      proto(proto3("message A { int32 n = 1; A a = 2; oneof o { bool x = 3; bool y = 4; } repeated "
+                   "int32 r = 5; }"));
   // Twice n, a in two parts, both of the oneof, r in both forms, and a field that is unknown.
-  EXPECT_EQ(decoded(*schema, "\x00\x08\x01\x12\x02\x08\x05\x20\x01\x18\x01\x08\x02\x12\x02\x28\x07"
-                             "\x28\x01\x2a\x02\x02\x03\x78\x01"s),
+  EXPECT_EQ(decoded(*schema,
+                    "\x00\x08\x01\x12\x02\x08\x05\x20\x01\x18\x01\x08\x02\x12\x02\x28\x07"
+                    "\x28\x01\x2a\x02\x02\x03\x78\x01"s),
             R"({"n":2,"a":{"n":5,"r":[7]},"x":true,"r":[1,2,3]})");
 }
 
@@ -263,8 +265,8 @@ TEST(ProtobufRecords, ThatDoNotFitNameTheField) {
 }
 
 TEST(ProtobufRecords, AreLimitedInDepthAndInTheirJson) {
-  const SchemaPtr schema = proto(proto3("message A { repeated A a = 1; int32 " +
-                                        repeated("n", 400) + " = 2; }"));
+  const SchemaPtr schema =
+      proto(proto3("message A { repeated A a = 1; int32 " + repeated("n", 400) + " = 2; }"));
   std::string deep;
   for (std::size_t i = 0; i <= kDepthMax; ++i) {
     const std::size_t size = deep.size();

@@ -1,14 +1,13 @@
 #include "serde/protobuf/source.h"
 
 #include <algorithm>
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
-
-#include <google/protobuf/compiler/parser.h>
-#include <google/protobuf/io/tokenizer.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include "base/base64.h"
 #include "base/result.h"

@@ -4,10 +4,9 @@
 #pragma once
 
 #include <cstddef>
+#include <google/protobuf/descriptor.pb.h>
 #include <string>
 #include <string_view>
-
-#include <google/protobuf/descriptor.pb.h>
 
 #include "serde/schema.h"
 
