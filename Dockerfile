@@ -11,6 +11,6 @@ COPY --from=build /image /
 USER 10001
 WORKDIR /var/lib/moldau
 VOLUME /var/lib/moldau
-EXPOSE 9092 9644
+EXPOSE 8081 9092 9644
 ENTRYPOINT ["/usr/bin/moldau"]
 CMD ["start", "--config", "/etc/moldau/server.properties"]

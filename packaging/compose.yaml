@@ -1,6 +1,6 @@
 # Three combined nodes on one machine:  docker compose -f packaging/compose.yaml up
 # Clients on the host use localhost:19092, :29092 or :39092; containers use moldau-1:9092.
-# The console is at http://localhost:19644/
+# The console is at http://localhost:19644/, and the schema registry at http://localhost:18081
 # In a clone it builds the image by the Dockerfile; elsewhere, load the image first
 # (docs/operating/containers.md). No container engine has run this file: the tests check it against the
 # compose schema, and start three processes with its variables.
@@ -24,6 +24,9 @@ x-settings: &settings
   KAFKA_MIN_INSYNC_REPLICAS: "2"
   # The console shows records without a login, so publish its port on loopback only.
   KAFKA_MOLDAU_HTTP_DATA_LOCALHOST: "true"
+  # The same rule holds for the registry. Other containers may ask http://moldau-1:8081 only with
+  # logins, or with KAFKA_MOLDAU_HTTP_DATA: "true". Remove this line to run another registry.
+  KAFKA_MOLDAU_REGISTRY_LISTENER: 0.0.0.0:8081
 
 services:
   moldau-1:
@@ -34,7 +37,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: "1"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-1:9092,CONTROLLER://moldau-1:9093,HOST://localhost:19092
-    ports: ["127.0.0.1:19092:9094", "127.0.0.1:19644:9644"]
+    ports: ["127.0.0.1:19092:9094", "127.0.0.1:19644:9644", "127.0.0.1:18081:8081"]
     volumes: ["data-1:/var/lib/moldau"]
 
   moldau-2:
@@ -44,7 +47,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: "2"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-2:9092,CONTROLLER://moldau-2:9093,HOST://localhost:29092
-    ports: ["127.0.0.1:29092:9094", "127.0.0.1:29644:9644"]
+    ports: ["127.0.0.1:29092:9094", "127.0.0.1:29644:9644", "127.0.0.1:28081:8081"]
     volumes: ["data-2:/var/lib/moldau"]
 
   moldau-3:
@@ -54,7 +57,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: "3"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-3:9092,CONTROLLER://moldau-3:9093,HOST://localhost:39092
-    ports: ["127.0.0.1:39092:9094", "127.0.0.1:39644:9644"]
+    ports: ["127.0.0.1:39092:9094", "127.0.0.1:39644:9644", "127.0.0.1:38081:8081"]
     volumes: ["data-3:/var/lib/moldau"]
 
 volumes:

@@ -163,7 +163,8 @@ def main():
         "architecture": architecture, "os": "linux",
         "config": {"User": str(USER), "Entrypoint": ["/usr/bin/moldau"],
                    "Cmd": ["start", "--config", SETTINGS], "WorkingDir": DATA,
-                   "ExposedPorts": {"9092/tcp": {}, "9644/tcp": {}}, "Volumes": {DATA: {}},
+                   "ExposedPorts": {"8081/tcp": {}, "9092/tcp": {}, "9644/tcp": {}},
+                   "Volumes": {DATA: {}},
                    "StopSignal": "SIGTERM"},
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest(layer)}"]}}).encode())
     manifest = image.add("manifest.v1+json", json.dumps({

@@ -27,6 +27,7 @@ EVERYTHING = {
     "racks": {"enabled": True}, "tls": {"secretName": "certificates"},
     "users": {"secretName": "logins"}, "oneAddress": {"host": "kafka.example.com"},
     "settings": {"log.retention.ms": 86400000000, "auto.create.topics.enable": False},
+    "registry": {"enabled": True},
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "kafka", "operator": "Exists"}]}
 LOGINS = {"users": "admin,app", "passwords": "first,second", "node-password": 'a "node\\'}
 
@@ -76,6 +77,7 @@ def chart_schema(folder):
 def chart_refuses_values(folder):
     for values, word in (({"tls": {"secret": "misspelt"}}, "secret"), ({"replicas": 0}, "replicas"),
                          ({"tls": {"clientAuth": "required"}}, "tls.secretName"),
+                         ({"registry": {"enabled": True}, "tls": {"secretName": "tls"}}, "neither"),
                          ({"racks": {"enabled": True}}, "racks.podsHaveLabel")):
         done = helm(folder, values, "1.34")
         expect(done.returncode != 0 and word in done.stderr, f"{values}: {done.stderr}")
@@ -168,6 +170,10 @@ def chart_with_everything(folder):
         app = login("app", "second")
         refused = cluster.run("topic", "delete", "orders", flags=app, status=1).stderr
         expect("AUTHORIZATION_FAILED" in refused, refused)
+        cluster.run("schema", "add", "orders-value", "-", "--registry",
+                    f"https://{cluster.registry_of(cluster[1])}", "--registry-ca", authority.pem,
+                    "--registry-user", "admin", "--registry-password-file", folder / "admin",
+                    text='"long"')
 
 
 def chart_with_client_certificates(folder):

@@ -1,5 +1,6 @@
 """Processes that stand in for containers: each has the image's properties file and some variables.
-No container engine takes part. Every host:9xxx becomes a free port on loopback."""
+No container engine takes part. Every host:9xxx and host:8081 becomes a free port on loopback.
+"""
 
 import pathlib
 import re
@@ -47,15 +48,19 @@ class Containers(Cluster):
     def on_loopback(self, text, host):
         # Ports that compose publishes on the host, then the container's own addresses.
         text = re.sub(r"localhost:\d9092", f"{host}:9094", text)
-        text = re.sub(r"(?:(?<=//)|0\.0\.0\.0|127\.0\.0\.1|localhost)(:9\d{3})\b", rf"{host}\1",
-                      text)
-        return re.sub(r"[\w.-]+:9\d{3}\b", lambda found: self.address(found[0]), text)
+        text = re.sub(r"(?:(?<=//)|0\.0\.0\.0|127\.0\.0\.1|localhost)(:9\d{3}|:8081)\b",
+                      rf"{host}\1", text)
+        return re.sub(r"[\w.-]+:(?:9\d{3}|8081)\b", lambda found: self.address(found[0]), text)
 
     def run(self, *arguments, flags=None, **options):
         return super().run(*arguments, *(self.flags if flags is None else flags), **options)
 
     def wait_for_line(self, node, text):
         self.wait(f"node {node.id} logs {text!r}", lambda: text in node.log.read_text())
+
+    def registry_of(self, node):
+        return self.address(next(f"{host}:8081" for host, each in self.by_host.items()
+                                 if each is node))
 
     def write_one(self, topic="orders", *options):
         self.create_topic(topic, 1, *options)

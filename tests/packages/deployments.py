@@ -103,6 +103,9 @@ def compose_cluster(folder):
         nodes.start()
         statuses = [status_as(nodes[1], host) for host in ("localhost:19644", "rebound.example")]
         expect(statuses == [200, 403], f"the console responds with {statuses}")
+        url = f"http://{nodes.registry_of(nodes[2])}"
+        nodes.run("schema", "add", "s", "-", "--registry", url, text='"long"')
+        expect(nodes.query("schema", "list") == ["s"], "the registry has other subjects")
         outlives_a_node(nodes)
 
 

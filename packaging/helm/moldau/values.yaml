@@ -47,6 +47,11 @@ oneAddress:
   type: LoadBalancer
   annotations: {}
 
+# A schema registry at RELEASE:8081. It needs both tls and users, or neither. With neither, whoever
+# reaches the pods may use it, and the console too.
+registry:
+  enabled: false
+
 # Any further keys, such as log.retention.hours: 24. They win over those of the chart.
 settings: {}
 

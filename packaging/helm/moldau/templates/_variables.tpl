@@ -8,6 +8,7 @@
 {{- include "moldau.listenerVariables" . }}
 {{- include "moldau.tlsVariables" . }}
 {{- include "moldau.userVariables" . }}
+{{- include "moldau.registryVariables" . }}
 {{- range $key, $value := .Values.settings }}
 {{- /* Helm reads every number as a float, and would write 1e+06. */}}
 {{- if and (kindIs "float64" $value) (eq (floor $value) $value) }}{{ $value = int64 $value }}{{ end }}
@@ -98,6 +99,18 @@
   value: org.apache.kafka.metadata.authorizer.StandardAuthorizer
 - name: KAFKA_SUPER_USERS
   value: {{ printf "User:%s" (prepend $users.superUsers "moldau-node" | join ";User:") | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "moldau.registryVariables" }}
+{{- if .Values.registry.enabled }}
+{{- if ne (empty .Values.tls.secretName) (empty .Values.users.secretName) }}
+{{- fail "registry.enabled needs both tls.secretName and users.secretName, or neither: it takes passwords only over TLS, and without logins it would serve everybody" }}
+{{- end }}
+- {name: KAFKA_MOLDAU_REGISTRY_LISTENER, value: "0.0.0.0:8081"}
+{{- if not .Values.users.secretName }}
+- {name: KAFKA_MOLDAU_HTTP_DATA, value: "true"}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -56,6 +56,9 @@ spec:
             {{- end }}
             - {name: internal, containerPort: 9095}
             - {name: http, containerPort: 9644}
+            {{- if .Values.registry.enabled }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           # An empty voter opens this port only when it has met the others.
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}

@@ -23,6 +23,9 @@ spec:
   selector: {{- include "moldau.selector" . | nindent 4 }}
   ports:
     - {name: kafka, port: 9092}
+    {{- if .Values.registry.enabled }}
+    - {name: registry, port: 8081}
+    {{- end }}
 {{- if .Values.oneAddress.host }}
 ---
 apiVersion: v1
