@@ -27,7 +27,7 @@ inline void add_all(Errors& to, Errors more) {
   add_all(to, std::move(more), [](Error&) {});
 }
 
-template <class Node>
+template <class Reader, class Writer = Reader>
 class Verdicts {
  public:
   explicit Verdicts(std::size_t steps) : steps_(static_cast<std::int64_t>(steps)) {}
@@ -35,7 +35,7 @@ class Verdicts {
   // A pair that is met again within its own comparison counts as compatible. If the comparison
   // then fails, all that may rest on that guess is forgotten.
   template <class Compare>
-  Errors of(const Node& reader, const Node& writer, Compare compare) {
+  Errors of(const Reader& reader, const Writer& writer, Compare compare) {
     if (depth_ == kNestingMax) steps_ = -1;
     if (!spend(kStepsPerPair)) return {too_complex()};
     const auto [entry, is_new] = known_.try_emplace({&reader, &writer});
@@ -64,7 +64,7 @@ class Verdicts {
   }
 
  private:
-  using Known = std::map<std::pair<const Node*, const Node*>, Errors>;
+  using Known = std::map<std::pair<const Reader*, const Writer*>, Errors>;
   static constexpr std::size_t kNestingMax = 4 * kDepthMax;
   static constexpr std::size_t kStepsPerPair = 8;
 

@@ -1,0 +1,70 @@
+// From ECMA-262's regular expressions to RE2's, where the same text means something else.
+#include <charconv>
+
+#include "serde/json_schema/model.h"
+
+namespace moldau::serde::json_schema {
+namespace {
+
+constexpr std::string_view kSpaces =
+    R"(\t-\r \xa0\x{1680}\x{2000}-\x{200a}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff})";
+constexpr std::string_view kEverything = R"(\x00-\x{10ffff})";
+
+// Takes \uXXXX off the front, if it is there.
+std::optional<unsigned> take_unit(std::string_view& text) {
+  unsigned unit = 0;
+  if (text.size() < 6 || !text.starts_with("\\u") ||
+      std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr != text.data() + 6) {
+    return std::nullopt;
+  }
+  text.remove_prefix(6);
+  return unit;
+}
+
+std::string take_escape(std::string_view& text, bool in_class) {
+  if (std::optional<unsigned> unit = take_unit(text)) {
+    std::string_view rest = text;
+    const unsigned low = take_unit(rest).value_or(0);
+    if (*unit >> 10 == 0x36 && low >> 10 == 0x37) {
+      unit = 0x10000 + ((*unit & 0x3ff) << 10) + (low & 0x3ff);
+      text = rest;
+    }
+    return fmt::format("\\x{{{:x}}}", *unit);
+  }
+  const std::string_view escape = text.substr(0, 2);
+  text.remove_prefix(escape.size());
+  if (escape == "\\s") return in_class ? std::string(kSpaces) : fmt::format("[{}]", kSpaces);
+  if (escape == "\\S" && !in_class) return fmt::format("[^{}]", kSpaces);
+  if (escape == "\\b" && in_class) return "\\x08";
+  if (escape == "\\u" && text.starts_with('{')) return "\\x";
+  return std::string(escape);
+}
+
+}  // namespace
+
+std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text) {
+  if (text.size() > pattern::kTextBytesMax) return pattern::Pattern::compile(text);
+  std::string out;
+  bool in_class = false;
+  int open = 0;
+  while (!text.empty() && open >= 0) {
+    if (text.starts_with('\\')) {
+      out += take_escape(text, in_class);
+    } else if (!in_class && (text.starts_with("[]") || text.starts_with("[^]"))) {
+      out += fmt::format("[{}{}]", text[1] == ']' ? "^" : "", kEverything);
+      text.remove_prefix(text[1] == ']' ? 2 : 3);
+    } else {
+      const char c = text.front();
+      text.remove_prefix(1);
+      if (in_class && c == '[') out += '\\';
+      out += c;
+      if (!in_class) open += c == '(' ? 1 : c == ')' ? -1 : 0;
+      in_class = in_class ? c != ']' : c == '[';
+    }
+  }
+  // Else the text could close the group that it is put in.
+  if (open != 0 || in_class) return std::unexpected("its brackets do not match");
+  return pattern::Pattern::compile("(?s:.*)(?:" + out + ")(?s:.*)");
+}
+
+}  // namespace moldau::serde::json_schema

@@ -1,0 +1,255 @@
+#include "serde/json_schema/validator.h"
+
+#include <algorithm>
+
+namespace moldau::serde::json_schema {
+namespace {
+
+constexpr std::size_t kVisitDepthMax = 10 * kDepthMax;
+constexpr std::size_t kRememberedMax = 65'536;
+
+Types type_of(const json::Value& value) {
+  switch (value.kind) {
+    case json::Kind::kNull:
+      return kNull;
+    case json::Kind::kBoolean:
+      return kBoolean;
+    case json::Kind::kNumber:
+      if (value.text.find_first_of(".eE") == std::string_view::npos) return kInteger;
+      return json::Decimal::parse(value.text).is_integer() ? kInteger : kFraction;
+    case json::Kind::kString:
+      return kString;
+    case json::Kind::kArray:
+      return kArray;
+    case json::Kind::kObject:
+      return kObject;
+  }
+  std::unreachable();
+}
+
+}  // namespace
+
+Result<void> Validator::validate(const Node& node, const json::Value& value) {
+  const bool ok = fits(&node, value);
+  if (gave_up_) return std::unexpected(*std::exchange(gave_up_, std::nullopt));
+  if (!ok) return std::unexpected(std::move(error_));
+  return {};
+}
+
+std::optional<bool> Validator::accepts(const Node& node, const json::Value& value) {
+  const bool ok = trial(node, value);
+  return std::exchange(gave_up_, std::nullopt) ? std::nullopt : std::optional(ok);
+}
+
+std::optional<bool> Validator::finds(const Regex& regex, std::string_view text) {
+  const bool found = matches(regex, text);
+  return std::exchange(gave_up_, std::nullopt) ? std::nullopt : std::optional(found);
+}
+
+template <class Describe>
+bool Validator::fail(Describe describe) {
+  if (!in_trial_) error_ = describe();
+  return false;
+}
+
+bool Validator::give_up(Error why) {
+  if (!gave_up_) gave_up_ = std::move(why);
+  return false;
+}
+
+bool Validator::spend(std::size_t steps) {
+  if (gave_up_) return false;
+  if ((steps_ -= static_cast<std::int64_t>(steps)) >= 0) return true;
+  return give_up(
+      error("Checking the record takes more than the limit of {} steps and {} for each byte. "
+            "Simplify the schema's combinations or patterns.",
+            kStepsPerRecord, kStepsPerByte));
+}
+
+bool Validator::matches(const Regex& regex, std::string_view text) {
+  if (!regex.compiled) return give_up(error("RE2 cannot match {}.", cited(regex.text)));
+  return spend(1 + regex.compiled->steps(text) / 64) && regex.compiled->matches(text);
+}
+
+bool Validator::trial(const Node& node, const json::Value& value) {
+  const bool was_in_trial = std::exchange(in_trial_, true);
+  const bool ok = fits(&node, value);
+  in_trial_ = was_in_trial;
+  return ok;
+}
+
+bool Validator::fits(const Node* node, const json::Value& value) {
+  if (node == nullptr) return true;
+  if (!spend(1 + value.text.size() / 32)) return false;
+  if (!node->opaque.empty()) return give_up(error("{} cannot be checked.", node->opaque));
+  if (depth_ == kVisitDepthMax) {
+    return give_up(error("Subschemas lead to each other more than {} deep.", kVisitDepthMax));
+  }
+  // Below a shared node that fails for good, the error is wanted.
+  if (node->is_shared) {
+    const auto known = known_.find({node, &value});
+    if (known != known_.end() && (known->second || in_trial_)) return known->second;
+  }
+  const std::int64_t before = steps_;
+  ++depth_;
+  const bool ok = fits_anew(*node, value);
+  --depth_;
+  constexpr std::int64_t kWorthRemembering = 16;
+  if (node->is_shared && !gave_up_ && before - steps_ > kWorthRemembering) {
+    if (known_.size() == kRememberedMax) known_.clear();
+    known_[{node, &value}] = ok;
+  }
+  return ok;
+}
+
+bool Validator::fits_anew(const Node& node, const json::Value& value) {
+  if (node.types == 0) return fail([] { return error("The schema allows no value here."); });
+  if (node.types != kAnyType && (node.types & type_of(value)) == 0) {
+    return fail([&] {
+      return error("The value is {}, and must be of type {}.", shown(value), described(node.types));
+    });
+  }
+  if (node.values) {
+    const std::string identity = identity_of(value);
+    if (!spend(identity.size() / 4) || !node.values->contains(identity)) {
+      return fail(
+          [&] { return error("The value is {}, which the schema does not list.", shown(value)); });
+    }
+  }
+  if (value.is(json::Kind::kNumber) && !fits_number(node, value)) return false;
+  if (value.is(json::Kind::kString) && !fits_string(node, value)) return false;
+  if (value.is(json::Kind::kArray) && !fits_array(node, value)) return false;
+  if (value.is(json::Kind::kObject) && !fits_object(node, value)) return false;
+  for (const Node* part : node.all) {
+    if (!fits(part, value)) return false;
+  }
+  if (!node.choices.empty() && !fits_choices(node, value)) return false;
+  if (node.negated != nullptr && trial(*node.negated, value)) {
+    return fail([] { return error("The value fits the schema under \"not\"."); });
+  }
+  return node.condition == nullptr ||
+         fits(trial(*node.condition, value) ? node.if_met : node.if_not_met, value);
+}
+
+bool Validator::fits_count(Range range, std::size_t count, std::string_view what) {
+  if (count >= range.least && count <= range.most) return true;
+  return fail([&] {
+    const bool few = count < range.least;
+    return error("The number of {} is {}, and must be at {} {}.", what, count,
+                 few ? "least" : "most", few ? range.least : range.most);
+  });
+}
+
+bool Validator::fits_number(const Node& node, const json::Value& value) {
+  if (node.number_rules.empty()) return true;
+  const json::Decimal number = json::Decimal::parse(value.text);
+  for (const NumberRule& rule : node.number_rules) {
+    if (spend(1 + value.text.size() / 4) && rule.allows(number)) continue;
+    return fail(
+        [&] { return error("The value is {}, and must be {}.", shown(value), rule.text()); });
+  }
+  return true;
+}
+
+bool Validator::fits_string(const Node& node, const json::Value& value) {
+  if (node.length.least > 0 || node.length.most < value.text.size()) {
+    const auto length =
+        std::ranges::count_if(value.text, [](char c) { return (c & 0xc0) != 0x80; });
+    if (!fits_count(node.length, static_cast<std::size_t>(length), "characters")) return false;
+  }
+  return node.regex == nullptr || matches(*node.regex, value.text) || fail([&] {
+           return error("{} does not match the pattern {}.", shown(value), cited(node.regex->text));
+         });
+}
+
+bool Validator::fits_array(const Node& node, const json::Value& value) {
+  if (!fits_count(node.item_count, value.items.size(), "items")) return false;
+  if (node.item(0) == nullptr && !node.unique_items && node.contains == nullptr) return true;
+  std::set<std::string> seen;
+  std::size_t contained = 0;
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    const json::Value& item = value.items[i];
+    bool ok = spend(1) && fits(node.item(i), item);
+    if (ok && node.unique_items) {
+      const auto [identity, is_new] = seen.insert(identity_of(item));
+      ok = spend(4 + identity->size() / 4) &&
+           (is_new || fail([] { return error("The items must be unique, and this one is not."); }));
+    }
+    if (!ok) {
+      if (!in_trial_) in_item(error_, i);
+      return false;
+    }
+    if (node.contains != nullptr && trial(*node.contains, item)) ++contained;
+  }
+  return node.contains == nullptr ||
+         fits_count(node.contained, contained, "items that fit \"contains\"");
+}
+
+bool Validator::fits_object(const Node& node, const json::Value& value) {
+  if (!fits_count(node.property_count, value.items.size(), "properties")) return false;
+  const auto failed_at = [this](std::string_view name) {
+    if (!in_trial_) in_field(error_, name);
+    return false;
+  };
+  for (const std::string_view name : node.required) {
+    if (spend(1 + name.size() / 32) && value.find(name) != nullptr) continue;
+    fail([] { return error("The required property is missing."); });
+    return failed_at(name);
+  }
+  const bool has_rules = !node.properties.empty() || !node.pattern_properties.empty() ||
+                         node.other_properties != nullptr || node.property_names != nullptr;
+  for (const json::Value& member : has_rules ? value.items : value.items.first(0)) {
+    if (!fits_property(node, member)) return failed_at(member.key);
+  }
+  return std::ranges::all_of(node.dependencies, [&](const auto& dependency) {
+    return spend(1 + dependency.first.size() / 32) &&
+           (value.find(dependency.first) == nullptr || fits(dependency.second, value));
+  });
+}
+
+bool Validator::fits_property(const Node& node, const json::Value& member) {
+  if (!spend(1 + member.key.size() / 32)) return false;
+  if (node.property_names != nullptr) {
+    // The name has no lasting address to be remembered by.
+    Validator of_name(steps_);
+    const json::Value name{.kind = json::Kind::kString, .text = member.key};
+    const bool ok = of_name.trial(*node.property_names, name);
+    if (of_name.gave_up_) return give_up(*of_name.gave_up_);
+    if (!ok) return fail([] { return error("The name does not fit propertyNames."); });
+  }
+  const auto declared = node.properties.find(member.key);
+  bool is_known = declared != node.properties.end();
+  if (is_known && !fits(declared->second, member)) return false;
+  for (const auto& [regex, inner] : node.pattern_properties) {
+    if (!matches(*regex, member.key)) continue;
+    if (!fits(inner, member)) return false;
+    is_known = true;
+  }
+  if (is_known || node.other_properties == nullptr) return true;
+  if (node.other_properties->types != 0) return fits(node.other_properties, member);
+  return fail([] { return error("The schema has no such property, and allows no others."); });
+}
+
+bool Validator::fits_choices(const Node& node, const json::Value& value) {
+  std::size_t fitting = 0;
+  for (const Node* choice : node.choices) {
+    if (gave_up_) return false;
+    if (trial(*choice, value) && ++fitting == (node.exactly_one ? 2 : 1)) break;
+  }
+  if (fitting == 1 || in_trial_) return fitting == 1;
+  if (fitting > 1)
+    return fail([] { return error("The value fits more than one choice of oneOf."); });
+  // If only one choice has the value's type, its error says more.
+  const auto has_type = [type = type_of(value)](const Node* one) {
+    return (one->types & type) != 0;
+  };
+  if (std::ranges::count_if(node.choices, has_type) == 1) {
+    return fits(*std::ranges::find_if(node.choices, has_type), value);
+  }
+  return fail([&] {
+    return error("The value is {}, which fits no choice of {}.", shown(value),
+                 node.exactly_one ? "oneOf" : "anyOf");
+  });
+}
+
+}  // namespace moldau::serde::json_schema

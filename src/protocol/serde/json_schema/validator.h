@@ -1,0 +1,56 @@
+// Holds values of JSON against a schema's nodes, within a number of steps.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "serde/json_schema/model.h"
+
+namespace moldau::serde::json_schema {
+
+// A step is one subschema held against one value, or 64 steps of a pattern at its worst.
+inline constexpr std::size_t kStepsPerRecord = 32'768;
+inline constexpr std::size_t kStepsPerByte = 32;
+
+class Validator {
+ public:
+  // Takes what it spends off `steps`.
+  explicit Validator(std::int64_t& steps) : steps_(steps) {}
+
+  [[nodiscard]] Result<void> validate(const Node& node, const json::Value& value);
+  // Nothing if it cannot tell.
+  [[nodiscard]] std::optional<bool> accepts(const Node& node, const json::Value& value);
+  [[nodiscard]] std::optional<bool> finds(const Regex& regex, std::string_view text);
+
+ private:
+  // These return false after they have set the error, which a trial leaves out.
+  bool fits(const Node* node, const json::Value& value);
+  bool fits_anew(const Node& node, const json::Value& value);
+  bool fits_number(const Node& node, const json::Value& value);
+  bool fits_string(const Node& node, const json::Value& value);
+  bool fits_array(const Node& node, const json::Value& value);
+  bool fits_object(const Node& node, const json::Value& value);
+  bool fits_property(const Node& node, const json::Value& member);
+  bool fits_choices(const Node& node, const json::Value& value);
+  bool fits_count(Range range, std::size_t count, std::string_view what);
+  bool trial(const Node& node, const json::Value& value);
+  bool matches(const Regex& regex, std::string_view text);
+  bool spend(std::size_t steps);
+  bool give_up(Error why);
+  template <class Describe>
+  bool fail(Describe describe);
+
+  std::int64_t& steps_;
+  std::size_t depth_ = 0;
+  bool in_trial_ = false;
+  std::optional<Error> gave_up_;  // overrides every verdict
+  Error error_;
+  // Of shared nodes, which would else be tried once for each way that leads to them.
+  std::map<std::pair<const Node*, const json::Value*>, bool> known_;
+};
+
+}  // namespace moldau::serde::json_schema
