@@ -87,6 +87,12 @@ class Broker:
     def alive(self):
         return self.pid != 0 and self.status() != []
 
+    def pids(self):
+        return [self.pid]
+
+    def has_files_of(self, topic):
+        return any((self.folder / "data").glob(f"{topic}-[0-9]*"))
+
     def check_alive(self):
         if not self.alive():
             raise self.error("it died")

@@ -3,7 +3,7 @@
 import time
 import types
 
-from feature_row import FeatureRow, Target
+from feature_row import FeatureRow, Target, keep_little
 
 IDLE_TOPICS = 20  # one request may create at most 10,000 partitions
 IDLE_SECONDS = 20
@@ -44,12 +44,6 @@ def measure_saturated(bench, row):
     bench.add(row, "records/s", done.result["records_per_second"])
     bench.add(row, "most memory, MB", bench.broker.memory_mb("VmHWM"))
     bench.add(row, FENCED, fenced(bench))
-
-
-def keep_little(nodes):
-    for node in nodes:
-        node.configure([f"log.retention.bytes={128 << 20}", f"log.segment.bytes={128 << 20}",
-                        "log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=1000"])
 
 
 ROWS = [

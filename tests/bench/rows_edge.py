@@ -6,11 +6,11 @@ import pathlib
 import statistics
 import sys
 import time
-import types
 
 import brokers
 from delay_relay import DelayRelay
-from feature_row import FeatureRow, Target
+from feature_row import FeatureRow, Load, Target
+import rows_writes
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
 
@@ -26,11 +26,7 @@ LATENCY = "p50 above that of direct connections, ms"
 CPU = "broker CPU, us a record (Moldau through one address, Kafka direct)"
 FIRST = "first acknowledged record through the edge, by the direct time"
 SHARED = "bytes on the link for ten consumers, by those for one"
-PRODUCE = types.SimpleNamespace(key="one-address", load="produce", size=1024, partitions=18,
-                                options={})
-END_TO_END = types.SimpleNamespace(key="one-address-e2e", load="latency", size=1024, partitions=12,
-                                   options={"--spread": "round-robin", "--linger": 1,
-                                            "--warmup": 1})
+PRODUCE = Load("one-address", "produce", 1024, 18)
 
 
 def add_listeners(node, listeners):
@@ -65,31 +61,36 @@ def behind_balancer(nodes):
         node.configure(["listener.name.front.moldau.routing=any"])
 
 
-def measure_one_address(bench, row):
-    seconds = bench.chosen.seconds or SECONDS
+def both_ways(bench, row, seconds):
     trio, first = bench.broker, bench.broker.nodes[1]
-    topic = bench.create_topic(PRODUCE)
-    if trio.name != "Moldau":
-        bench.load(PRODUCE, topic, 2 * seconds)  # for Java's compiler
-        done = bench.checked_load(PRODUCE, topic, seconds)
-        bench.add(row, CPU, done.costs.broker / done.written * 1e6)
-        return
-    paced = bench.create_topic(END_TO_END)
-    servers = [(node.front, None) for node in trio.nodes.values()]
     loads, p50 = {}, {}
-    with failing_as(trio), balancers.Haproxy(first.folder, first.balancer, servers):
-        bench.load(PRODUCE, topic, 1)
-        for way, port in (("direct", first.port), ("through HAProxy", first.balancer)):
-            trio.port = port
-            p50[way] = bench.checked_load(END_TO_END, paced, seconds).result["latency_ms"]["p50"]
-            loads[way] = bench.checked_load(PRODUCE, topic, seconds)
-            bench.add(row, f"records/s {way}", loads[way].result["records_per_second"])
-            bench.add(row, f"p50 {way}, ms", p50[way])
+    for way, port in (("direct", first.port), ("through HAProxy", first.balancer)):
+        trio.port = port
+        p50[way] = rows_writes.once(bench, rows_writes.END_TO_END,
+                                    seconds).result["latency_ms"]["p50"]
+        loads[way] = rows_writes.once(bench, PRODUCE, seconds)
+        bench.add(row, f"records/s {way}", loads[way].result["records_per_second"])
+        bench.add(row, f"p50 {way}, ms", p50[way])
     direct, routed = loads.values()
     bench.add(row, THROUGHPUT,
               routed.result["records_per_second"] / direct.result["records_per_second"])
     bench.add(row, LATENCY, p50["through HAProxy"] - p50["direct"])
-    bench.add(row, CPU, routed.costs.broker / routed.written * 1e6)
+    return routed
+
+
+def measure_one_address(bench, row):
+    seconds = bench.chosen.seconds or SECONDS
+    trio, first = bench.broker, bench.broker.nodes[1]
+    rows_writes.warm(bench, row, PRODUCE)
+    with failing_as(trio), contextlib.ExitStack() as ending:
+        if trio.name == "Moldau":
+            servers = [(node.front, None) for node in trio.nodes.values()]
+            ending.enter_context(balancers.Haproxy(first.folder, first.balancer, servers))
+        while True:
+            yield
+            done = (both_ways(bench, row, seconds) if trio.name == "Moldau"
+                    else rows_writes.once(bench, PRODUCE, seconds))
+            bench.add(row, CPU, done.costs.broker / done.written * 1e6)
 
 
 def far_from_clients(nodes):

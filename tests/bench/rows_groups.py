@@ -3,15 +3,12 @@
 The members are tests/clients/go/joins.
 """
 
-import functools
 import statistics
 import subprocess
 import time
 
-import brokers
 from feature_row import FeatureRow, Target
 
-MEMBERS_PROGRAM = brokers.ROOT / "build/clients/go-joins"
 MEMBERS, PARTITIONS = 500, 5000
 JOINS = 3
 SHORT_RUN_DIVISOR = 20  # with --seconds
@@ -20,13 +17,6 @@ HEARTBEAT_MS = 1000
 # Each join is charged the CPU of this time, however soon it settles: heartbeats go on meanwhile.
 WINDOW_SECONDS = 3
 SETTLED, CPU = "a join settles, ms", "broker CPU of a join and its 3 s, ms"
-
-
-@functools.cache
-def build_members():
-    subprocess.run(["bash", "-c", 'source tools/setup.sh && need go && cd tests/clients/go && '
-                    'go build -mod=readonly -o "$0" ./joins', MEMBERS_PROGRAM], cwd=brokers.ROOT,
-                   check=True)
 
 
 def seconds_to_settle(bench, members):
@@ -45,23 +35,24 @@ def join_once(bench, members):
 
 
 def measure(bench, row):
-    build_members()
     divisor = SHORT_RUN_DIVISOR if bench.chosen.seconds else 1
     partitions = str(PARTITIONS // divisor)
     # One replica: the row is about the coordinator, whose topic has three.
     bench.client(["topic", "create", "joined", "--partitions", partitions, "--replication-factor",
                   "1", "--timeout", "120"], 150)
     bench.wait_until_quiet()
-    command = [MEMBERS_PROGRAM, f"127.0.0.1:{bench.broker.port}", "joining", "joined", partitions,
-               str(MEMBERS // divisor)]
+    command = [bench.go_program("joins"), f"127.0.0.1:{bench.broker.port}", "joining", "joined",
+               partitions, str(MEMBERS // divisor)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           text=True) as members:
         bench.add(row, "the group forms, ms", seconds_to_settle(bench, members) * 1000)
-        # Java compiles, and the interval between two assignments passes.
-        join_once(bench, members)
-        joins = [join_once(bench, members) for _ in range(1 if divisor > 1 else JOINS)]
-    bench.add(row, SETTLED, statistics.mean(seconds for seconds, _ in joins) * 1000)
-    bench.add(row, CPU, statistics.mean(cpu for _, cpu in joins) * 1000)
+        join_once(bench, members)  # The interval between two assignments passes.
+        bench.warm(row, lambda _seconds: (join_once(bench, members)[1], 1))
+        while True:
+            yield
+            joins = [join_once(bench, members) for _ in range(1 if divisor > 1 else JOINS)]
+            bench.add(row, SETTLED, statistics.mean(seconds for seconds, _ in joins) * 1000)
+            bench.add(row, CPU, statistics.mean(cpu for _, cpu in joins) * 1000)
 
 
 def prepare(nodes):

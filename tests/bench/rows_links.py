@@ -2,18 +2,20 @@
 
 import contextlib
 import copy
+import dataclasses
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
-import types
 
 import brokers
-from feature_row import FeatureRow, Target
+from feature_row import FeatureRow, Load, Target, keep_little
 
-SECONDS, BACKLOG_SECONDS, RATE = 8, 3, 5000
-BACKLOG = types.SimpleNamespace(key="mirrored", load="produce", size=1024, partitions=8, options={})
+SECONDS, RATE = 8, 5000
+BACKLOG_RECORDS, SHORT_RUN_DIVISOR = 600_000, 3
+BACKLOG = Load("mirrored", "produce", 1024, 8)
 COPY_SECONDS_MAX = 600
 THROUGHPUT = "records/s while it catches up"
 CPU = "CPU of both brokers and of MirrorMaker, us a record"
@@ -101,39 +103,67 @@ def second_node(bench):
     return brokers.Moldau(folder, bench.chosen.moldau, [f"moldau.log.sync={bench.chosen.sync}"])
 
 
+@contextlib.contextmanager
+def held_back(at_target, maker):
+    """The mirror stands still, and its processes stay warm."""
+    if maker:
+        os.kill(maker.pid, signal.SIGSTOP)
+    else:
+        at_target.client(["link", "pause", "bench"], 60)
+    yield
+    if maker:
+        os.kill(maker.pid, signal.SIGCONT)
+    else:
+        at_target.client(["link", "resume", "bench"], 60)
+
+
+def catch_up(bench, at_target, maker, topic):
+    """Records, seconds and CPU seconds of the last three quarters of a new backlog."""
+    records = BACKLOG_RECORDS // (SHORT_RUN_DIVISOR if bench.chosen.seconds else 1)
+    working = [each for each in (bench.broker, at_target.broker, maker) if each]
+    with held_back(at_target, maker):
+        backlog = dataclasses.replace(BACKLOG, options={"-records": records})
+        end = bench.checked_load(backlog, topic, 60).end
+    before = wait_for_copy(bench, at_target.broker, end - records * 3 // 4)
+    started, cpu = time.monotonic(), sum(each.cpu_seconds() for each in working)
+    copied = wait_for_copy(bench, at_target.broker, end) - before
+    if copied < records // 10:
+        raise bench.broker.error("the mirror was nearly complete before the measuring began")
+    return copied, time.monotonic() - started, sum(each.cpu_seconds() for each in working) - cpu
+
+
 def measure(bench, row):
-    seconds = bench.chosen.seconds or SECONDS
-    source, target = bench.broker, second_node(bench)
+    source, target, maker = bench.broker, second_node(bench), None
+    keep_little([target])
     at_target = copy.copy(bench)
     at_target.broker = target
     topic = bench.create_topic(BACKLOG)
-    backlog = bench.checked_load(BACKLOG, topic, min(seconds, BACKLOG_SECONDS)).written
     with contextlib.ExitStack() as ending:
         ending.callback(target.destroy)
         target.start()
-        working = [source, target]
         if source.name == "Kafka":
             maker = MirrorMaker(target.folder / "mirror-maker")
             ending.callback(maker.destroy)
             maker.begin(source, target)
-            working.append(maker)
         else:
             at_target.client(["link", "create", "bench", "--source", f"127.0.0.1:{source.port}",
                               "--topics", "bench-.*"], 60)
-        # The start, and the time in which Java compiles, do not count.
-        before = wait_for_copy(bench, target, backlog // 4)
-        started, cpu = time.monotonic(), sum(each.cpu_seconds() for each in working)
-        copied = wait_for_copy(bench, target, backlog) - before
-        wall = time.monotonic() - started
-        cpu = sum(each.cpu_seconds() for each in working) - cpu
-        if copied < backlog // 10:
-            raise source.error("the mirror was nearly complete before the measuring began")
-        bench.add(row, THROUGHPUT, copied / wall)
-        bench.add(row, CPU, cpu / copied * 1e6)
-        lags = lags_ms(bench, at_target, topic, seconds)
-        bench.add(row, "p50 lag, ms", lags[len(lags) // 2])
-        bench.add(row, LAG, lags[len(lags) * 99 // 100])
+        wait_for_copy(bench, target, 0)
+
+        def step(_seconds):
+            copied, _, cpu = catch_up(bench, at_target, maker, topic)
+            return cpu, copied
+
+        bench.warm(row, step, [target.pid, maker.pid] if maker else [])
+        while True:
+            yield
+            copied, wall, cpu = catch_up(bench, at_target, maker, topic)
+            bench.add(row, THROUGHPUT, copied / wall)
+            bench.add(row, CPU, cpu / copied * 1e6)
+            lags = lags_ms(bench, at_target, topic, bench.chosen.seconds or SECONDS)
+            bench.add(row, "p50 lag, ms", lags[len(lags) // 2])
+            bench.add(row, LAG, lags[len(lags) * 99 // 100])
 
 
-ROWS = [FeatureRow("mirror", "mirror, beside MirrorMaker 2", measure, targets=(
+ROWS = [FeatureRow("mirror", "mirror, beside MirrorMaker 2", measure, prepare=keep_little, targets=(
     Target(THROUGHPUT, at_least=2), Target(CPU, at_most=0.25), Target(LAG, at_most=1)))]

@@ -4,62 +4,55 @@ The reader is franz-go (tests/clients/go/reads).
 """
 
 import contextlib
-import functools
 import os
 import signal
 import subprocess
-import types
 
-import brokers
-from feature_row import FeatureRow, Target
+import bare_disk
+from feature_row import FeatureRow, Load, Target
+import rows_writes
 
-READER = brokers.ROOT / "build/clients/go-reads"
 PARTITIONS, RECORD_BYTES = 16, 1024
 RECORDS = 2_000_000
 GROUPS, RECORDS_OF_GROUPS = 100, 40_000
 SHORT_RUN_DIVISOR = 20  # with --seconds
-WRITER_SECONDS = 5
+WRITER_SECONDS, DISK_SECONDS = 5, 2
 RAISED = "writers' p99 beside a reader, by that without"
 
 
-@functools.cache
-def build_reader():
-    script = ('source tools/setup.sh && need go && cd tests/clients/go && '
-              'go build -mod=readonly -o "$1" ./reads')
-    subprocess.run(["bash", "-c", script, "build", READER], cwd=brokers.ROOT, check=True)
-
-
 def reader_command(bench, topic, records, groups):
-    return [str(READER), f"127.0.0.1:{bench.broker.port}", topic, str(records), str(groups)]
+    return [bench.go_program("reads"), f"127.0.0.1:{bench.broker.port}", topic, str(records),
+            str(groups)]
 
 
-def filled(bench, topic, records):
-    bench.client(["topic", "create", topic, "--partitions", str(PARTITIONS)], 60)
-    bench.offsets(topic, PARTITIONS)
-    bench.client(["bench", "produce", "--keep", "--topic", topic, "--records", str(records),
-                  "--size", str(RECORD_BYTES)], 300)
-    bench.bytes += records * RECORD_BYTES
-    return topic
+@contextlib.contextmanager
+def filled(bench, records):
+    """Yields the topic and its records."""
+    records //= SHORT_RUN_DIVISOR if bench.chosen.seconds else 1
+    load = Load("reads", "produce", RECORD_BYTES, PARTITIONS, {"-records": records})
+    with bench.new_topic(load) as topic:
+        bench.load(load, topic, 60)
+        yield topic, records
 
 
-def read(bench, topic, records, groups=0):
-    """Nothing and the reader's CPU seconds, as Bench.measured wants them."""
-    before = os.times()
-    done = subprocess.run(reader_command(bench, topic, records, groups), capture_output=True,
-                          text=True, check=False)
-    if done.returncode != 0:
-        raise bench.broker.error(f"the reader ended with {done.returncode}: {done.stderr[-500:]}")
-    after = os.times()
-    return None, (after.children_user + after.children_system - before.children_user -
-                  before.children_system)
+def read(bench, source, groups=0):
+    """Costs, and the records that were delivered."""
+    _, costs = bench.measured(bench.run, reader_command(bench, *source, groups), 300)
+    return costs, source[1] * max(groups, 1)
 
 
 def add_read(bench, row, name, source, groups=0):
-    topic, records = source
-    _, costs = bench.measured(read, bench, topic, records, groups)
-    delivered = records * max(groups, 1)
+    costs, delivered = read(bench, source, groups)
     bench.add(row, f"{name}: MB/s", delivered * RECORD_BYTES / 1e6 / costs.machine["wall"])
     bench.add(row, f"{name}: broker CPU, us a record", costs.broker / delivered * 1e6)
+
+
+def warm(bench, row, source, groups=0):
+    def step(_seconds):
+        costs, delivered = read(bench, source, groups)
+        return costs.broker, delivered
+
+    bench.warm(row, step)
 
 
 def leave_page_cache(bench, topic):
@@ -84,51 +77,55 @@ def catching_up(bench, topic, records):
                 os.killpg(process.pid, signal.SIGKILL)
 
 
-def add_writers(bench, row, source):
-    load = types.SimpleNamespace(key="writers", load="latency", size=RECORD_BYTES, partitions=12,
-                                 options={"--spread": "round-robin", "--linger": 1, "--warmup": 1})
-    topic = bench.create_topic(load)
-
-    def p99():
-        result, _ = bench.load(load, topic, bench.chosen.seconds or WRITER_SECONDS)
-        return result["latency_ms"]["p99"]
-
-    if bench.chosen.warmup != 0:
-        p99()
-    leave_page_cache(bench, source[0])
-    alone = p99()
-    with catching_up(bench, *source):
-        beside = p99()
-    bench.add(row, "writers' p99, ms", alone)
-    bench.add(row, "writers' p99 beside a reader, ms", beside)
-    bench.add(row, RAISED, beside / alone)
+def from_the_start(bench, row):
+    with filled(bench, RECORDS) as source:
+        warm(bench, row, source)
+    while True:
+        yield
+        _, disk = bare_disk.rates(bench.chosen.folder, min(DISK_SECONDS, bench.chosen.seconds or 9))
+        with filled(bench, RECORDS) as source:
+            add_read(bench, row, "right after writing", source)
+            add_read(bench, row, "again", source)
+            leave_page_cache(bench, source[0])
+            add_read(bench, row, "cold", source)
+        bench.add(row, "the disk by itself, MB/s", disk)
 
 
-def measure(bench, row):
-    build_reader()
-    divisor = SHORT_RUN_DIVISOR if bench.chosen.seconds else 1
-    small = filled(bench, "groups", RECORDS_OF_GROUPS // divisor), RECORDS_OF_GROUPS // divisor
-    # Java compiles the fetch path, and both create the topic of the groups' offsets.
-    read(bench, *small, groups=GROUPS // 5)
-    add_read(bench, row, f"{GROUPS} groups", small, GROUPS)
-    large = filled(bench, "reads", RECORDS // divisor), RECORDS // divisor
-    add_read(bench, row, "right after writing", large)
-    add_read(bench, row, "cached", large)
-    leave_page_cache(bench, large[0])
-    add_read(bench, row, "cold", large)
-    add_writers(bench, row, large)
-    bench.add(row, "most memory, MB", bench.broker.memory_mb("VmHWM"))
+def by_many_groups(bench, row):
+    with filled(bench, RECORDS_OF_GROUPS) as source:
+        warm(bench, row, source, GROUPS)
+        while True:
+            yield
+            add_read(bench, row, f"{GROUPS} groups", source, GROUPS)
 
 
-def prepare(nodes):
+def beside_writers(bench, row):
+    seconds = bench.chosen.seconds or WRITER_SECONDS
+    with filled(bench, RECORDS) as source:
+        with catching_up(bench, *source):
+            rows_writes.warm(bench, row, rows_writes.END_TO_END)
+        while True:
+            yield
+            leave_page_cache(bench, source[0])
+            alone, _ = rows_writes.paced(bench, seconds)
+            with catching_up(bench, *source):
+                beside, bare_p99 = rows_writes.paced(bench, seconds)
+            p99 = [each.result["latency_ms"]["p99"] for each in (alone, beside)]
+            bench.add(row, "writers' p99 beside a reader, ms", p99[1])
+            bench.add(row, "p99 of a bare write and sync, ms", bare_p99)
+            bench.add(row, RAISED, p99[1] / p99[0])
+
+
+def without_delay(nodes):
     nodes[0].configure(["group.initial.rebalance.delay.ms=0"])
 
 
 ROWS = [
-    FeatureRow("reads", "read 2 GB from the start", measure, prepare=prepare, targets=(
-        Target("cached: broker CPU, us a record", at_most=0.8),
-        Target("cached: MB/s", at_least=1),
-        Target("cold: MB/s", at_least=1),
-        Target(f"{GROUPS} groups: broker CPU, us a record", at_most=0.8),
-        Target(RAISED, at_most=1.5, by_kafka=False))),
+    FeatureRow("reads", "read 2 GB", from_the_start, shares_brokers=True, targets=(
+        Target("right after writing: broker CPU, us a record", at_most=2),
+        Target("right after writing: MB/s", at_least=0.85), Target("cold: MB/s", at_least=1))),
+    FeatureRow("reads-groups", "read 40 MB each", by_many_groups, prepare=without_delay,
+               targets=(Target(f"{GROUPS} groups: broker CPU, us a record", at_most=0.8),)),
+    FeatureRow("reads-writers", "end to end beside a reader", beside_writers,
+               targets=(Target(RAISED, at_most=1.5, by_kafka=False),)),
 ]

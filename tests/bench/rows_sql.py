@@ -5,14 +5,16 @@ import json
 import os
 import pathlib
 import shlex
+import signal
 import subprocess
 import time
 
-from feature_row import FeatureRow, Target
+from feature_row import FeatureRow, Target, keep_little
+import machine
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples"
 SCAN_RATE, JOIN_RATE, JOIN_MEMORY = "MB/s", "records/s", "most memory of the join, MB"
-JOIN_SECONDS, JOIN_RECORDS_A_SECOND = 30, 100_000
+JOIN_RECORDS, SHORT_RUN_DIVISOR = 1_000_000, 3
 SECONDS_MAX = 900
 
 
@@ -27,7 +29,6 @@ def write_flights(bench, topic, text, copies):
     file = bench.broker.folder / "flights"
     with open(file, "wb") as out:
         out.writelines(text for _ in range(copies))
-    bench.client(["topic", "create", topic, "--partitions", "6"], 60)
     bench.client(["produce", topic, str(file), "--quiet"], SECONDS_MAX)
     file.unlink()
 
@@ -36,6 +37,7 @@ def scan(bench, row):
     text = (flights_data() / "flights.jsonl").read_bytes()
     megabytes = bench.chosen.file_mb / (10 if bench.chosen.seconds else 1)
     copies = max(1, round(megabytes * 1e6 / len(text)))
+    bench.client(["topic", "create", "scanned", "--partitions", "6"], 60)
     write_flights(bench, "scanned", text, copies)
     address = f"127.0.0.1:{bench.broker.port}"
     if bench.broker.name == "Kafka":
@@ -44,14 +46,18 @@ def scan(bench, row):
     else:
         command = shlex.join([str(bench.chosen.moldau), "sql", "--csv", "-b", address,
                               "SELECT count(*) FROM scanned WHERE value ->> 'delay' > 60"])
-    began = time.monotonic()
-    done = subprocess.run(["bash", "-o", "pipefail", "-c", command], stdout=subprocess.PIPE,
-                          text=True, check=True, timeout=SECONDS_MAX)
-    seconds = time.monotonic() - began
     expected = copies * sum(json.loads(line)["delay"] > 60 for line in text.splitlines())
-    if int(done.stdout.split()[-1]) != expected:
-        raise bench.broker.error(f"`{command}` counts {done.stdout}, not {expected}")
-    bench.add(row, SCAN_RATE, copies * len(text) / 1e6 / seconds)
+    # The filter is the slow part, and teaches the broker nothing.
+    read = ["consume", "scanned", "--from", "beginning", "--exit", "--format", "r"]
+    bench.warm(row, lambda _seconds: (bench.measured(bench.client, read, 120)[1].broker, copies))
+    while True:
+        yield
+        began = time.monotonic()
+        counted, _ = bench.run(["bash", "-o", "pipefail", "-c", command], SECONDS_MAX)
+        seconds = time.monotonic() - began
+        if int(counted.split()[-1]) != expected:
+            raise bench.broker.error(f"`{command}` counts {counted}, not {expected}")
+        bench.add(row, SCAN_RATE, copies * len(text) / 1e6 / seconds)
 
 
 def join_command(bench):
@@ -64,49 +70,65 @@ def join_command(bench):
             "joined", "--quiet", "--", (example / "enrich.sql").read_text(encoding="utf-8")]
 
 
-def watch_join(bench, process, records, seconds):
-    """Times and the records written by then, from the first record on and before the last one."""
-    samples, deadline = [], time.monotonic() + SECONDS_MAX
-    while not samples or samples[-1][0] - samples[0][0] < seconds:
+def wait_for_join(bench, process, offsets):
+    """The time, the output's end offsets and the join's CPU seconds, once there are so many."""
+    deadline = time.monotonic() + SECONDS_MAX
+    # The markers among them are one in a thousand.
+    while (written := bench.offsets("joined", 6)) < offsets:
         if process.poll() is not None or time.monotonic() > deadline:
             raise bench.broker.error(f"the join does not get on; its status is {process.poll()}")
-        time.sleep(0.2)
-        written = bench.offsets("joined", 6)  # The markers in it are one in a thousand.
-        if written >= records:
-            break
-        if written > 0:
-            samples.append((time.monotonic(), written))
-    return samples
+        time.sleep(0.05)
+    fields = machine.process_fields(pathlib.Path(f"/proc/{process.pid}/stat").read_text("ascii"))
+    return time.monotonic(), written, (int(fields[11]) + int(fields[12])) / machine.TICKS
+
+
+def join_backlog(bench, process, text):
+    """Seconds, records and CPU seconds of all but the first and the last tenth of a backlog."""
+    divisor = SHORT_RUN_DIVISOR if bench.chosen.seconds else 1
+    copies = max(1, JOIN_RECORDS // divisor // text.count(b"\n"))
+    records, before = copies * text.count(b"\n"), bench.offsets("joined", 6)
+    process.send_signal(signal.SIGSTOP)
+    write_flights(bench, "flights", text, copies)
+    process.send_signal(signal.SIGCONT)
+    first, last = (wait_for_join(bench, process, before + records * part // 10) for part in (1, 9))
+    wait_for_join(bench, process, before + records)
+    time.sleep(1)  # for the last commit
+    if first[1] == last[1]:
+        raise bench.broker.error("the join is over too soon to be timed")
+    return [after - earlier for earlier, after in zip(first, last, strict=True)]
 
 
 def join(bench, row):
     data = flights_data()
     text = (data / "flights.jsonl").read_bytes()
-    seconds = bench.chosen.seconds or JOIN_SECONDS
-    copies = round(max(seconds, 5) * JOIN_RECORDS_A_SECOND / text.count(b"\n"))
     bench.client(["topic", "create", "airports", "-c", "cleanup.policy=compact"], 60)
-    bench.client(["topic", "create", "joined", "--partitions", "6"], 60)
-    write_flights(bench, "flights", text, copies)
+    for topic in ("flights", "joined"):
+        bench.client(["topic", "create", topic, "--partitions", "6"], 60)
     bench.client(["produce", "airports", str(data / "airports.tsv"), "-K", "\t", "--quiet"], 60)
+    write_flights(bench, "flights", text, 1)
     core = str(max(os.sched_getaffinity(0)))
     with subprocess.Popen(["taskset", "-c", core, *join_command(bench)],
                           stdin=subprocess.DEVNULL) as process:
+        def step(_seconds):
+            _, records, cpu = join_backlog(bench, process, text)
+            return cpu, records
+
         try:
-            samples = watch_join(bench, process, copies * text.count(b"\n"), seconds)
-            status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+            wait_for_join(bench, process, text.count(b"\n"))
+            bench.warm(row, step, [process.pid])
+            while True:
+                yield
+                seconds, records, _ = join_backlog(bench, process, text)
+                status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+                bench.add(row, JOIN_RATE, records / seconds)
+                bench.add(row, JOIN_MEMORY, int(status.split("VmHWM:")[1].split()[0]) / 1024)
         finally:
             process.kill()
-    if len(samples) < 2:
-        raise bench.broker.error("the join is over too soon to be timed: give it more --seconds")
-    # The later half, when Java has compiled its code.
-    (began, before), (ended, after) = samples[(len(samples) - 1) // 2], samples[-1]
-    bench.add(row, JOIN_RATE, (after - before) / (ended - began))
-    bench.add(row, JOIN_MEMORY, int(status.split("VmHWM:")[1].split()[0]) / 1024)
 
 
 ROWS = [
     FeatureRow("sql-scan", "filter and count JSON: moldau sql, kcat and jq", scan,
                targets=(Target(SCAN_RATE, at_least=5),)),
-    FeatureRow("sql-join", "continuous join: moldau sql, Kafka Streams", join,
+    FeatureRow("sql-join", "continuous join: moldau sql, Kafka Streams", join, prepare=keep_little,
                targets=(Target(JOIN_RATE, at_least=1), Target(JOIN_MEMORY, at_most=0.1))),
 ]

@@ -12,7 +12,7 @@ import subprocess
 import time
 import types
 
-from feature_row import FeatureRow, Target
+from feature_row import FeatureRow, Target, keep_little
 import machine
 import ports
 
@@ -47,6 +47,7 @@ ruleset(name="kafka" queue.type="FixedArray" queue.size="200000" queue.dequeueBa
 
 
 def with_listener(nodes):
+    keep_little(nodes)
     node = nodes[0]
     node.syslog = ports.free_ports(1)[0]
     if node.name == "Moldau":
@@ -121,14 +122,19 @@ def measure(bench, row):
     blocks = max(1, int(bench.chosen.seconds)) if bench.chosen.seconds else BLOCKS
     lines = SENDERS * blocks * BLOCK_LINES
     with relay(node, topic) as relay_cpu:
-        send_all(bench, topic, blocks)  # for Java's compiler
-        before = node.cpu_seconds(), relay_cpu()
-        seconds = send_all(bench, topic, blocks)
-        broker, relayed = node.cpu_seconds() - before[0], relay_cpu() - before[1]
-    bench.bytes += 2 * lines * 300
-    bench.add(row, RATE, lines / seconds)
-    bench.add(row, CPU, (broker + relayed) / lines * 1e6)
-    bench.add(row, "of that the broker", broker / lines * 1e6)
+        def once():
+            before = node.cpu_seconds(), relay_cpu()
+            seconds = send_all(bench, topic, blocks)
+            bench.bytes += lines * 300
+            return seconds, node.cpu_seconds() - before[0], relay_cpu() - before[1]
+
+        bench.warm(row, lambda _seconds: (once()[1], lines))
+        while True:
+            yield
+            seconds, broker, relayed = once()
+            bench.add(row, RATE, lines / seconds)
+            bench.add(row, CPU, (broker + relayed) / lines * 1e6)
+            bench.add(row, "of that the broker", broker / lines * 1e6)
 
 
 ROWS = [FeatureRow("syslog", "syslog over TCP", measure, prepare=with_listener,

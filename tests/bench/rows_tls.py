@@ -49,42 +49,53 @@ def shake_hands(port, seconds):
     return count
 
 
-def measure(bench, row):
-    node, seconds = bench.broker, bench.chosen.seconds or SECONDS
+def over_tls(bench, action, *arguments):
+    node = bench.broker
+    plain, node.port = node.port, node.tls_port
+    try:
+        return bench.measured(action, *arguments)
+    finally:
+        node.port = plain
+
+
+def once(bench, seconds):
+    """Figures by their names."""
+    node = bench.broker
     load = types.SimpleNamespace(key="tls", load="produce", size=1024, partitions=6,
                                  options={"--tls-ca": node.trusted})
-    topic = bench.create_topic(load)
-
-    def over_tls(action, *arguments):
-        plain, node.port = node.port, node.tls_port
-        try:
-            return bench.measured(action, *arguments)
-        finally:
-            node.port = plain
-
-    over_tls(bench.load, load, topic, seconds)  # for Java's compiler
-    before = bench.offsets(topic, load.partitions)
-    result, costs = over_tls(bench.load, load, topic, seconds)
-    end = bench.offsets(topic, load.partitions)
-    bench.check(load, result, end - before, seconds)
-    bench.add(row, "produce: records/s", result["records_per_second"])
-    bench.add(row, PRODUCED, costs.broker / (end - before) * 1e6)
-
-    records = min(end, 2_000_000)
-    read = ["consume", topic, "--from", "beginning", "--count", str(records), "--format", "r",
-            "--tls-ca", str(node.trusted)]
-    for _ in range(2):
-        text, costs = over_tls(bench.client, read, 120)
+    with bench.new_topic(load) as topic:
+        result, produced = over_tls(bench, bench.load, load, topic, seconds)
+        end = bench.offsets(topic, load.partitions)
+        bench.check(load, result, end, seconds)
+        records = min(end, 2_000_000)
+        read = ["consume", topic, "--from", "beginning", "--count", str(records), "--format", "r",
+                "--tls-ca", str(node.trusted)]
+        text, consumed = over_tls(bench, bench.client, read, 120)
         if len(text) != records:
             raise node.error(f"{len(text)} of {records} records were read")
-    bench.add(row, CONSUMED, costs.broker / records * 1e6)
-
     with multiprocessing.get_context("fork").Pool(SHAKERS) as pool:
-        for _ in range(2):
-            cpu = node.cpu_seconds()
-            count = sum(pool.starmap(shake_hands, [(node.tls_port, seconds)] * SHAKERS))
-    bench.add(row, HANDSHAKES, count / seconds)
-    bench.add(row, "broker CPU, us a handshake", (node.cpu_seconds() - cpu) / count * 1e6)
+        cpu = node.cpu_seconds()
+        count = sum(pool.starmap(shake_hands, [(node.tls_port, seconds)] * SHAKERS))
+    return {"produce: records/s": result["records_per_second"],
+            PRODUCED: produced.broker / end * 1e6, CONSUMED: consumed.broker / records * 1e6,
+            HANDSHAKES: count / seconds,
+            "broker CPU, us a handshake": (node.cpu_seconds() - cpu) / count * 1e6}
+
+
+def measure(bench, row):
+    seconds = bench.chosen.seconds or SECONDS
+
+    def step(_seconds):
+        before = bench.broker.cpu_seconds()
+        figures = once(bench, seconds)
+        cpu = bench.broker.cpu_seconds() - before
+        return cpu, cpu / (figures[PRODUCED] + figures[CONSUMED]) * 1e6
+
+    bench.warm(row, step)
+    while True:
+        yield
+        for name, value in once(bench, seconds).items():
+            bench.add(row, name, value)
 
 
 ROWS = [FeatureRow("tls", "TLS: produce, consume, handshakes", measure, prepare=with_tls_listener,

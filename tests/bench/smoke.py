@@ -4,7 +4,7 @@
 usage: smoke.py MOLDAU LOG_FOLDER [--quick]     closes with `N passed, N failed`
 
 The rows' code is the same for both. With --quick Apache Kafka runs only a few of them, and neither
-runs the rows of rows_*.py.
+runs the rows of features.
 """
 
 import json
@@ -20,16 +20,18 @@ import table  # noqa: E402
 HERE = pathlib.Path(__file__).resolve().parent
 LOAD = ["records/s", "broker CPU, us a record", "most memory, MB", "client CPU, us a record",
         "client, % of a core"]
-PRODUCE = ["MB/s", *LOAD]
+LINES = ["MB/s", *LOAD]
+PRODUCE = ["written by all replicas, MB/s", "the disk by itself, MB/s", *LOAD]
+PACED = ["p50, ms", "p99, ms", "p99.9, ms", "p99 of a bare write and sync, ms", *LOAD]
 EXPECTED = {
     "start": ["first answer, ms", "slowest first answer, ms", "idle memory, MB"],
     "produce 1 KiB on 1": PRODUCE,
     "produce 1 KiB on 16": PRODUCE,
     "produce 1 KiB on 256, keyed": PRODUCE,
     "produce 100 B on 16": PRODUCE,
-    "end to end": ["p50, ms", "p99, ms", "p99.9, ms", *LOAD],
-    "moldau produce, lines": PRODUCE,
-    "moldau consume, lines": PRODUCE,
+    "end to end": PACED,
+    "moldau produce, lines": LINES,
+    "moldau consume, lines": LINES,
     "restart after kill -9": ["first answer, ms", "every end offset, ms",
                               "broker CPU until then, s", "acknowledged before, GB"],
     "restart with 18 GiB in 190 logs": ["every end offset, ms", "acknowledged before, GB"],

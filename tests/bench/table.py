@@ -56,15 +56,17 @@ class Figures:
     def __init__(self):
         self.rounds = []
         self.failures = []
+        self.current = -1  # the round that gets new figures
 
     def begin_round(self):
+        self.current = len(self.rounds)
         self.rounds.append({})
 
     def add(self, row, metric, system, value):
-        self.rounds[-1].setdefault((row, metric), {})[system] = value
+        self.rounds[self.current].setdefault((row, metric), {})[system] = value
 
     def fail(self, row, system, message):
-        self.failures.append({"round": len(self.rounds), "row": row, "system": system,
+        self.failures.append({"round": self.current + 1, "row": row, "system": system,
                               "message": message})
 
     def keys(self):

@@ -16,6 +16,7 @@ sys.path.insert(0, str(HERE))
 import chart  # noqa: E402
 import machine  # noqa: E402
 import table  # noqa: E402
+import warming  # noqa: E402
 
 ROW, METRIC = "produce 1 KiB on 1", "records/s"
 EXIT_MISSED = 3  # as docs/reference/performance.md says
@@ -59,6 +60,16 @@ class Ratio(unittest.TestCase):
         self.assertIsNone(figures_of((100, None), (None, 30)).ratio(ROW, METRIC))
         self.assertIsNone(figures_of((0, 30)).ratio(ROW, METRIC))
         self.assertIsNone(figures_of((100, 30)).ratio(ROW, "MB/s"))
+
+
+class Rounds(unittest.TestCase):
+    def test_a_later_row_fills_the_same_rounds(self):
+        figures = figures_of((100, 20), (10, 30))
+        for number, value in enumerate((7, 8)):
+            figures.current = number
+            figures.add("later", METRIC, "Moldau", value)
+        self.assertEqual([each["later", METRIC] for each in figures.rounds],
+                         [{"Moldau": 7}, {"Moldau": 8}])
 
 
 class Median(unittest.TestCase):
@@ -223,6 +234,16 @@ class Activity(unittest.TestCase):
         with mock.patch.object(machine.Activity, "sample", side_effect=samples):
             self.assertEqual(machine.Activity().ended(0),
                              {"wall": 100, "kernel": 3, "disturbed": 0, "returned": 40})
+
+
+class Warming(unittest.TestCase):
+    def test_goes_on_while_the_cost_falls(self):
+        self.assertFalse(warming.has_settled([9, 5, 5.1, 5.2, 4.8], 0))
+        self.assertTrue(warming.has_settled([9, 5, 5.1, 5.2, 4.95], 0))
+
+    def test_a_few_steps_or_a_busy_compiler_prove_nothing(self):
+        self.assertFalse(warming.has_settled([5, 5, 5], 0))
+        self.assertFalse(warming.has_settled([5, 5, 5, 5], 0.2))
 
 
 class Chart(unittest.TestCase):

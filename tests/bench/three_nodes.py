@@ -23,7 +23,9 @@ class Trio:
                           for number, node in self.nodes.items())
         for number, node in self.nodes.items():
             node.join([f"node.id={number}", f"controller.quorum.voters={voters}",
-                       "default.replication.factor=3", "min.insync.replicas=2"])
+                       "default.replication.factor=3", "min.insync.replicas=2",
+                       "transaction.state.log.replication.factor=3",
+                       "transaction.state.log.min.isr=2"])
 
     def start(self):
         began = time.monotonic()
@@ -102,6 +104,12 @@ class Trio:
             if each.leader != controller:
                 return self.nodes[each.leader]
         raise self.error(f"the active controller leads all partitions of {topic}")
+
+    def pids(self):
+        return [node.pid for node in self.nodes.values()]
+
+    def has_files_of(self, topic):
+        return any(node.has_files_of(topic) for node in self.nodes.values())
 
     def check_alive(self):
         for node in self.nodes.values():
