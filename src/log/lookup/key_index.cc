@@ -261,12 +261,14 @@ rt::Task<KeyIndex::Result<internal::ScannedKeys>> KeyIndex::read_keys(base::Offs
   if (!read) co_return std::unexpected(read.error());
   // Compaction has left nothing there.
   if (read->batches.empty()) co_return internal::ScannedKeys{.entries = {}, .upto = upto};
-  const base::SharedBytes batches = read->batches.flatten();
-  const auto scan = [batches, from, seed = seed_] {
-    return internal::scan_keys(batches, from, seed, kTableEntriesMax);
+  auto plain = internal::plain_batches_in(read->batches);
+  const base::SharedBytes batches = plain ? base::SharedBytes() : read->batches.flatten();
+  const auto scan = [plain = std::move(plain), batches, from, seed = seed_] {
+    return plain ? internal::scan_keys(*plain, from, seed, kTableEntriesMax)
+                 : internal::scan_keys(batches, from, seed, kTableEntriesMax);
   };
   record::Result<internal::ScannedKeys> scanned;
-  if (batches.size() > 4 * kKeysReadBytes || internal::has_compressed(batches)) {
+  if (read->batches.size() > 4 * kKeysReadBytes || internal::has_compressed(batches)) {
     scanned = co_await rt::run_work(*share_->loop, scan);
   } else {
     scanned = scan();

@@ -36,9 +36,8 @@ struct SipState {
   [[nodiscard]] std::uint64_t result() const { return v0 ^ v1 ^ v2 ^ v3; }
 };
 
-}  // namespace
-
-Hash128 sip_hash(const SipKey& key, Bytes bytes) {
+// The state whose result is the low half.
+[[gnu::always_inline]] inline SipState absorb(const SipKey& key, Bytes bytes) {
   SipState state{.v0 = key.low ^ 0x736f6d6570736575ULL,
                  .v1 = key.high ^ 0x646f72616e646f6dULL ^ 0xEE,
                  .v2 = key.low ^ 0x6c7967656e657261ULL,
@@ -52,10 +51,18 @@ Hash128 sip_hash(const SipKey& key, Bytes bytes) {
     last |= std::to_integer<std::uint64_t>(bytes[i]) << (8 * i);
   }
   state.add(last);
-  Hash128 hash;
   state.v2 ^= 0xEE;
   state.rounds(4);
-  hash.low = state.result();
+  return state;
+}
+
+}  // namespace
+
+std::uint64_t sip_hash_low(const SipKey& key, Bytes bytes) { return absorb(key, bytes).result(); }
+
+Hash128 sip_hash(const SipKey& key, Bytes bytes) {
+  SipState state = absorb(key, bytes);
+  Hash128 hash{.low = state.result()};
   state.v1 ^= 0xDD;
   state.rounds(4);
   hash.high = state.result();

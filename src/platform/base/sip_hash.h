@@ -23,5 +23,7 @@ struct Hash128 {
 };
 
 [[nodiscard]] Hash128 sip_hash(const SipKey& key, Bytes bytes);
+// Its `low`, which needs fewer rounds.
+[[nodiscard]] std::uint64_t sip_hash_low(const SipKey& key, Bytes bytes);
 
 }  // namespace moldau::base

@@ -17,6 +17,7 @@ std::string hash_of_first(std::size_t size) {
   std::array<std::byte, 64> input{};
   for (std::size_t i = 0; i < input.size(); ++i) input[i] = static_cast<std::byte>(i);
   const Hash128 hash = sip_hash(kKey, Bytes(input).first(size));
+  EXPECT_EQ(sip_hash_low(kKey, Bytes(input).first(size)), hash.low);
   std::array<std::byte, 16> bytes{};
   store_be(bytes.data(), std::byteswap(hash.low));
   store_be(bytes.data() + 8, std::byteswap(hash.high));

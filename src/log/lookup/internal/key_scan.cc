@@ -1,6 +1,7 @@
 // Reads keys and records out of batches.
 #include "lookup/internal/key_scan.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/crc32c.h"
@@ -17,20 +18,19 @@ namespace {
 // A smaller batch is read whole at no greater cost than one of its records.
 constexpr std::size_t kPlacedBatchBytesMin = 4096;
 
-record::Result<void> scan_plain(const record::BatchView& batch, base::Offset from,
-                                const base::SipKey& seed, record::CodecContexts& contexts,
+// `body` is that of the reader's batch.
+record::Result<void> scan_plain(record::RecordReader reader, const record::BatchHeader& header,
+                                base::Bytes body, base::Offset from, const base::SipKey& seed,
                                 std::vector<KeyEntry>& entries) {
-  auto reader = TRY(record::PiecewiseReader::open(batch, contexts));
-  const base::SharedBytes body = batch.body();
-  const bool placed = batch.magic() == record::kMagic2 && batch.size() >= kPlacedBatchBytesMin &&
-                      batch.header().record_count > 1;
+  const bool placed = header.magic == record::kMagic2 && header.size() >= kPlacedBatchBytesMin &&
+                      header.record_count > 1;
   std::size_t position = 0;
   for (record::RecordView one; TRY(reader.next(one)); position += one.size) {
     if (!one.key || one.offset < from) continue;
     std::optional<RecordPlace> place;
     if (placed && position < RecordPlace::kMask) {
       place = {.position = static_cast<std::uint32_t>(position),
-               .check = base::crc32c(body.span().subspan(position, one.size)) & RecordPlace::kMask};
+               .check = base::crc32c(body.subspan(position, one.size)) & RecordPlace::kMask};
     }
     entries.emplace_back(key_hash(seed, *one.key), one.offset, one.timestamp, place);
   }
@@ -69,7 +69,7 @@ KeyedRecord keyed_record(const record::BatchHeader& header, const record::Record
 }  // namespace
 
 std::uint64_t key_hash(const base::SipKey& seed, base::Bytes key) {
-  return base::sip_hash(seed, key).low >> (64 - kHashBits);
+  return base::sip_hash_low(seed, key) >> (64 - kHashBits);
 }
 
 bool has_compressed(const base::SharedBytes& batches) {
@@ -95,10 +95,46 @@ record::Result<ScannedKeys> scan_keys(const base::SharedBytes& batches, base::Of
     } else if (header.attributes.compressed()) {
       TRY(scan_compressed(*batch, from, seed, contexts, scanned.entries));
     } else {
-      TRY(scan_plain(*batch, from, seed, contexts, scanned.entries));
+      const base::SharedBytes body = batch->body();
+      TRY(scan_plain(TRY(record::RecordReader::open(*batch, contexts)), header, body.span(), from,
+                     seed, scanned.entries));
     }
     scanned.upto = header.next_offset();
     scanned.bytes = all.position();
+  }
+  return scanned;
+}
+
+std::optional<std::vector<record::StoredBatch>> plain_batches_in(const base::ByteChain& chain) {
+  std::vector<record::StoredBatch> batches;
+  for (auto parts = chain.parts(); !parts.empty(); parts = parts.subspan(2)) {
+    if (parts.size() < 2 || parts[0].size() != record::kBatchHeaderBytes) return std::nullopt;
+    const auto header = record::parse_header(parts[0].span());
+    if (!header || header->magic != record::kMagic2 || header->body_size() != parts[1].size() ||
+        header->attributes.compressed() || header->attributes.control()) {
+      return std::nullopt;
+    }
+    batches.push_back({.header = *header, .body = parts[1]});
+  }
+  return batches;
+}
+
+record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batches,
+                                      base::Offset from, const base::SipKey& seed,
+                                      std::size_t entries_max) {
+  ScannedKeys scanned{.entries = {}, .upto = from};
+  std::size_t records = 0;
+  for (const record::StoredBatch& batch : batches) {
+    records += static_cast<std::size_t>(batch.header.record_count);
+  }
+  scanned.entries.reserve(std::min(records, entries_max));
+  record::CodecContexts contexts;
+  for (const record::StoredBatch& batch : batches) {
+    if (scanned.entries.size() >= entries_max) break;
+    TRY(scan_plain(TRY(record::RecordReader::open(batch, contexts)), batch.header,
+                   batch.body.span(), from, seed, scanned.entries));
+    scanned.upto = batch.header.next_offset();
+    scanned.bytes += batch.size();
   }
   return scanned;
 }

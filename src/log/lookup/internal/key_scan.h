@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
@@ -32,6 +33,14 @@ struct ScannedKeys {
 
 // Of records from `from` on. It ends after the batch that makes it `entries_max`.
 [[nodiscard]] record::Result<ScannedKeys> scan_keys(const base::SharedBytes& batches,
+                                                    base::Offset from, const base::SipKey& seed,
+                                                    std::size_t entries_max);
+
+// The tail cache gives each batch as a header and a body, which need no copy to be scanned. Nothing
+// unless all batches are such, and hold uncompressed records.
+[[nodiscard]] std::optional<std::vector<record::StoredBatch>> plain_batches_in(
+    const base::ByteChain& chain);
+[[nodiscard]] record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batches,
                                                     base::Offset from, const base::SipKey& seed,
                                                     std::size_t entries_max);
 

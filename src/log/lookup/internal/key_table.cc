@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace moldau::lookup::internal {
 
@@ -38,7 +39,8 @@ std::optional<KeyEntry> KeyTable::newest(const Probe& probe) {
 
 // Hashes are spread evenly, so one pass by their first bits leaves little to sort.
 std::vector<KeyEntry> KeyTable::sorted() const {
-  const int bits = static_cast<int>(std::bit_width(entries_.size() / 2));
+  constexpr std::uint32_t kInsertedEntriesMax = 16;
+  const int bits = static_cast<int>(std::bit_width(entries_.size()));
   const int shift = kHashBits - bits;
   std::vector<std::uint32_t> begins((std::size_t{1} << bits) + 1, 0);
   for (const KeyEntry& entry : entries_) ++begins[entry.hash() >> shift];
@@ -48,8 +50,14 @@ std::vector<KeyEntry> KeyTable::sorted() const {
   for (const KeyEntry& entry : entries_) all[--begins[entry.hash() >> shift]] = entry;
   const auto in_order = [](const KeyEntry& a, const KeyEntry& b) { return a.comes_before(b); };
   for (std::size_t i = 0; i + 1 < begins.size(); ++i) {
-    if (begins[i + 1] - begins[i] < 2) continue;
+    if (begins[i + 1] - begins[i] <= kInsertedEntriesMax) continue;
     std::sort(all.begin() + begins[i], all.begin() + begins[i + 1], in_order);
+  }
+  // No entry leaves its bucket, and the large ones are in order.
+  for (std::size_t i = 1; i < all.size(); ++i) {
+    for (std::size_t at = i; at > 0 && in_order(all[at], all[at - 1]); --at) {
+      std::swap(all[at], all[at - 1]);
+    }
   }
   return all;
 }

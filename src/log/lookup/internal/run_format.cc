@@ -204,10 +204,13 @@ void RunBuilder::reserve(std::size_t entries) {
 void RunBuilder::add(const KeyEntry& entry) {
   if (std::exchange(last_hash_, entry.hash()) != entry.hash()) {
     ++summary_.hashes;
-    const std::size_t line = filter_line(last_hash_, summary_.filter.size());
+    const auto line = std::span(summary_.filter)
+                          .subspan(filter_line(last_hash_, summary_.filter.size()))
+                          .first<kLineWords>();
     std::uint64_t bits = filter_bits(last_hash_);
+#pragma clang loop unroll(full)
     for (int i = 0; i < kFilterProbes; ++i, bits <<= 9) {
-      summary_.filter[line + (bits >> 61)] |= std::uint64_t{1} << (bits >> 55 & 63);
+      line[bits >> 61] |= std::uint64_t{1} << (bits >> 55 & 63);
     }
   }
   block_.push_back(entry);
