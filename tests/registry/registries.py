@@ -1,5 +1,6 @@
 """Clusters with a schema registry, and calls of its REST API."""
 
+import base64
 import contextlib
 import http.client
 import json
@@ -75,3 +76,32 @@ def client_python():
     """A Python that has confluent-kafka with its three serializers, and protoc."""
     return subprocess.run([ROOT / "tests/registry/clients/python.sh"], check=True,
                           stdout=subprocess.PIPE, stderr=sys.stderr, text=True).stdout.strip()
+
+
+def put(cluster, topic, *records):
+    """Each record is a value, or a key and a value, as bytes."""
+    def line(record):
+        parts = zip(("key", "value"), record if isinstance(record, tuple) else (None, record),
+                    strict=True)
+        return json.dumps({f"{name}_base64": base64.b64encode(part).decode()
+                           for name, part in parts if part is not None}) + "\n"
+
+    cluster.run("produce", topic, "--json-lines", text="".join(map(line, records)))
+
+
+def consume(cluster, topic, *options, status=0):
+    return cluster.run("consume", topic, "--from", "beginning", "--exit", *options, status=status)
+
+
+def decoded(cluster, topic, *options):
+    """The records of `consume --decode --json`."""
+    printed = consume(cluster, topic, "--decode", "--json", *options).stdout
+    return [json.loads(line) for line in printed.split("\n") if line]
+
+
+def expect_equal(got, wanted):
+    expect(got == wanted, f"got {got!r}, not {wanted!r}")
+
+
+def expect_in(part, whole):
+    expect(part in whole, f"{part!r} is not in {whole!r}")
