@@ -46,6 +46,13 @@ def recipe_from_database_to_analytics(site):
     expect_equal(host.run(pattern("Analytics")).split()[2:], ["ann", "1", "bob", "1"])
 
 
+def recipe_schemas(site):
+    host = site.host("laptop").launch("moldau start --with-registry").wait_until_started()
+    expect_equal(host.run(pattern("Schemas")).splitlines()[-1], '{"stake":5}')
+    host.run("echo plain | moldau produce bets", status=1)
+    expect_equal(host.run("moldau schema list --registry http://127.0.0.1:8081"), "bets-value\n")
+
+
 def recipe_recovery(site):
     host = single_node(site)
     host.run("echo right | moldau produce orders --timestamp -3h")
