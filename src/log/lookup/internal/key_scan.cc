@@ -96,8 +96,8 @@ record::Result<ScannedKeys> scan_keys(const base::SharedBytes& batches, base::Of
       TRY(scan_compressed(*batch, from, seed, contexts, scanned.entries));
     } else {
       const base::SharedBytes body = batch->body();
-      TRY(scan_plain(TRY(record::RecordReader::open(*batch, contexts)), header, body.span(), from,
-                     seed, scanned.entries));
+      auto reader = TRY(record::RecordReader::open(*batch, contexts));
+      TRY(scan_plain(std::move(reader), header, body.span(), from, seed, scanned.entries));
     }
     scanned.upto = header.next_offset();
     scanned.bytes = all.position();
@@ -131,8 +131,9 @@ record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batch
   record::CodecContexts contexts;
   for (const record::StoredBatch& batch : batches) {
     if (scanned.entries.size() >= entries_max) break;
-    TRY(scan_plain(TRY(record::RecordReader::open(batch, contexts)), batch.header,
-                   batch.body.span(), from, seed, scanned.entries));
+    auto reader = TRY(record::RecordReader::open(batch, contexts));
+    TRY(scan_plain(std::move(reader), batch.header, batch.body.span(), from, seed,
+                   scanned.entries));
     scanned.upto = batch.header.next_offset();
     scanned.bytes += batch.size();
   }
