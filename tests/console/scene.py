@@ -80,6 +80,22 @@ def add_shop(cluster, api):
     add_group(api, "reports", "orders")
 
 
+def add_bets(cluster):
+    """Avro keys and values, with the stakes 0 to 600, and then a value of the unknown schema 777."""
+    fields = [{"name": "player", "type": "string"}, {"name": "stake", "type": "long"}]
+    note = {"name": "note", "type": "string", "default": ""}
+    for subject, schema in [("bets-key", "string"), (MARKUP, "string"),
+                            *(("bets-value", {"type": "record", "name": "Bet", "fields": each})
+                              for each in (fields, [*fields, note]))]:
+        cluster.run("schema", "add", subject, "-", "--type", "avro", text=json.dumps(schema))
+    cluster.create_topic("bets", 1, "--config", "moldau.lookup=true")
+    players = ["Müller", "Novák", "Smith"]
+    produce(cluster, "bets", [
+        {"key": f"bet-{n}", "value": {"player": players[n % 3], "stake": n, "note": ""}}
+        for n in range(601)], "--schema", "bets-value", "--key-schema", "bets-key")
+    produce(cluster, "bets", [{"value_base64": base64.b64encode(b"\0\0\0\3\x09\x02a").decode()}])
+
+
 def add_group(api, name, topic):
     api.call("POST", "/v1/groups/-/reset", name=name,
              body={"to": "beginning", "topic": topic, "execute": True, "confirm": name})

@@ -7,6 +7,7 @@ import socket
 import time
 
 import api as described
+import ports
 import scene
 from api import Api, segment
 from harness import ROOT, expect
@@ -128,11 +129,43 @@ def check_keys_and_forks(cluster, api):
     described.seen.add(("GET", "/v1/topics/{topic}/keys/{key}"))
 
 
+def check_schemas(cluster, api):
+    scene.add_bets(cluster)
+    unknown, newest = api.get("/v1/topics/bets/records", limit=2)["items"]
+    expect(unknown["value"]["schema"]["id"] == 777 and "decoded" not in unknown["value"], unknown)
+    value = newest["value"]
+    expect(json.loads(value["decoded"]["text"]) == {"player": "Müller", "stake": 600, "note": ""}
+           and len(base64.b64decode(value["base64"])) == value["bytes"], value)
+    for query, offsets in [({"search": '"stake": 599'}, [599]), ({"key": "bet-7"}, [7]),
+                           ({"search": '"stake":599', "decode": "false"}, []),
+                           ({"field": "stake<2", "order": "oldest"}, [0, 1])]:
+        expect([one["offset"] for one in api.all_records("bets", **query)] == offsets, query)
+    expect("777" in api.get("/v1/topics/bets/records", search="none")["undecoded"], "in silence")
+    for wrong in ({"field": "a>b"}, {"severity": "bad"}):
+        api.get("/v1/topics/bets/records", status=400, **wrong)
+    expect(api.get("/v1/topics/bets/lookup", key="bet-7")["newest"]["offset"] == 7, "by the index")
+    with api.events("/v1/topics/bets/records?follow=true&field=stake%3D1000") as events:
+        next(events)
+        cluster.run("produce", "bets", "--schema", "bets-value",
+                    text='{"player":"live","stake":1000,"note":""}')
+        (live,) = next(page["items"] for _, _, page in events if page["items"])
+        expect("live" in live["value"]["decoded"]["text"], live)
+    expect(api.names("/v1/subjects", search="BETS") == ["bets-key", "bets-value"], "subjects")
+    subject = api.get("/v1/subjects/bets-value")
+    expect((subject["versions"], subject["against"]["version"]) == ([1, 2], 1), subject)
+    expect(api.get(f"/v1/subjects/{segment(scene.MARKUP)}")["against"] is None, "a first version")
+    api.get("/v1/subjects/bets-value", version=3, status=404)
+    api.get("/v1/subjects/none", status=404)
+
+
 def test_the_description_is_the_server(folder):
-    with scene.cluster_of(folder, ("", "")) as cluster:
+    cluster = scene.cluster_of(folder, ("", ""))
+    for node, port in zip(cluster, ports.free_ports(2), strict=True):
+        node.settings["moldau.registry.listener"] = f"127.0.0.1:{port}"
+    with cluster:
         api = Api(cluster[2].http)
         for check in (check_records, check_transactions, check_groups, check_topics,
-                      check_keys_and_forks):
+                      check_keys_and_forks, check_schemas):
             check(cluster, api)
         for path in ("session", "users", "acls", "moves", "links", "residency"):
             api.get(f"/v1/{path}")
@@ -148,8 +181,9 @@ def test_the_description_is_the_server(folder):
     listed = {(method.upper(), path) for path, operations in api.description["paths"].items()
               for method in operations}
     expect(served <= listed, f"openapi.json lacks {served - listed}")
-    # test_secured.py logs in and out.
-    untried = listed - described.seen - {("POST", "/v1/session"), ("DELETE", "/v1/session")}
+    # test_secured.py logs in and out, and changes users and ACLs.
+    untried = {(method, path) for method, path in listed - described.seen
+               if method == "GET" or not path.startswith(("/v1/session", "/v1/users", "/v1/acls"))}
     expect(not untried, f"no request has shown that these are served: {untried}")
 
 
@@ -159,6 +193,15 @@ def test_guards(folder):
         cluster.create_topic("orders", 1)
         refused = api.call("DELETE", "/v1/topics/orders", confirm="orders", status=403)
         expect("moldau.console.write" in refused["error"], refused)
+        for path in ("/v1/users", "/v1/acls", "/v1/acls/remove"):
+            expect("read-only" in api.call("POST", path, {}, 403)["error"], path)
+        cluster.create_topic("framed", 1)
+        scene.produce(cluster, "framed", [{"value": "\0\0\0\0\7" + text} for text in ("\2a", "{}")])
+        readable, opaque = (one["value"] for one in api.all_records("framed"))
+        expect(readable["decoded"]["text"] == "{}" and opaque["schema"]["id"] == 7
+               and "moldau.registry.listener" in opaque["schema"]["problem"], (readable, opaque))
+        expect(not api.get("/v1/subjects")["enabled"], "a registry that is off")
+        cluster.run("topic", "delete", "framed")
         for path in ("/v1/topics", "/v1/topics/orders/records", "/v1/events?view=/v1/topics"):
             for header in ({"Host": "rebound.example"}, {"Origin": "http://other.example"},
                            {"Sec_Fetch_Site": "cross-site"}):

@@ -26,7 +26,7 @@ def walk_empty(tab, pictures):
     for path, text in [("/groups", "No groups"), ("/transactions", "No transaction is open"),
                        ("/moves", "No partition is moving"), ("/users", "No SCRAM users"),
                        ("/links", "No links"), ("/residency", "No topic has a residency rule"),
-                       ("/acls", "ACLs are off"),
+                       ("/acls", "ACLs are off"), ("/subjects", "The schema registry is off"),
                        ("/audit", "There is no audit trail"),
                        ("/topics/none", "The cluster does not have the topic none"),
                        ("/groups/none", "The cluster does not have the group none"),

@@ -13,6 +13,8 @@ from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
 from polling import wait_for
 
 PASSWORD = "pässword: of alice"
+ACL = {"principal": "bob", "permission": "allow", "operation": "read", "type": "topic",
+       "name": "secret"}
 
 
 class Secured:
@@ -86,9 +88,73 @@ def check_what_alice_sees(node):
         alice.get(f"/v1/{path}", status=403)
     alice.call("DELETE", "/v1/topics/hers", confirm="hers", status=403)
     alice.call("POST", "/v1/topics/hers/produce", {"value": "v"}, 403)
+    alice.call("POST", "/v1/acls", ACL | {"principal": "alice"}, 403)
+    alice.call("POST", "/v1/acls/remove", ACL | {"confirm": "User:bob"}, 403)
+    alice.call("POST", "/v1/users", {"name": "admin", "password": "p", "confirm": "admin"}, 403)
+    alice.call("DELETE", "/v1/users/admin", confirm="admin", status=403)
     expect(alice.raw("DELETE", "/v1/session", Origin="https://other.example")[0] == 403, "Origin")
     alice.call("DELETE", "/v1/session")
     alice.get("/v1/topics", status=401)
+
+
+def check_changes_of_access(node):
+    admin = log_in(node.api("admin:" + (node.secrets / "admin-password").read_text().strip()))
+    admin.call("POST", "/v1/users", {"name": "bob", "password": "first-of-bob"})
+    admin.call("POST", "/v1/users", {"name": "bob", "password": "second-of-bob"}, 428)
+    admin.call("POST", "/v1/users", {"name": "eve", "password": ""}, 400)
+    bob = node.api("bob:first-of-bob")
+    for wrong in ({"host": "web-1"}, {"name": "sec*"}, {"operation": "cluster-action"},
+                  {"principal": "user:bob"}, {"type": "any"}, {"name": ""}, {"hosts": "*"}):
+        admin.call("POST", "/v1/acls", ACL | wrong, 400)
+    admin.call("POST", "/v1/acls", ACL | {"permission": "deny"}, 428)
+    admin.call("POST", "/v1/acls", ACL)
+    wait_for("bob may read", lambda: "items" in bob.get("/v1/topics/secret/records", status=None),
+             WAIT_SECONDS_MAX)
+    admin.call("POST", "/v1/acls/remove", ACL, 428)
+    admin.call("POST", "/v1/acls/remove", ACL | {"confirm": "User:bob", "prefixed": True}, 404)
+    admin.call("POST", "/v1/acls/remove", ACL | {"confirm": "User:bob"})
+    admin.call("DELETE", "/v1/users/bob", status=428)
+    admin.call("DELETE", "/v1/users/bob", confirm="bob")
+    admin.call("DELETE", "/v1/users/bob", confirm="bob", status=404)
+    bob.get("/v1/topics", status=401)
+
+    def audited():
+        trail = node.run("consume", "__moldau_audit", "--from", "beginning", "--exit")
+        expect("of-bob" not in trail + (node.folder / "server.log").read_text(), "a password")
+        return {entry.get("request") for entry in map(json.loads, trail.splitlines())
+                if entry["principal"] == "User:admin" and "bob" in json.dumps(entry)
+                } >= {"CreateAcls", "DeleteAcls", "AlterUserScramCredentials"}
+
+    wait_for("the audit trail has the changes", audited, WAIT_SECONDS_MAX)
+
+
+def walk_access(tab, node, pictures):
+    tab.open("/users")
+    tab.button("Add user").click()
+    tab.fill(name="carol", password="päss of carol", again="päss")
+    see(tab.button("Add")).to_be_disabled()
+    tab.fill(again="päss of carol")
+    see(tab.page.locator("dialog")).not_to_contain_text("of carol")
+    tab.inspect("add-user", pictures)
+    tab.button("Add").click()
+    tab.shows("Set the password of carol")
+    tab.open("/acls")
+    tab.button("Add ACL").click()
+    tab.fill(principal="carol", name="sec*")
+    tab.shows("moldau acl allow User:carol read 'topic:sec*'")
+    tab.inspect("add-acl", pictures)
+    tab.button("Add").click()
+    see(tab.rows("ACLs").filter(has_text="carol")).to_contain_text("beginning with sec")
+    expect(node.api("carol:päss of carol").names("/v1/topics") == ["secret"], "what carol sees")
+    tab.button("Remove: allow User:carol read on topic:sec*").click()
+    tab.fill(confirm="User:carol")
+    tab.button("Remove", "dialog").click()
+    see(tab.rows("ACLs")).to_have_count(2)
+    tab.open("/users")
+    tab.button("Delete carol").click()
+    tab.fill(confirm="carol")
+    tab.button("Delete", "dialog").click()
+    see(tab.rows("Users").filter(has_text="carol")).to_have_count(0)
 
 
 def walk_secured(folder, pictures):
@@ -112,6 +178,8 @@ def walk_secured(folder, pictures):
         for path, text in (("users", "alice"), ("acls", "User:alice"), ("audit", "failed-login")):
             tab.open(f"/{path}", text)
             tab.inspect(path, pictures)
+        check_changes_of_access(node)
+        walk_access(tab, node, pictures)
 
 
 def test_a_login_shows_what_its_acls_allow(folder):

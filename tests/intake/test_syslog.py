@@ -137,7 +137,8 @@ def test_search(folder):
         post(node, "/v1/topics/logs/records", b"just text", "text/plain")
 
         def numbers(*options):
-            shown = cluster.run("logs", "logs", "--json", *options).stdout.splitlines()
+            shown = cluster.run("logs", "logs", "--json", "--clock", "sender",
+                                *options).stdout.splitlines()
             return [int(json.loads(each)["message"].split()[1]) for each in shown]
 
         oldest_first = list(range(199, -1, -1))

@@ -7,7 +7,7 @@ if is_named; then choice=(--all); fi
 timed_build release moldau
 run=("$MOLDAU_BROWSER/bin/python" tests/cluster/run.py "$LOGS" --folder tests/console
   "${choice[@]}")
-for name in pages api secured; do start "$name" "${run[@]}" "test_$name."; done
+for name in pages api secured data; do start "$name" "${run[@]}" "test_$name."; done
 collect
 # It measures, so nothing runs beside it.
 group scale "${run[@]}" test_scale.

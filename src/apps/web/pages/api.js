@@ -41,6 +41,7 @@ export function withQuery(path, parameters) {
   const url = new URL(path, location.origin);
   for (const [key, value] of Object.entries(parameters)) {
     if (value == null || value === "" || value === false) url.searchParams.delete(key);
+    else if (Array.isArray(value)) value.forEach((one) => url.searchParams.append(key, one));
     else url.searchParams.set(key, value);
   }
   return url.pathname + url.search;
@@ -50,8 +51,9 @@ export const here = (parameters) => withQuery(location.href, parameters);
 export const useQuery = () => Object.fromEntries(address.use().searchParams);
 export const topicPath = (name, rest = "") => `/topics/${encodeURIComponent(name)}${rest}`;
 // A browser would take these names out of a path.
-export const groupPath = (name, rest = "") => (/^\.{0,2}$/.test(name)
-  ? `/groups/-${rest}?name=${name}` : `/groups/${encodeURIComponent(name)}${rest}`);
+const pathIn = (list) => (name, rest = "") => (/^\.{0,2}$/.test(name)
+  ? `/${list}/-${rest}?name=${name}` : `/${list}/${encodeURIComponent(name)}${rest}`);
+export const [groupPath, subjectPath, userPath] = ["groups", "subjects", "users"].map(pathIn);
 
 const NO_RESPONSE = { status: 0, message: "This node does not respond." };
 

@@ -6,12 +6,14 @@ import * as format from "./format.js";
 import { Group, Groups } from "./groups.js";
 import { Acls, Audit, Links, Moves, Residency, Transactions, Users } from "./lists.js";
 import { Overview } from "./overview.js";
+import { Subject, Subjects } from "./subjects.js";
 import { Topic, Topics, isTopicTab } from "./topics.js";
 import { Card, Empty, Failure, Heading, Icon, Name, Notice, html } from "./ui.js";
 
 // [first segment, label, page]. routes.cc knows the segments too.
 const SECTIONS = [
-  ["", [["", "Overview", Overview], ["topics", "Topics", Topics], ["groups", "Groups", Groups], ["transactions", "Transactions", Transactions]]],
+  ["", [["", "Overview", Overview], ["topics", "Topics", Topics], ["subjects", "Schemas", Subjects], ["groups", "Groups", Groups],
+    ["transactions", "Transactions", Transactions]]],
   ["Placement", [["moves", "Moves", Moves], ["links", "Links", Links], ["residency", "Residency", Residency]]],
   ["Access", [["users", "Users", Users], ["acls", "ACLs", Acls], ["audit", "Audit trail", Audit]]],
 ];
@@ -31,7 +33,9 @@ function Page({ url }) {
   const List = SECTIONS.flatMap(([, pages]) => pages).find(([path]) => path === first)?.[2];
   if (List && !name) return html`<${List} />`;
   if (first === "topics" && isTopicTab(tab) && more.length === 0) return html`<${Topic} name=${name} tab=${tab} />`;
-  if (first === "groups" && !tab) return html`<${Group} name=${name === "-" ? url.searchParams.get("name") ?? name : name} />`;
+  const named = name === "-" ? url.searchParams.get("name") ?? name : name;
+  if (first === "groups" && !tab) return html`<${Group} name=${named} />`;
+  if (first === "subjects" && !tab) return html`<${Subject} name=${named} />`;
   return html`
     <${Heading} title="Not found" />
     <${Card}><${Empty} icon="search" title="The console has no such page"><p><a href="/">To the overview</a></p><//><//>`;

@@ -46,7 +46,7 @@ function Dialog({ title, verb, danger, initial = {}, fields, plan, onClose }) {
     </dialog>`;
 }
 
-function Change({ label, name, kind = "", ...dialog }) {
+export function Change({ label, name, kind = "", ...dialog }) {
   const [open, setOpen] = useState(false);
   return html`
     <button class=${kind} aria-label=${name} onClick=${() => setOpen(true)}>${label}</button>

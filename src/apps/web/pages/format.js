@@ -44,6 +44,8 @@ const escape = (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "
 export const visible = (text) => text.replaceAll("\r\n", "\n").replace(UNSEEN, escape);
 export const name = (text) => (text === "" ? '""' : text.replace(UNSEEN, escape).replace(/[\t\n]/g, escape));
 
+export const schemaKind = (kind) => ({ AVRO: "Avro", PROTOBUF: "Protobuf", JSON: "JSON Schema" })[kind] ?? kind;
+
 // "0–3, 7"
 export function ranges(numbers) {
   const runs = [];

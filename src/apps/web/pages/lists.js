@@ -1,9 +1,11 @@
 // The pages that are one list each.
-import { useLive, useQuery, withQuery } from "./api.js";
+import { AddAcl, DeleteUser, RemoveAcl, SetUser } from "./access.js";
+import { session, useLive, useQuery, withQuery } from "./api.js";
 import * as format from "./format.js";
 import { Records } from "./records.js";
 import { Badge, Card, Command, Empty, Heading, List, Meter, Name, Notice, Pager, Prose, Search, Stats, Table, Toggle, TopicLink, View, html, quiet, usePage } from "./ui.js";
 
+const changing = (cell) => (session.value.write ? [{ head: html`<span class="unseen">Changes</span>`, kind: "number", cell }] : []);
 const total = (view) => view.data && html`<${Badge}>${format.count(view.data.total)}<//>`;
 
 export function Transactions() {
@@ -116,9 +118,10 @@ export function Users() {
     { head: "Mechanisms", cell: (user) => user.mechanisms.map((mechanism) => html`<${Badge}>${mechanism}<//> `) },
     { head: "Rights", cell: (user) => html`
       <a href=${withQuery("/acls", { search: `User:${user.name}` })} aria-label=${`ACLs of ${format.name(user.name)}`}>ACLs</a>` },
+    ...changing((user) => html`<${SetUser} user=${user.name} /> <${DeleteUser} user=${user.name} />`),
   ];
   return html`
-    <${Heading} title="Users" badges=${total(view)} />
+    <${Heading} title="Users" badges=${total(view)}>${session.value.write && view.data && html`<${SetUser} />`}<//>
     <${Card}>
       <div class="tools"><${Search} label="Search users" /></div>
       <${List} of=${view} label="Users" columns=${columns} keyOf=${(user) => user.name} empty=${html`
@@ -137,16 +140,17 @@ export function Acls() {
     { head: "Resource", kind: "wide", cell: (acl) => html`
       <span class="muted">${acl.type} </span>${acl.prefixed && html`<span class="muted">beginning with </span>`}<${Name} text=${acl.name} />` },
     { head: "From", kind: "minor", cell: (acl) => (acl.host === "*" ? html`<span class="muted">anywhere</span>` : html`<${Name} text=${acl.host} />`) },
+    ...changing((acl) => html`<${RemoveAcl} acl=${acl} />`),
   ];
   const empty = view.data?.enforced ? html`
     <${Empty} icon="acls" title="No ACLs"><${Command} text=${format.command("acl allow", ["alice", "read", "topic:orders"])} /><//>` : html`
     <${Empty} icon="acls" title="ACLs are off">
       <p>Every client may do everything. This command creates the certificates and settings of a secured cluster:</p><${Command} text="moldau security init" /><//>`;
   return html`
-    <${Heading} title="ACLs" badges=${total(view)} />
+    <${Heading} title="ACLs" badges=${total(view)}>${session.value.write && view.data?.enforced && html`<${AddAcl} />`}<//>
     <${Card}>
       <div class="tools"><${Search} label="Search principals and resources" /></div>
-      <${List} of=${view} label="ACLs" columns=${columns} empty=${empty} />
+      <${List} of=${view} label="ACLs" columns=${columns} keyOf=${(acl) => JSON.stringify(acl)} empty=${empty} />
     <//>`;
 }
 

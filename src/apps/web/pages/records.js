@@ -2,19 +2,23 @@
 import { useEffect, useMemo, useRef, useState } from "./hooks.js";
 import { changes, go, here, request, topicPath, useLive, useOnce, useQuery, withQuery } from "./api.js";
 import { Chart } from "./chart.js";
+import { Download } from "./download.js";
 import * as format from "./format.js";
-import { Badge, Card, Cells, Command, Copy, Empty, Failure, Icon, Loading, Meter, Name, NotSeen, Notice, PAGE_ITEMS, Table, html } from "./ui.js";
-import { Marked, Preview, Whole, kindOf, parsed } from "./values.js";
+import { Badge, Card, Cells, Command, Copy, Empty, Failure, Icon, Loading, Meter, Name, NotSeen, Notice, PAGE_ITEMS, Prose, Table, html } from "./ui.js";
+import { Marked, Preview, Whole, kindOf, parsed, readable, schemaName } from "./values.js";
 
 const TAIL_RECORDS_MAX = 200;
 const WHOLE_BYTES = 4 << 20;
 const recordsUrl = (topic, parameters) => withQuery(`/v1${topicPath(topic, "/records")}`, parameters);
+const wholeUrl = (topic, { partition, offset }, { uncommitted, decode }) => recordsUrl(topic, { partition, offset, uncommitted, decode, order: "oldest", limit: 1, bytes: WHOLE_BYTES });
 const idOf = (record) => `${record.partition}:${record.offset}`;
 
 // The API's parameters for those of the address.
-function parametersOf({ partition, from, offset, time, key, search, uncommitted }) {
+function parametersOf({ partition, from, offset, time, key, search, field, severity, uncommitted, decode }) {
   return {
-    partition, key, search, uncommitted,
+    partition, key, search, severity, uncommitted, decode,
+    // "a=1 and b>2" is two tests, and "a=salt and pepper" is one.
+    field: field?.split(/\s+and\s+(?=[^\s=<>!"]+\s*(?:[=<>]|!=))/),
     order: from && "oldest",
     offset: from === "offset" && offset,
     time: from === "time" && time,
@@ -34,7 +38,8 @@ function useScan(url, searches) {
     try {
       do {
         const page = await request(withQuery(url, { cursor: scan.next, limit: wanted - scan.items.length }), { signal: own.signal });
-        scan = { ...scan, ...page, begun: true, items: [...scan.items, ...page.items], scanned: scan.scanned + page.scanned };
+        scan = { ...scan, ...page, begun: true, items: [...scan.items, ...page.items], scanned: scan.scanned + page.scanned,
+          undecoded: scan.undecoded ?? page.undecoded };
         if (running.current === own) setState(scan);
       } while (scan.next && searches && scan.items.length < wanted);
     } catch (error) {
@@ -56,27 +61,47 @@ function useScan(url, searches) {
 
 function withNewRecords(old, page) {
   if (!old || !page.continued) return { ...page, skipped: 0 };
-  return { ...page, items: [...page.items, ...old.items].slice(0, TAIL_RECORDS_MAX), skipped: old.skipped + page.remaining };
+  return { ...page, items: [...page.items, ...old.items].slice(0, TAIL_RECORDS_MAX), skipped: old.skipped + page.remaining,
+    undecoded: page.undecoded ?? old.undecoded };
 }
 
-const Field = ({ label, field, absent }) => html`
+function Field({ label, field: stored, absent, breaksLines }) {
+  const field = readable(stored);
+  const { schema } = stored ?? {};
+  const kind = field && (stored.decoded ? `${format.schemaKind(schema.format)} by ${schemaName(schema)}` : kindOf(field));
+  return html`
+    <div class="field">
+      <p class="split">
+        <span><span class="strong">${label} </span>
+          <span class="muted">${field ? `${kind}, ${format.bytes(stored.bytes)}${field.cut ? ", cut" : ""}` : absent}</span></span>
+        ${field?.bytes > 0 && html`<${Copy} text=${field.text ?? field.base64} label=${field.text == null ? "Copy as base64" : "Copy"} />`}
+      </p>
+      ${schema?.problem && html`<${Notice}>These bytes name ${schemaName(schema)}, but <${Prose} text=${schema.problem.replace(/\.?$/, ".")} /><//>`}
+      ${field?.bytes > 0 && html`<${Whole} field=${field} label=${label} breaksLines=${breaksLines} />`}
+    </div>`;
+}
+
+const Lines = ({ label, text }) => html`
   <div class="field">
-    <p class="split">
-      <span><span class="strong">${label} </span>
-        <span class="muted">${field ? `${kindOf(field)}, ${format.bytes(field.bytes)}${field.cut ? ", cut" : ""}` : absent}</span></span>
-      ${field?.bytes > 0 && html`<${Copy} text=${field.text ?? field.base64} label=${field.text == null ? "Copy as base64" : "Copy"} />`}
-    </p>
-    ${field?.bytes > 0 && html`<${Whole} field=${field} label=${label} />`}
+    <p class="split"><span class="strong">${label}</span><${Copy} text=${text} /></p>
+    <pre class="value lines" tabindex="0" role="group" aria-label=${label}>${format.visible(text)}</pre>
   </div>`;
 
 function Detail({ topic, record }) {
   const { partition, offset } = record;
-  const { uncommitted } = useQuery();
-  const whole = useOnce(record.value?.cut && recordsUrl(topic, { partition, offset, uncommitted, order: "oldest", limit: 1, bytes: WHOLE_BYTES }));
-  const value = whole.data?.items.find((one) => one.offset === offset)?.value ?? record.value;
+  const query = useQuery();
+  const { uncommitted } = query;
+  const whole = useOnce(readable(record.value)?.cut && wholeUrl(topic, record, query)).data?.items.find((one) => one.offset === offset);
+  // Of a record with several lines, the list has the one that matches.
+  const log = whole?.log?.lines === 1 ? whole.log : record.log;
+  const longMessage = log?.message.trim().includes("\n");
   return html`
     <div class="detail">
-      <${Field} label="Value" field=${value} absent="null: a tombstone" />
+      <div>
+        ${longMessage && html`<${Lines} label="Message" text=${log.message} />`}
+        ${log?.stack && html`<${Lines} label="Stack trace" text=${log.stack} />`}
+        <${Field} label="Value" field=${(whole ?? record).value} absent="null: a tombstone" breaksLines=${!longMessage && !log?.stack} />
+      </div>
       <div>
         <${Field} label="Key" field=${record.key} absent="none" />
         ${record.header_count > 0 && html`
@@ -88,13 +113,14 @@ function Detail({ topic, record }) {
           </div>`}
         <p><a href=${withQuery(topicPath(topic, "/records"), { partition, from: "offset", offset, uncommitted })}>
           Partition ${partition}, offset ${format.count(offset)}</a></p>
+        ${log?.time != null && html`<p class="muted">The line's own time is ${format.moment(log.time)}, and its record's is ${format.moment(record.time)}.</p>`}
       </div>
     </div>`;
 }
 
-const SEVERITIES = [[/^(emerg|alert|crit|err|fatal)/, "danger"], [/^warn/, "warning"], [/^notice/, "accent"]];
+// From the highest on, each with its tone.
+const SEVERITIES = { emergency: "danger", alert: "danger", critical: "danger", error: "danger", warning: "warning", notice: "accent", info: "plain", debug: "plain", trace: "plain" };
 const textOf = (value) => (value == null ? "" : typeof value === "string" ? value : JSON.stringify(value));
-const isLogLine = (record) => typeof record.json?.message === "string" && ["severity", "level", "host"].some((key) => key in record.json);
 
 function columnsOf(style, search) {
   const marked = (text) => html`<bdi><${Marked} text=${text} search=${search} /></bdi>`;
@@ -102,13 +128,12 @@ function columnsOf(style, search) {
   const whole = (record) => html`<${Preview} field=${record.value} search=${search} absent="tombstone" />`;
   if (style === "log") {
     return [
-      { head: "Severity", cell: ({ json }) => {
-        const severity = textOf(json?.severity ?? json?.level).toLowerCase().slice(0, 12);
-        return severity && html`<${Badge} tone=${SEVERITIES.find(([test]) => test.test(severity))?.[1]}><${Name} text=${severity} /><//>`;
-      } },
-      { head: "Host", kind: "data key minor", cell: member("host") },
-      { head: "App", kind: "data key minor", cell: member("app") },
-      { head: "Message", kind: "data rest", cell: (record) => (isLogLine(record) ? member("message")(record) : whole(record)) },
+      { head: "Severity", cell: ({ log }) => log?.severity && html`<${Badge} tone=${SEVERITIES[log.severity]}>${log.severity}<//>` },
+      { head: "Host", kind: "data key minor", cell: ({ log }) => marked(log?.host ?? "") },
+      { head: "App", kind: "data key minor", cell: ({ log }) => marked(log?.app ?? "") },
+      { head: "Message", kind: "data rest", cell: ({ log, ...record }) => (!log ? whole(record) : html`
+        ${log.lines > 1 && html`<${Badge}>1 of ${format.count(log.lines)} lines<//> `}${marked(log.message)}
+        ${log.stack && html` <span class="muted">${marked(log.stack)}</span>`}`) },
     ];
   }
   if (style === "audit") {
@@ -139,7 +164,7 @@ function RecordTable({ topic, records, style }) {
   };
   const columns = [
     { head: "Time", kind: "when", cell: (record) => {
-      const [time, day] = format.moment(record.time).split(" ").reverse();
+      const [time, day] = format.moment((style === "log" ? record.log?.time : null) ?? record.time).split(" ").reverse();
       return html`<button class="disclose" aria-expanded=${open.has(idOf(record))}>
         <${Icon} name="chevron" /><span class="day">${day} </span>${time}</button>`;
     } },
@@ -169,14 +194,14 @@ function Histogram({ topic }) {
   </div>`;
 }
 
-function Filters({ partitions, simple, onSame }) {
+function Filters({ partitions, simple, hasLogs, onSame }) {
   const query = useQuery();
   const [from, setFrom] = useState(query.from ?? "");
   const form = useRef();
   useEffect(() => {
     setFrom(query.from ?? "");
-    for (const key of ["search", "key"]) if (form.current.elements[key]) form.current.elements[key].value = query[key] ?? "";
-  }, [query.from, query.search, query.key]);
+    for (const key of ["search", "key", "field"]) if (form.current.elements[key]) form.current.elements[key].value = query[key] ?? "";
+  }, [query.from, query.search, query.key, query.field]);
   const apply = (changed = {}) => {
     const values = { ...Object.fromEntries(new FormData(form.current)), ...changed };
     const time = values.from === "time" && values.time && new Date(values.time).getTime();
@@ -192,6 +217,13 @@ function Filters({ partitions, simple, onSame }) {
     <form class="tools filters" ref=${form} role="search" onSubmit=${(event) => { event.preventDefault(); apply(); }}>
       <label class="search"><${Icon} name="search" />
         <input type="search" name="search" aria-label="Search for text" placeholder="Search for text" /><kbd aria-hidden="true">/</kbd></label>
+      <input name="field" class="medium" aria-label="Field" placeholder="Field, as in total>100" spellcheck=${false}
+        title="user.id=42, path=/api/*, status>=500, error; join several with and" />
+      ${(hasLogs || query.severity) && html`
+        <select name="severity" aria-label="Severity" value=${query.severity ?? ""} onChange=${() => apply()}>
+          <option value="">Any severity</option>
+          ${Object.keys(SEVERITIES).slice(2).map((name) => html`<option value=${name}>${name} and up</option>`)}
+        </select>`}
       ${!simple && html`
         <input name="key" class="short" aria-label="Exact key" placeholder="Exact key" />
         ${partitions > 200 ? html`<input name="partition" class="short" type="number" min="0" max=${partitions - 1} aria-label="Partition" placeholder="All partitions" defaultValue=${query.partition} />` : html`
@@ -225,11 +257,12 @@ function Progress({ scan }) {
 }
 
 // Only a topic with an index responds; in any other the search finds the key.
-function Current({ topic, name }) {
+function Current({ topic, name, found }) {
   const { data } = useLive(withQuery(`/v1${topicPath(topic, "/lookup")}`, { key: name }));
   const { partition, offset, time, deleted } = data?.newest ?? {};
   const record = useOnce(data?.newest && recordsUrl(topic, { partition, offset, order: "oldest", limit: 1 })).data?.items[0];
-  return data && html`
+  // The index knows bytes, so it misses a key that is spelled otherwise or has an older schema.
+  return data && (data.newest || !found) && html`
     <div class="current">
       <p><span class="strong">By the index</span>, the key ${!data.newest ? "has no record" : `was ${deleted ? "deleted" : "last written"} at ${format.moment(time)}`}.</p>
       ${record?.offset === offset && data.newest && html`<${Detail} topic=${topic} record=${record} />`}
@@ -249,40 +282,48 @@ function Nothing({ topic, query, searches }) {
 export function Records({ topic, style: fixedStyle, missing }) {
   const query = useQuery();
   const live = query.live === "true";
-  const searches = Boolean(query.search || query.key);
+  const searches = Boolean(query.search || query.key || query.field || query.severity);
+  const [downloaded, setDownloaded] = useState(null);
   const scan = useScan(!live && recordsUrl(topic, parametersOf(query)), searches);
   const tail = useLive(live && recordsUrl(topic, { ...parametersOf({ ...query, from: null }), follow: true }), withNewRecords);
   const shown = live ? { items: [], busy: !tail.data, error: tail.error, ...tail.data } : scan;
   const records = useMemo(() => {
-    const items = shown.items.map((record) => ({ ...record, json: parsed(record.value) }));
+    const items = shown.items.map((record) => ({ ...record, json: fixedStyle && parsed(record.value) }));
     // A search finds them partition by partition.
     return searches && !live && !query.partition ? items.sort((a, b) => (a.time - b.time) * (query.from ? 1 : -1)) : items;
   }, [shown.items]);
   // These outlast a page without records.
   const known = useRef({ partitions: Number(query.partition ?? -1) + 1, isLog: false }).current;
   if (shown.partitions) known.partitions = shown.partitions;
-  if (records.length) known.isLog = records.filter(isLogLine).length > records.length / 2;
+  if (records.length) known.isLog = records.filter((record) => record.log).length > records.length / 2;
+  known.hasLogs ||= !fixedStyle && records.some((record) => record.log?.severity);
+  known.hasSchemas ||= query.decode === "false" || records.some((record) => record.key?.schema || record.value?.schema);
   const style = fixedStyle ?? (known.isLog && query.as !== "records" ? "log" : "records");
   if (shown.error?.status === 404 && missing) return html`<${Card}>${missing}<//>`;
   const flip = (parameter, value, label) => html`<label class="toggle"><input type="checkbox" checked=${query[parameter] === value}
     onChange=${({ target }) => go(here({ [parameter]: target.checked && value }), { replace: true })} />${label}</label>`;
   return html`
     <${Card}>
-      <${Filters} partitions=${known.partitions} simple=${fixedStyle} onSame=${() => live || scan.anew()} />
+      <${Filters} partitions=${known.partitions} simple=${fixedStyle} hasLogs=${known.hasLogs} onSame=${() => live || scan.anew()} />
       ${style !== "records" && html`<${Histogram} topic=${topic} />`}
-      ${query.key && html`<${Current} key=${query.key} topic=${topic} name=${query.key} />`}
+      ${query.key && html`<${Current} key=${query.key} topic=${topic} name=${query.key} found=${records.length > 0} />`}
       ${searches && !live && !shown.error && html`<${Progress} scan=${scan} />`}
       <${NotSeen} reasons=${shown.not_seen} />
+      ${shown.undecoded && html`<${Notice}>Some records were searched only as bytes, because <${Prose} text=${shown.undecoded.replace(/\.?$/, ".")} /><//>`}
       ${shown.error?.status > 0 && records.length > 0 && html`<${Notice}>${format.visible(shown.error.message)}<//>`}
       ${records.length > 0 ? html`<${RecordTable} key=${scan.url} topic=${topic} records=${records} style=${style} />`
       : shown.error ? html`<${Failure} error=${shown.error} />`
       : shown.busy || (!live && (scan.next || !scan.begun)) ? !searches && html`<${Loading} />`
       : html`<${Nothing} topic=${topic} query=${query} searches=${searches} />`}
+      ${downloaded && downloaded.url === scan.url && html`<${Notice} tone=${downloaded.tone}>${format.visible(downloaded.text)}<//>`}
       <div class="pager">
         <span>${format.counted(records.length, "record")}
           ${live && shown.skipped > 0 && `; ${format.count(shown.skipped)} more came too fast to ${searches ? "search" : "show"}`}</span>
         ${!fixedStyle && known.isLog && flip("as", "records", "As plain records")}
+        ${known.hasSchemas && flip("decode", "false", "As bytes")}
         ${!fixedStyle && flip("uncommitted", "true", "With open and aborted transactions")}
+        ${!live && records.length > 0 && html`<${Download} topic=${topic} url=${scan.url} wholeUrl=${(record) => wholeUrl(topic, record, query)}
+          onEnd=${(end) => setDownloaded(end && { ...end, url: scan.url })} />`}
         ${!live && scan.next && html`<button class="small" disabled=${scan.busy} onClick=${scan.more}>${query.from ? "Newer records" : "Older records"}</button>`}
       </div>
     <//>`;

@@ -7,6 +7,15 @@ const COLOURED_LENGTH_MAX = 100000;
 const DEPTH_MAX = 30;
 const TOKENS = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
+// What a schema makes of it, if any does.
+export const readable = (field) => field?.decoded ?? field;
+export const schemaName = ({ id, guid }) => `schema ${id ?? guid}`;
+
+// Letters that a writer has escaped are shown as letters; what would hide or end a string is not.
+const withLetters = (text) => text.replace(/\\\\|\\\/|(\\u[0-9a-f]{4})+/gi, (escapes) => (escapes === "\\\\" ? escapes : JSON.stringify(JSON.parse(`"${escapes}"`)).slice(1, -1)));
+// Such as a stack trace.
+const withLines = (token, indent) => token.replace(/\\r\\n|\\./g, (escape) => (escape.endsWith("n") ? indent : escape === "\\t" ? "    " : escape));
+
 export function parsed(field) {
   if (!field?.text || field.cut || !/^\s*[{[]/.test(field.text)) return null;
   try {
@@ -17,19 +26,27 @@ export function parsed(field) {
 }
 
 // From the text's own tokens: parsing would round large numbers, and drop repeated keys.
-function laidOut(text) {
-  const tokens = text.match(TOKENS);
+function laidOut(text, show) {
+  const tokens = text.match(TOKENS) ?? [];
   let depth = 0;
   const line = () => `\n${"  ".repeat(Math.min(depth, DEPTH_MAX))}`;
-  const parts = tokens.map((token, index) => {
+  return tokens.map((token, index) => {
     if (token === "{" || token === "[") return depth++, /^[}\]]/.test(tokens[index + 1]) ? token : token + line();
     if (token === "}" || token === "]") return depth--, /^[{[]/.test(tokens[index - 1]) ? token : line() + token;
     if (token === "," || token === ":") return token + (token === "," ? line() : " ");
-    if (text.length > COLOURED_LENGTH_MAX) return format.visible(token);
-    const kind = !token.startsWith('"') ? "atom" : tokens[index + 1] === ":" ? "key" : "string";
-    return html`<span class="json-${kind}">${format.visible(token)}</span>`;
+    return show(withLetters(token), !token.startsWith('"') ? "atom" : tokens[index + 1] === ":" ? "key" : "string", `${line()}  `);
   });
-  return text.length > COLOURED_LENGTH_MAX ? parts.join("") : parts;
+}
+
+export const jsonLines = (text) => laidOut(text, (token) => token).join("").split("\n");
+
+function coloured(text, breaksLines) {
+  const plain = text.length > COLOURED_LENGTH_MAX;
+  const parts = laidOut(text, (token, kind, indent) => {
+    const shown = format.visible(breaksLines && /^(?:[^\\]|\\[^n])*\\n./.test(token.slice(0, 2000)) ? withLines(token, indent) : token);
+    return plain ? shown : html`<span class="json-${kind}">${shown}</span>`;
+  });
+  return plain ? parts.join("") : parts;
 }
 
 const hex = (letter) => letter.charCodeAt(0).toString(16).padStart(2, "0");
@@ -57,15 +74,16 @@ export function Marked({ text, search }) {
 export function Preview({ field, search, absent = "null" }) {
   if (!field) return html`<span class="absent">${absent}</span>`;
   if (field.bytes === 0) return html`<span class="absent">empty</span>`;
-  if (field.text != null) return html`<bdi><${Marked} text=${field.text} search=${search} /></bdi>`;
-  return html`<span class="absent">hex </span>${[...atob(field.base64).slice(0, 64)].map(hex).join(" ")}`;
+  const { text } = readable(field);
+  if (text != null) return html`<bdi><${Marked} text=${/^\s*[{["]/.test(text) && !(search && text.includes(search)) ? withLetters(text) : text} search=${search} /></bdi>`;
+  return html`${field.schema && html`<span class="badge warning">${schemaName(field.schema)}</span> `}<span class="absent">hex </span>${[...atob(field.base64).slice(0, 64)].map(hex).join(" ")}`;
 }
 
 export const kindOf = (field) => (field.text == null ? "binary" : parsed(field) ? "JSON" : "text");
 
-export function Whole({ field, label }) {
+export function Whole({ field, label, breaksLines = true }) {
   const kind = kindOf(field);
   return html`
     <pre class="value ${kind}" tabindex="0" role="group" aria-label=${label}>${
-      kind === "binary" ? dump(atob(field.base64)) : kind === "JSON" ? laidOut(field.text) : format.visible(field.text)}</pre>`;
+      kind === "binary" ? dump(atob(field.base64)) : kind === "JSON" ? coloured(field.text, breaksLines) : format.visible(field.text)}</pre>`;
 }

@@ -1,0 +1,104 @@
+"""Users' own data in Chromium: schemas, filters, stack traces and downloads."""
+
+import json
+import re
+
+import ports
+import scene
+from api import Api
+from browser import see, tab_of
+from harness import expect, thorough
+
+TRACE = ("java.lang.IllegalStateException: no card\n"
+         + "".join(f"\tat shop.Pay.step{n}(Pay.java:{n})\n" for n in range(200)))
+
+
+def downloaded(tab):
+    with tab.page.expect_download() as download:
+        tab.button("Download").click()
+    return download.value.path().read_text()
+
+
+def walk_decoded(tab, cluster, pictures):
+    def stored(topic):
+        done = cluster.run("consume", topic, "--from", "beginning", "--exit", "--json")
+        return sorted(re.sub(r'^.*?"timestamp"', "", line) for line in done.stdout.split("\n")[:-1])
+
+    page, rows = tab.page, tab.rows("Records")
+    tab.open("/topics/bets/records", '"player":"Müller"', "schema 777")
+    rows.filter(has_text="schema 777").get_by_role("button").click()
+    rows.filter(has_text="Müller").first.get_by_role("button").click()
+    tab.shows("Avro by schema", "These bytes name schema 777, but the registry has no schema")
+    tab.inspect("decoded", pictures)
+    tab.fill(field="stake>=597 and player=Mü*")
+    tab.button("Show").click()
+    tab.shows("Done: 2 matches", "Some records were searched only as bytes")
+    lines = [json.loads(line) for line in downloaded(tab).splitlines()]
+    expect([line["value"]["stake"] for line in lines] == [600, 597], lines)
+    tab.shows("Downloaded 2 records. The file lacks matches in records that could not be decoded")
+    tab.open("/topics/bets/records", "Müller")
+    page.get_by_label("As bytes").check()
+    see(rows.first).not_to_contain_text("player")
+    cluster.create_topic("copy", 1)
+    cluster.run("produce", "copy", "--json-lines", text=downloaded(tab))
+    expect(len(stored("copy")) == 602 and stored("copy") == stored("bets"),
+           "the download is not the topic")
+
+
+def walk_subjects(tab, pictures):
+    page = tab.page
+    tab.open("/subjects", "bets-value", "Avro", scene.MARKUP)
+    tab.inspect("subjects", pictures)
+    page.get_by_role("link", name=scene.MARKUP).click()
+    see(page.get_by_role("group", name="Schema")).to_have_text('"string"')
+    tab.open("/subjects/bets-value", "5 lines added and 0 removed since version 1", "backward")
+    see(page.locator("ins").nth(1)).to_contain_text('"name": "note"')
+    tab.inspect("subject", pictures)
+    page.locator("[name=version]").select_option("1")
+    see(page.locator("ins")).to_have_count(0)
+    page.locator("[name=against]").select_option("2")
+    see(page.locator("del")).to_have_count(5)
+
+
+def walk_logs(tab, cluster, pictures):
+    page, rows = tab.page, tab.rows("Records")
+    cluster.create_topic("app", 1)
+    lines = [{"level": 30, "hostname": "web-2", "name": "cart", "msg": "added by Müller"},
+             {"PRIORITY": "4", "_HOSTNAME": "db-1", "_COMM": "postgres", "MESSAGE": "slow"},
+             {"stack_trace": TRACE, "@timestamp": "2024-01-31T12:00:00.123Z", "level": "ERROR",
+              "HOSTNAME": "web-1", "logger_name": "shop.Pay", "message": "payment failed"}]
+    scene.produce(cluster, "app", [{"value": json.dumps(line)} for line in lines])
+    tab.open("/topics/app/records")
+    see(rows).to_have_text([
+        re.compile(r"2024-01-31 13:00:00.123\s*error\s*web-1\s*shop.Pay\s*payment failed"),
+        re.compile(r"warning\s*db-1\s*postgres\s*slow"), re.compile(r"info\s*web-2\s*cart")])
+    rows.first.get_by_role("button").click()
+    stack = page.get_by_role("group", name="Stack trace")
+    see(stack).to_contain_text("step199")
+    expect(stack.text_content() == TRACE, "the stack trace is not shown as lines")
+    tab.inspect("stack-trace", pictures)
+    page.get_by_label("Severity").select_option("warning")
+    tab.shows("Done: 2 matches")
+    values = [json.loads(json.loads(line)["value"]) for line in downloaded(tab).splitlines()]
+    expect(values == lines[:0:-1], "a long record is not downloaded whole")
+    tab.open("/topics/app/records?search=müller", "Done: 1 match")
+    see(page.locator("mark")).to_have_text("Müller")
+
+
+def walk_data(folder, pictures):
+    registry = f"127.0.0.1:{ports.free_ports(1)[0]}"
+    with scene.cluster_of(folder, moldau_registry_listener=registry) as cluster:
+        scene.add_bets(cluster)
+        with tab_of(Api(cluster[1].http).origin, folder) as tab:
+            walk_decoded(tab, cluster, pictures)
+            walk_subjects(tab, pictures)
+            walk_logs(tab, cluster, pictures)
+
+
+def test_schemas_filters_and_downloads(folder):
+    walk_data(folder, pictures=False)
+
+
+@thorough
+def test_pictures_of_schemas_and_stack_traces(folder):
+    walk_data(folder, pictures=True)
