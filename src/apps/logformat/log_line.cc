@@ -125,6 +125,8 @@ class LineParts {
       line_->has_message_member = true;
     }
     if (named->part == LinePart::kTime) return take_time(*named, field.text);
+    // Only journald's is a severity.
+    if (named->name == "priority" && field.path[0].name != "PRIORITY") return;
     if (named->part == LinePart::kSeverity) return take_severity(*named, field.text);
     if (named->part == LinePart::kMessage) return take_message(*named, field);
     if (!is_string || field.text.empty() || !wins(*named)) return;
@@ -133,9 +135,10 @@ class LineParts {
                                      : line_->stack) = field.text;
   }
 
-  // Words such as "event", "name" and "priority" mean something else in other records.
-  [[nodiscard]] bool is_log() const {
-    return has_message_ || (line_->severity && (!by_priority_ || line_->message));
+  // False when it is no log line. "level" and "event" also mean other things, as in a game.
+  [[nodiscard]] bool settle() {
+    if (by_level_number_ && by_common_word_) line_->message.reset();
+    return has_message_ || line_->severity;
   }
 
  private:
@@ -161,7 +164,7 @@ class LineParts {
     const auto severity = word ? word : severity_of_level(named.name, text);
     if (!severity || !wins(named, word ? 0 : kNumberRank)) return;
     line_->severity = severity;
-    by_priority_ = named.name == "priority";
+    by_level_number_ = !word && named.name == "level";
   }
 
   void take_message(const PartName& named, const JsonField& field) {
@@ -174,13 +177,16 @@ class LineParts {
     // ECS has objects that are called "log" and "event".
     if (!is_text && named.name != "message" && named.name != "body") return;
     has_message_ = has_message_ || (is_text && named.name == "message");
-    if (wins(named, is_text ? 0 : kNumberRank)) line_->message = bytes ? *bytes : field.text;
+    if (!wins(named, is_text ? 0 : kNumberRank)) return;
+    line_->message = bytes ? *bytes : field.text;
+    by_common_word_ = named.name == "event" || named.name == "body" || named.name == "log";
   }
 
   LogLine* line_;
   std::array<std::size_t, kPartNames.size()> ranks_{};
   bool has_message_ = false;
-  bool by_priority_ = false;
+  bool by_level_number_ = false;
+  bool by_common_word_ = false;
 };
 
 LogLine read_line_within(std::string_view value, std::size_t depth) {
@@ -188,7 +194,7 @@ LogLine read_line_within(std::string_view value, std::size_t depth) {
   LineParts parts(line);
   const std::string_view object = json_object_in(value);
   if (object.empty() || !visit_json(object, [&](const JsonField& field) { parts.take(field); }) ||
-      !parts.is_log()) {
+      !parts.settle()) {
     return {.source = value};
   }
   if (!line.message || depth + 1 == kJsonInStringsMax) return line;

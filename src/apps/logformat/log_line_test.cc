@@ -59,6 +59,7 @@ TEST(LogLineTest, ReadsCommonLoggers) {
       {R"({"level":"error","code":7})", "|error|||(whole)|"},
       {R"({"message":"m","time":12.5})", "||||m|"},
       {R"({"event":"click","name":"n","time":1700000000})", "||||(whole)|"},
+      {R"({"event":"won","level":5})", "|notice|||(whole)|"},
       {R"({"order":7,"priority":1})", "||||(whole)|"},
       {R"({"level":"error","message":"cut)", "||||(whole)|"}};
   for (const auto& [value, parts] : cases) EXPECT_EQ(parts_of(value), parts) << value;

@@ -2,6 +2,7 @@
 #include "web/internal/shown_record.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace moldau::web {
@@ -114,7 +115,9 @@ bool RecordChoice::read_lines(std::string_view value, std::optional<ShownLog>& l
     if (options_.severity && !line.is_at_least(*options_.severity)) return;
     if (!std::ranges::all_of(options_.fields, passes)) return;
     ++passing;
-    if (has_match || (!line.severity && (!line.message || line.host.empty()))) return;
+    // One of these alone is too common in other records.
+    const std::array marks{line.severity.has_value(), line.message.has_value(), !line.host.empty()};
+    if (has_match || std::ranges::count(marks, true) < 2) return;
     has_match = options_.text.empty() || search_.is_in(line.source);
     if (log && !has_match) return;
     log = {.time = line.time,
