@@ -81,7 +81,7 @@ def add_shop(cluster, api):
 
 
 def add_bets(cluster):
-    """Avro keys and values, with the stakes 0 to 600, and then a value of the unknown schema 777."""
+    """Avro keys and values, with the stakes 0 to 600, then a value of the unknown schema 777."""
     fields = [{"name": "player", "type": "string"}, {"name": "stake", "type": "long"}]
     note = {"name": "note", "type": "string", "default": ""}
     for subject, schema in [("bets-key", "string"), (MARKUP, "string"),
