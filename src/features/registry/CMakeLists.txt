@@ -1,0 +1,1 @@
+add_module(registry DEPS base security metadata serde)

@@ -1,0 +1,95 @@
+#include "registry/internal/parsed.h"
+
+#include <set>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "registry/respond.h"
+
+namespace moldau::registry {
+namespace {
+
+struct ClosureWalk {
+  const State& state;
+  std::vector<const Stored*> order = {};
+  std::set<const Stored*> done = {};
+
+  Result<void> visit(const Definition& definition, std::size_t depth) {
+    // A cycle, which only an import or another registry can make, ends here too.
+    if (depth > serde::kDepthMax) {
+      return refuse(Code::kInvalidSchema,
+                    fmt::format("The references form a cycle, or a chain of more than {} schemas.",
+                                serde::kDepthMax));
+    }
+    for (const Reference& reference : definition.references) {
+      const Version* version = state.version(reference.subject, reference.version);
+      if (version == nullptr) {
+        return refuse(Code::kInvalidSchema,
+                      fmt::format("The reference {} names version {} of subject '{}', which does "
+                                  "not exist. Register that first.",
+                                  reference.name, reference.version, reference.subject));
+      }
+      const Stored* stored = version->schema.get();
+      if (done.contains(stored)) continue;
+      TRY(visit(stored->definition, depth + 1));
+      if (done.insert(stored).second) order.push_back(stored);
+      if (order.size() > serde::kReferencesMax) {
+        return refuse(Code::kInvalidSchema,
+                      fmt::format("The schema refers to more than {} others, also through them.",
+                                  serde::kReferencesMax));
+      }
+    }
+    return {};
+  }
+};
+
+}  // namespace
+
+Result<std::vector<const Stored*>> closure_of(const State& state, const Definition& definition) {
+  ClosureWalk walk{.state = state};
+  TRY(walk.visit(definition, 0));
+  return std::move(walk.order);
+}
+
+Result<serde::SchemaPtr> ParsedSchemas::of(const Stored& stored) { return of(stored.definition); }
+
+Result<serde::SchemaPtr> ParsedSchemas::of(const Definition& definition) {
+  const std::vector<const Stored*> closure = TRY(closure_of(*state_, definition));
+  for (const Stored* stored : closure) {
+    if (referred_to_.contains(stored)) continue;
+    auto schema = after_its_references(stored->definition);
+    if (!schema) {
+      return refuse(schema.error().code,
+                    fmt::format("In the schema with id {}, which it refers to: {}", stored->id,
+                                schema.error().message));
+    }
+    referred_to_.emplace(stored, std::move(*schema));
+  }
+  return after_its_references(definition);
+}
+
+Result<serde::SchemaPtr> ParsedSchemas::after_its_references(const Definition& definition) {
+  const std::optional<serde::Format> format = serde::format_named(definition.type);
+  if (!format) {
+    return refuse(Code::kInvalidSchema,
+                  fmt::format("The schemaType {:.40} is not AVRO, PROTOBUF or JSON.", definition.type));
+  }
+  bytes_ += definition.text.size();
+  if (bytes_ > kParsedBytesMax) {
+    return refuse(Code::kOverLimit,
+                  fmt::format("The call would parse more than {} bytes of schemas. Delete old "
+                              "versions, or choose a level that is not transitive.",
+                              kParsedBytesMax));
+  }
+  std::vector<serde::Reference> references;
+  for (const Reference& reference : definition.references) {
+    const Stored* stored = state_->version(reference.subject, reference.version)->schema.get();
+    references.push_back({.name = reference.name, .schema = referred_to_[stored]});
+  }
+  auto schema = serde::parse(*format, definition.text, references);
+  if (!schema) return refuse(Code::kInvalidSchema, schema.error().text());
+  return std::move(*schema);
+}
+
+}  // namespace moldau::registry

@@ -1,0 +1,366 @@
+// The calls that bring a schema: to find it in a subject, to check it, and to register it.
+#include <algorithm>
+#include <limits>
+#include <set>
+
+#include <fmt/core.h>
+
+#include "base/hash.h"
+#include "base/result.h"
+#include "registry/internal/calls.h"
+
+namespace moldau::registry {
+namespace {
+
+constexpr std::int32_t kNumberMax = std::numeric_limits<std::int32_t>::max();
+
+struct Candidate {
+  Definition given;  // with the text in `form`
+  // With the metadata and rules that a new version would inherit, and those of the configuration.
+  Definition completed;
+  serde::SchemaPtr schema;
+  serde::TextForm form = serde::TextForm::kCanonical;
+  std::int32_t id = 0;       // that the request asks for, or 0
+  std::int32_t version = 0;  // the same
+  json::object config;
+};
+
+Result<void> resolve_references(Turn& turn, Definition& definition) {
+  if (definition.references.size() > serde::kReferencesMax) {
+    return refuse(Code::kInvalidSchema,
+                  fmt::format("A schema has at most {} references.", serde::kReferencesMax));
+  }
+  for (Reference& reference : definition.references) {
+    reference.subject = std::string(without_default_context(reference.subject));
+    turn.outcome.sees_all_of.push_back(reference.subject);
+    if (reference.version != kLatest) continue;
+    const Place latest = latest_of(turn.state, reference.subject, false);
+    if (latest.version != nullptr) reference.version = latest.number;
+  }
+  return {};
+}
+
+Result<Candidate> candidate_of(Turn& turn) {
+  const json::object body = TRY(body_of(turn));
+  auto read = read_definition(body);
+  if (!read) return refuse(Code::kInvalidSchema, std::move(read).error());
+  TRY(check_metadata(field(body, "metadata")));
+  TRY(check_rule_set(field(body, "ruleSet")));
+  Candidate candidate;
+  Definition& given = candidate.given = std::move(*read);
+  TRY(resolve_references(turn, given));
+  const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
+  const Definition* before = latest == nullptr ? nullptr : &latest->schema->definition;
+  if (given.text.empty()) {
+    // Such a request changes only the metadata or the rules.
+    if (before == nullptr || (given.metadata.empty() && given.rule_set.empty())) {
+      return refuse(Code::kInvalidSchema, "The request has no schema: give its text as \"schema\".");
+    }
+    given = {before->type, before->text, before->references, given.metadata, given.rule_set};
+  }
+  candidate.config = config_in_force(turn);
+  const bool normalize = turn.call.flag("normalize") || flag_at(candidate.config, "normalize");
+  if (normalize) {
+    candidate.form = serde::TextForm::kNormalized;
+    std::ranges::sort(given.references);
+    given.references.erase(std::ranges::unique(given.references).begin(), given.references.end());
+  }
+  auto schema = turn.parsed.of(given);
+  if (!schema) {
+    return refuse(schema.error().code, fmt::format("The {:.40} schema is invalid. {}", given.type,
+                                                   schema.error().message));
+  }
+  candidate.schema = std::move(*schema);
+  given.text = candidate.schema->text(candidate.form);
+  candidate.id = std::max(number_at(body, "id").value_or(0), 0);
+  candidate.version = std::max(number_at(body, "version").value_or(0), 0);
+  candidate.completed = given;
+  if (mode_in_force(turn) == "IMPORT") return candidate;
+  if (before != nullptr) {
+    if (field(body, "metadata") == nullptr) candidate.completed.metadata = before->metadata;
+    if (field(body, "ruleSet") == nullptr) candidate.completed.rule_set = before->rule_set;
+  }
+  complete_contract(candidate.config, candidate.completed);
+  return candidate;
+}
+
+std::uint64_t text_hash(std::string_view text) {
+  base::Fnv64 hash;
+  hash.add(text);
+  return hash.value() | 1;
+}
+
+// Another registry, or a call without normalize, has stored the same schema in another spelling.
+Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& candidate,
+                             std::uint64_t hash) {
+  const Definition& definition = stored.definition;
+  if (definition.type != candidate.given.type ||
+      !std::ranges::is_permutation(definition.references, candidate.given.references)) {
+    return false;
+  }
+  if (definition.text == candidate.given.text) return true;
+  auto& known = stored.text_hashes.at(candidate.form == serde::TextForm::kCanonical ? 0 : 1);
+  if (const std::uint64_t seen = known.load(); seen != 0 && seen != hash) return false;
+  const auto schema = turn.parsed.of(stored);
+  if (!schema && schema.error().code == Code::kOverLimit) {
+    // The hashes that are known by now let the next call get further.
+    return refuse(Code::kTimedOut, "The subject has many large versions to read. Try again.");
+  }
+  if (!schema) return false;
+  const std::string text = (*schema)->text(candidate.form);
+  known.store(text_hash(text));
+  return text == candidate.given.text;
+}
+
+// The versions with the candidate's schema, whatever their metadata and rules. The newest is first.
+Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate, bool with_deleted) {
+  std::vector<Place> places;
+  const Versions* versions = turn.state.versions(turn.call.subject);
+  if (versions == nullptr) return places;
+  const std::uint64_t hash = text_hash(candidate.given.text);
+  for (auto at = versions->rbegin(); at != versions->rend(); ++at) {
+    if (at->second.deleted && !with_deleted) continue;
+    if (TRY(has_same_schema(turn, *at->second.schema, candidate, hash))) {
+      places.push_back({turn.call.subject, at->first, &at->second});
+    }
+  }
+  return places;
+}
+
+const Place* with_contract_of(const std::vector<Place>& places, const Definition& wanted) {
+  const auto found = std::ranges::find_if(places, [&wanted](const Place& place) {
+    const Definition& definition = place.version->schema->definition;
+    return definition.metadata == wanted.metadata && definition.rule_set == wanted.rule_set;
+  });
+  return found == places.end() ? nullptr : &*found;
+}
+
+const Place* same_version(const std::vector<Place>& places, const Candidate& candidate) {
+  const Place* place = with_contract_of(places, candidate.completed);
+  // Else a producer that registers its old schema would make a version with the newest rules.
+  const bool bare = candidate.given.metadata.empty() && candidate.given.rule_set.empty();
+  const bool inherits = candidate.completed != candidate.given;
+  if (place == nullptr) place = with_contract_of(places, candidate.given);
+  return place == nullptr && bare && inherits && !places.empty() ? &places.front() : place;
+}
+
+std::string level_of(const Candidate& candidate) {
+  return std::string(text_at(candidate.config, "compatibilityLevel").value_or(""));
+}
+
+Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& place,
+                          std::vector<std::string>& reasons) {
+  const Stored& stored = *place.version->schema;
+  if (stored.definition.type != candidate.given.type) {
+    reasons.push_back(fmt::format("Version {} is of type {:.40}, and the new schema of type {}.",
+                                  place.number, stored.definition.type, candidate.given.type));
+    return {};
+  }
+  const auto old = turn.parsed.of(stored);
+  if (!old) {
+    if (old.error().code == Code::kOverLimit) return std::unexpected(old.error());
+    reasons.push_back(fmt::format("Version {} cannot be parsed. {}", place.number, old.error().message));
+    return {};
+  }
+  const std::string level = level_of(candidate);
+  if (!level.starts_with("FORWARD")) {
+    for (const serde::Error& error : candidate.schema->cannot_read(**old)) {
+      reasons.push_back(
+          fmt::format("The new schema cannot read version {}: {}", place.number, error.text()));
+    }
+  }
+  if (!level.starts_with("BACKWARD")) {
+    for (const serde::Error& error : (*old)->cannot_read(*candidate.schema)) {
+      reasons.push_back(
+          fmt::format("Version {} cannot read the new schema: {}", place.number, error.text()));
+    }
+  }
+  return {};
+}
+
+// Against the versions that the level names, or only against `only`.
+Result<std::vector<std::string>> incompatibilities(Turn& turn, const Candidate& candidate,
+                                                   const Version* only) {
+  std::vector<std::string> reasons;
+  const std::string level = level_of(candidate);
+  const Versions* versions = turn.state.versions(turn.call.subject);
+  if (level == "NONE" || versions == nullptr) return reasons;
+  const std::string_view group = text_at(candidate.config, "compatibilityGroup").value_or("");
+  const auto own_group = group.empty() ? std::nullopt : property_of(candidate.completed, group);
+  for (auto at = versions->rbegin(); at != versions->rend() && reasons.size() < kReasonsMax; ++at) {
+    const Version& version = at->second;
+    if (version.deleted || (only != nullptr && only != &version)) continue;
+    if (!group.empty() && property_of(version.schema->definition, group) != own_group) continue;
+    TRY(compare_with(turn, candidate, {turn.call.subject, at->first, &version}, reasons));
+    if (!level.ends_with("_TRANSITIVE")) break;
+  }
+  reasons.resize(std::min(reasons.size(), kReasonsMax));
+  return reasons;
+}
+
+Result<void> check_compatible(Turn& turn, const Candidate& candidate) {
+  const std::vector<std::string> reasons = TRY(incompatibilities(turn, candidate, nullptr));
+  if (reasons.empty()) return {};
+  std::string message =
+      fmt::format("The schema is incompatible with subject '{}', whose level is {}.",
+                  turn.call.subject, level_of(candidate));
+  for (const std::string& reason : reasons) message += " " + reason;
+  return refuse(Code::kIncompatible, std::move(message));
+}
+
+Result<void> check_new_definition(const Turn& turn, const Definition& definition, bool imports) {
+  for (const Reference& reference : definition.references) {
+    if (imports || !turn.state.version(reference.subject, reference.version)->deleted) continue;
+    return refuse(Code::kInvalidSchema,
+                  fmt::format("The reference {} names version {} of subject '{}', which is deleted.",
+                              reference.name, reference.version, reference.subject));
+  }
+  std::size_t bytes = definition.bytes();
+  for (const Stored* stored : TRY(closure_of(turn.state, definition))) {
+    bytes += stored->definition.text.size();
+  }
+  // The canonical text can be longer than the one that was parsed.
+  if (definition.text.size() > serde::kSchemaBytesMax || bytes > kBundleBytesMax ||
+      std::max(definition.metadata.size(), definition.rule_set.size()) > kContractBytesMax) {
+    return refuse(Code::kSchemaTooLarge,
+                  fmt::format("The schema is too large. The limits are {} bytes for its canonical "
+                              "text, {} with all that it refers to, and {} each for its metadata "
+                              "and its rules.",
+                              serde::kSchemaBytesMax, kBundleBytesMax, kContractBytesMax));
+  }
+  return check_room(turn, definition.bytes());
+}
+
+Result<std::int32_t> number_for(const Turn& turn, const Candidate& candidate, bool imports) {
+  const std::string& subject = turn.call.subject;
+  const std::int32_t last = latest_of(turn.state, subject, true).number;
+  if (imports && candidate.version > 0) {
+    const Version* taken = turn.state.version(subject, candidate.version);
+    if (taken == nullptr || (taken->deleted && taken->schema->id == candidate.id)) {
+      return candidate.version;
+    }
+    return refuse(Code::kNotPermitted,
+                  fmt::format("Version {} of subject '{}' has the id {} already. Delete it "
+                              "permanently first.",
+                              candidate.version, subject, taken->schema->id));
+  }
+  if (last == kNumberMax) return refuse(Code::kOverLimit, "The subject has used its last version.");
+  if (candidate.version > 0 && candidate.version != last + 1) {
+    return refuse(Code::kInvalidSchema,
+                  fmt::format("The request asks for version {}, and the next one is {}.",
+                              candidate.version, last + 1));
+  }
+  return last + 1;
+}
+
+// `again` is a deleted version of the subject with the same schema, or null.
+Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Place* again) {
+  const State& state = turn.state;
+  const Stored* same = state.with_definition(candidate.completed);
+  if (candidate.id > 0) {
+    const Stored* holder = state.with_id(candidate.id);
+    if (holder != nullptr &&
+        (holder->definition.metadata != candidate.completed.metadata ||
+         holder->definition.rule_set != candidate.completed.rule_set ||
+         !TRY(has_same_schema(turn, *holder, candidate, text_hash(candidate.given.text))))) {
+      return refuse(Code::kNotPermitted,
+                    fmt::format("The id {} belongs to another schema.", candidate.id));
+    }
+    same = holder;
+  } else if (same == nullptr && again != nullptr) {
+    same = again->version->schema.get();
+  }
+  SchemaValue value;
+  if (same != nullptr) {
+    value.id = same->id;
+    value.guid = same->guid;
+    value.definition = same->definition;
+    return value;
+  }
+  if (candidate.id == 0 && state.ids().highest == kNumberMax) {
+    return refuse(Code::kOverLimit, "The registry has given out its highest id, 2147483647.");
+  }
+  value.id = candidate.id > 0 ? candidate.id : state.ids().highest + 1;
+  value.definition = candidate.completed;
+  value.guid = guid_of(value.definition);
+  // The digest leaves the type out, so an Avro schema and a JSON Schema can have the same.
+  for (const Stored* other = state.with_guid(value.guid);
+       other != nullptr && other->definition != value.definition;
+       other = state.with_guid(value.guid)) {
+    ++value.guid.lsb;
+  }
+  return value;
+}
+
+// Clients keep their own text unless they get one, which only the rules make necessary.
+std::string registered(std::int32_t id, const base::Uuid& guid, std::int32_t version,
+                       const Definition& definition) {
+  json::object out{{"id", id}, {"version", version}, {"guid", serde::guid_text(guid)}};
+  if (!definition.metadata.empty() || !definition.rule_set.empty()) {
+    write_definition(definition, out);
+  }
+  return json::serialize(out);
+}
+
+}  // namespace
+
+Body look_up(Turn& turn) {
+  const bool with_deleted = turn.call.flag("deleted");
+  TRY(find_subject(turn, with_deleted));
+  const Candidate candidate = TRY(candidate_of(turn));
+  const std::vector<Place> places = TRY(versions_like(turn, candidate, with_deleted));
+  const Place* place = same_version(places, candidate);
+  if (place != nullptr) return describe_version(turn, *place);
+  return refuse(Code::kNoSchema,
+                fmt::format("Schema not found: it is no version of subject '{}'.", turn.call.subject));
+}
+
+Body check_schema(Turn& turn) {
+  const Call& call = turn.call;
+  const Version* only = latest_of(turn.state, call.subject, false).version;
+  if (call.version != kLatest) {
+    only = call.version == 0 ? nullptr : TRY(find_version(turn, false)).version;
+  }
+  const Candidate candidate = TRY(candidate_of(turn));
+  const std::vector<std::string> reasons = TRY(incompatibilities(turn, candidate, only));
+  json::object out{{"is_compatible", reasons.empty()}};
+  if (call.flag("verbose")) out["messages"] = json::array(reasons.begin(), reasons.end());
+  return json::serialize(out);
+}
+
+Body register_schema(Turn& turn) {
+  const Candidate candidate = TRY(candidate_of(turn));
+  std::vector<Place> places = TRY(versions_like(turn, candidate, true));
+  std::vector<Place> live;
+  std::ranges::copy_if(places, std::back_inserter(live), [&candidate](const Place& place) {
+    return !place.version->deleted && (candidate.version == 0 || candidate.version == place.number) &&
+           (candidate.id == 0 || candidate.id == place.version->schema->id);
+  });
+  // Also when nothing may be written, so that producers go on.
+  if (const Place* place = same_version(live, candidate)) {
+    const Stored& stored = *place->version->schema;
+    return registered(stored.id, stored.guid, place->number, stored.definition);
+  }
+  TRY(check_writable(turn));
+  const bool imports = mode_in_force(turn) == "IMPORT";
+  if (imports != (candidate.id > 0)) {
+    return refuse(Code::kNotPermitted,
+                  fmt::format(fmt::runtime(imports ? "Subject '{}' is in the mode IMPORT, where a "
+                                                     "request gives the schema's id."
+                                                   : "Subject '{}' is not in the mode IMPORT, so "
+                                                     "the registry chooses the id."),
+                              turn.call.subject));
+  }
+  TRY(check_new_definition(turn, candidate.completed, imports));
+  const std::int32_t number = TRY(number_for(turn, candidate, imports));
+  if (!imports) TRY(check_compatible(turn, candidate));
+  const SchemaValue value =
+      TRY(value_for(turn, candidate, with_contract_of(places, candidate.completed)));
+  const Key key{.kind = KeyKind::kSchema, .subject = turn.call.subject, .version = number};
+  turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
+  turn.outcome.change = fmt::format("{} version {} of subject {} with id {}",
+                                    imports ? "imported" : "registered", number, key.subject, value.id);
+  return registered(value.id, value.guid, number, value.definition);
+}
+
+}  // namespace moldau::registry
