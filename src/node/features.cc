@@ -7,6 +7,7 @@
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
 #include "node/broker.h"
+#include "registry_host/registry_host.h"
 
 namespace moldau::broker {
 
@@ -14,6 +15,7 @@ void Broker::add_built_in_features() {
   add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));
+  add_feature(make_schema_registry(*this));
   add_feature(make_audit(*this));
 }
 

@@ -69,7 +69,8 @@ std::string bundle_of(const State& state, const Stored& stored, const std::vecto
     bare.text = one->definition.text;
     for (const Reference& reference : one->definition.references) {
       const Stored* target = state.version(reference.subject, reference.version)->schema.get();
-      bare.references.push_back({.name = reference.name, .subject = {}, .version = indexes[target]});
+      bare.references.push_back(
+          {.name = reference.name, .subject = {}, .version = indexes[target]});
     }
     indexes[one] = static_cast<std::int32_t>(schemas.size());
     write_definition(bare, schemas.emplace_back(json::object()).get_object());

@@ -1,5 +1,5 @@
-// A bundle is a schema with its subjects and all that it refers to, in one response. Brokers ask for
-// it to check records. Any thread.
+// A bundle is a schema with its subjects and all that it refers to, in one response. Brokers ask
+// for it to check records. Any thread.
 #pragma once
 
 #include <expected>

@@ -113,8 +113,9 @@ Result<void> read_part(char kind, const std::string& text, Call& call) {
   } else if (kind == 'V') {
     call.version = text == "latest" ? kLatest : whole_number(text).value_or(0);
     if (call.version <= 0 && call.version != kLatest) {
-      return refuse(Code::kInvalidVersion,
-                    fmt::format("The version '{}' is neither a number from 1 on nor latest.", text));
+      return refuse(
+          Code::kInvalidVersion,
+          fmt::format("The version '{}' is neither a number from 1 on nor latest.", text));
     }
   } else if (const auto id = whole_number(text); id && kind == 'I') {
     call.schema = *id;
@@ -146,6 +147,11 @@ Response Refusal::response() const {
   base::append_json_string(body, message);
   return {.status = static_cast<std::int16_t>(number < 1000 ? number : number / 100),
           .body = body + "}"};
+}
+
+std::string message_of(const Response& response) {
+  const json::object body = object_of(response.body);
+  return std::string(text_at(body, "message").value_or("The registry's response is malformed."));
 }
 
 Result<Call> Call::parse(std::string_view method, std::string_view target) {

@@ -64,6 +64,9 @@ struct Refusal {
   [[nodiscard]] Response response() const;
 };
 
+// Of a refusal's response.
+[[nodiscard]] std::string message_of(const Response& response);
+
 template <class T>
 using Result = std::expected<T, Refusal>;
 
@@ -103,7 +106,14 @@ enum class Route : std::uint8_t {
 };
 
 // What is asked of the ACLs before the call is made. Outcome names what only the state can tell.
-enum class Right : std::uint8_t { kNone, kDescribe, kWrite, kAlterConfigs, kAlterCluster, kClusterAction };
+enum class Right : std::uint8_t {
+  kNone,
+  kDescribe,
+  kWrite,
+  kAlterConfigs,
+  kAlterCluster,
+  kClusterAction
+};
 
 struct Call {
   Route route = Route::kRoot;

@@ -54,12 +54,14 @@ base::Uuid guid_of(const Definition& definition) {
   std::string all = definition.text;
   for (const Reference& reference : definition.references) {
     all += reference.name + reference.subject;
-    for (int shift = 24; shift >= 0; shift -= 8) all += static_cast<char>(reference.version >> shift);
+    for (int shift = 24; shift >= 0; shift -= 8)
+      all += static_cast<char>(reference.version >> shift);
   }
   if (!definition.metadata.empty()) {
     all += '\1';
     const json::object metadata = object_of(definition.metadata);
-    for (const char* name : {"tags", "properties", "sensitive"}) add_texts(field(metadata, name), all);
+    for (const char* name : {"tags", "properties", "sensitive"})
+      add_texts(field(metadata, name), all);
   }
   if (!definition.rule_set.empty()) {
     all += '\1';

@@ -77,10 +77,12 @@ Result<json::object> body_of(const Turn& turn) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
     return refuse(Code::kBadRequest, "The body is UTF-16. Send it as UTF-8.");
   }
-  if (text.empty()) return refuse(Code::kMalformedBody, "The call needs a JSON object as its body.");
+  if (text.empty())
+    return refuse(Code::kMalformedBody, "The call needs a JSON object as its body.");
   auto object = parse_object(text);
   if (object) return std::move(*object);
-  return refuse(Code::kBadRequest, "The body is not a JSON object in UTF-8: " + object.error() + ".");
+  return refuse(Code::kBadRequest,
+                "The body is not a JSON object in UTF-8: " + object.error() + ".");
 }
 
 Result<void> check_room(const Turn& turn, std::size_t bytes) {
@@ -99,8 +101,11 @@ Result<void> check_room(const Turn& turn, std::size_t bytes) {
 Outcome respond(const State& state, const Call& call, std::string_view body,
                 const Circumstances& circumstances) {
   Outcome outcome;
-  Turn turn{
-      .state = state, .call = call, .body = body, .circumstances = circumstances, .outcome = outcome};
+  Turn turn{.state = state,
+            .call = call,
+            .body = body,
+            .circumstances = circumstances,
+            .outcome = outcome};
   Body decided = decide(turn);
   if (decided && !outcome.records.empty() && !circumstances.read_only.empty()) {
     decided = refuse(Code::kNotPermitted, circumstances.read_only);

@@ -1,5 +1,5 @@
-// The REST API as a function of the state: a response, and the records that must be committed before
-// it is sent. Any thread.
+// The REST API as a function of the state: a response, and the records that must be committed
+// before it is sent. Any thread.
 #pragma once
 
 #include <cstddef>

@@ -145,8 +145,8 @@ void State::remove(std::string_view subject, std::int32_t number) {
 
 void State::clear_deleted(std::string_view subject) {
   std::vector<std::pair<std::string, std::int32_t>> gone;
-  const auto [first, last] =
-      subject.empty() ? std::pair(subjects_.begin(), subjects_.end()) : subjects_.equal_range(subject);
+  const auto [first, last] = subject.empty() ? std::pair(subjects_.begin(), subjects_.end())
+                                             : subjects_.equal_range(subject);
   for (auto at = first; at != last; ++at) {
     for (const auto& [number, version] : at->second) {
       if (version.deleted) gone.emplace_back(at->first, number);
@@ -226,8 +226,8 @@ const Stored* State::with_guid(const base::Uuid& guid) const {
 
 const Stored* State::with_definition(const Definition& definition) const {
   const std::uint64_t hash = hash_of(definition);
-  for (auto at = hashes_.lower_bound({hash, 0, {}}); at != hashes_.end() && std::get<0>(*at) == hash;
-       ++at) {
+  for (auto at = hashes_.lower_bound({hash, 0, {}});
+       at != hashes_.end() && std::get<0>(*at) == hash; ++at) {
     // Not by the place, because readers of the id must get this very schema.
     const Stored* stored = with_id(std::get<1>(*at));
     if (stored->definition == definition) return stored;

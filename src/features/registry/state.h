@@ -1,6 +1,6 @@
 // State is what the records of _schemas say. Only replay() changes it, which checks no precondition
-// (compaction removes the records that others rested on) and parses no schema. Any number of threads
-// may read it while nobody replays.
+// (compaction removes the records that others rested on) and parses no schema. Any number of
+// threads may read it while nobody replays.
 #pragma once
 
 #include <array>
@@ -61,7 +61,8 @@ class State {
   [[nodiscard]] const Version* version(std::string_view subject, std::int32_t number) const;
   // By subject and version.
   [[nodiscard]] std::vector<Place> places_of(std::int32_t id) const;
-  [[nodiscard]] std::vector<Place> referrers_of(std::string_view subject, std::int32_t number) const;
+  [[nodiscard]] std::vector<Place> referrers_of(std::string_view subject,
+                                                std::int32_t number) const;
   // An inherited log can give one id to two schemas. Then that of the first subject counts.
   [[nodiscard]] const Stored* with_id(std::int32_t id) const;
   // Of several, these two find the lowest id.

@@ -34,7 +34,7 @@ class SchemaLookup {
   virtual ~SchemaLookup() = default;
 
   // On any thread. Null if the schema is not cached, or if the leader has not confirmed it for some
-  // seconds. `now` is a loop's now(). It takes a lock, so keep the result for a batch.
+  // seconds. `now` is a loop's now(). Loops share the cache, so keep the result for a batch.
   [[nodiscard]] virtual KnownSchemaPtr cached(const serde::SchemaName& name, base::Instant now) = 0;
 
   // Asks the leader, and fills the cache. Call it on `loop`, which may be any of the node's. Null

@@ -34,7 +34,8 @@ bool is_rule(const json::value& value) {
   if (rule == nullptr || text_at(*rule, "name").value_or("").empty()) return false;
   const json::value* tags = field(*rule, "tags");
   return is_one_of(*rule, "kind", {"TRANSFORM", "CONDITION"}) &&
-         is_one_of(*rule, "mode", {"UPGRADE", "DOWNGRADE", "UPDOWN", "READ", "WRITE", "WRITEREAD"}) &&
+         is_one_of(*rule, "mode",
+                   {"UPGRADE", "DOWNGRADE", "UPDOWN", "READ", "WRITE", "WRITEREAD"}) &&
          is_map_of(field(*rule, "params"), &is_text) && (tags == nullptr || is_text_list(*tags));
 }
 
@@ -98,10 +99,11 @@ Result<void> check_rule_set(const json::value* rule_set) {
     const json::value* rules = field(rule_set->get_object(), name);
     if (rules == nullptr) continue;
     if (!rules->is_array() || !std::ranges::all_of(rules->get_array(), &is_rule)) {
-      return refuse(Code::kInvalidRuleSet,
-                    fmt::format("{} is a list of rules. Each has a name, a known kind and mode, and "
-                                "strings as its params and tags.",
-                                name));
+      return refuse(
+          Code::kInvalidRuleSet,
+          fmt::format("{} is a list of rules. Each has a name, a known kind and mode, and "
+                      "strings as its params and tags.",
+                      name));
     }
     std::set<std::optional<std::string_view>> names;
     for (const json::value& rule : rules->get_array()) {

@@ -51,12 +51,14 @@ Body delete_subject(Turn& turn) {
   const Versions* versions = TRY(find_subject(turn, true));
   const bool has_live = latest_of(turn.state, subject, false).version != nullptr;
   if (permanent && has_live) {
-    return refuse(Code::kSubjectNotSoftDeleted,
-                  fmt::format("Subject '{}' is in use. Delete it without permanent=true first.", subject));
+    return refuse(
+        Code::kSubjectNotSoftDeleted,
+        fmt::format("Subject '{}' is in use. Delete it without permanent=true first.", subject));
   }
   if (!permanent && !has_live) {
-    return refuse(Code::kSubjectSoftDeleted,
-                  fmt::format("Subject '{}' is deleted already. Add permanent=true to remove it.", subject));
+    return refuse(
+        Code::kSubjectSoftDeleted,
+        fmt::format("Subject '{}' is deleted already. Add permanent=true to remove it.", subject));
   }
   TRY(check_writable(turn));
   std::vector<std::int32_t> numbers;
@@ -70,11 +72,13 @@ Body delete_subject(Turn& turn) {
   } else {
     // The highest of all, because compaction leaves only the last of these records.
     const json::object value{{"subject", subject}, {"version", versions->rbegin()->first}};
-    turn.outcome.records.push_back({.key = Key{.kind = KeyKind::kDeleteSubject, .subject = subject}.text(),
-                                    .value = json::serialize(value)});
+    turn.outcome.records.push_back(
+        {.key = Key{.kind = KeyKind::kDeleteSubject, .subject = subject}.text(),
+         .value = json::serialize(value)});
     drop_settings(turn);
   }
-  turn.outcome.change = fmt::format("deleted subject {}{}", subject, permanent ? " permanently" : "");
+  turn.outcome.change =
+      fmt::format("deleted subject {}{}", subject, permanent ? " permanently" : "");
   return json::serialize(json::array(numbers.begin(), numbers.end()));
 }
 
@@ -90,10 +94,11 @@ Body delete_version(Turn& turn) {
                               place.number, subject));
   }
   if (!permanent && version.deleted) {
-    return refuse(Code::kVersionSoftDeleted,
-                  fmt::format("Version {} of subject '{}' is deleted already. Add permanent=true to "
-                              "remove it.",
-                              place.number, subject));
+    return refuse(
+        Code::kVersionSoftDeleted,
+        fmt::format("Version {} of subject '{}' is deleted already. Add permanent=true to "
+                    "remove it.",
+                    place.number, subject));
   }
   TRY(check_writable(turn));
   TRY(check_unreferenced(turn, place.number, permanent));

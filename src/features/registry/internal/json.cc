@@ -60,7 +60,9 @@ std::expected<json::object, std::string> parse_object(std::string_view text) {
   return std::move(value.get_object());
 }
 
-json::object object_of(std::string_view text) { return parse_object(text).value_or(json::object()); }
+json::object object_of(std::string_view text) {
+  return parse_object(text).value_or(json::object());
+}
 
 const json::value* field(const json::object& object, std::string_view name) {
   const json::value* value = object.if_contains(name);
@@ -121,8 +123,9 @@ void write_definition(const Definition& definition, json::object& out) {
   if (!definition.references.empty()) {
     json::array& list = out["references"].emplace_array();
     for (const Reference& reference : definition.references) {
-      list.push_back(json::object{
-          {"name", reference.name}, {"subject", reference.subject}, {"version", reference.version}});
+      list.push_back(json::object{{"name", reference.name},
+                                  {"subject", reference.subject},
+                                  {"version", reference.version}});
     }
   }
   if (!definition.metadata.empty()) out["metadata"] = object_of(definition.metadata);

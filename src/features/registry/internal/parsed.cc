@@ -72,8 +72,9 @@ Result<serde::SchemaPtr> ParsedSchemas::of(const Definition& definition) {
 Result<serde::SchemaPtr> ParsedSchemas::after_its_references(const Definition& definition) {
   const std::optional<serde::Format> format = serde::format_named(definition.type);
   if (!format) {
-    return refuse(Code::kInvalidSchema,
-                  fmt::format("The schemaType {:.40} is not AVRO, PROTOBUF or JSON.", definition.type));
+    return refuse(
+        Code::kInvalidSchema,
+        fmt::format("The schemaType {:.40} is not AVRO, PROTOBUF or JSON.", definition.type));
   }
   bytes_ += definition.text.size();
   if (bytes_ > kParsedBytesMax) {

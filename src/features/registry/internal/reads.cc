@@ -105,8 +105,8 @@ Result<Found> find_schema(Turn& turn) {
                              ? turn.state.with_guid(*guid)
                              : turn.state.with_id(std::get<std::int32_t>(turn.call.schema));
   if (stored == nullptr) {
-    return refuse(Code::kNoSchema,
-                  fmt::format("Schema not found: none has the {}.", serde::describe(turn.call.schema)));
+    return refuse(Code::kNoSchema, fmt::format("Schema not found: none has the {}.",
+                                               serde::describe(turn.call.schema)));
   }
   Found found{.stored = stored, .places = turn.state.places_of(stored->id)};
   std::vector<std::string>& subjects = turn.outcome.sees_one_of;
@@ -158,7 +158,8 @@ Body list_schemas(Turn& turn) {
   for (auto [at, end] = subjects_with_prefix(turn); at != end && !page.full(); ++at) {
     const std::string& subject = at->first;
     if (!is_visible(turn, subject)) continue;
-    const Version* only = latest_only ? latest_of(turn.state, subject, with_deleted).version : nullptr;
+    const Version* only =
+        latest_only ? latest_of(turn.state, subject, with_deleted).version : nullptr;
     for (const auto& [number, version] : at->second) {
       if ((version.deleted && !with_deleted) || (latest_only && &version != only)) continue;
       const Place place{subject, number, &version};

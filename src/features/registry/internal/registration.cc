@@ -54,7 +54,8 @@ Result<Candidate> candidate_of(Turn& turn) {
   if (given.text.empty()) {
     // Such a request changes only the metadata or the rules.
     if (before == nullptr || (given.metadata.empty() && given.rule_set.empty())) {
-      return refuse(Code::kInvalidSchema, "The request has no schema: give its text as \"schema\".");
+      return refuse(Code::kInvalidSchema,
+                    "The request has no schema: give its text as \"schema\".");
     }
     given = {before->type, before->text, before->references, given.metadata, given.rule_set};
   }
@@ -113,7 +114,8 @@ Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& 
 }
 
 // The versions with the candidate's schema, whatever their metadata and rules. The newest is first.
-Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate, bool with_deleted) {
+Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate,
+                                         bool with_deleted) {
   std::vector<Place> places;
   const Versions* versions = turn.state.versions(turn.call.subject);
   if (versions == nullptr) return places;
@@ -159,7 +161,8 @@ Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& p
   const auto old = turn.parsed.of(stored);
   if (!old) {
     if (old.error().code == Code::kOverLimit) return std::unexpected(old.error());
-    reasons.push_back(fmt::format("Version {} cannot be parsed. {}", place.number, old.error().message));
+    reasons.push_back(
+        fmt::format("Version {} cannot be parsed. {}", place.number, old.error().message));
     return {};
   }
   const std::string level = level_of(candidate);
@@ -211,9 +214,10 @@ Result<void> check_compatible(Turn& turn, const Candidate& candidate) {
 Result<void> check_new_definition(const Turn& turn, const Definition& definition, bool imports) {
   for (const Reference& reference : definition.references) {
     if (imports || !turn.state.version(reference.subject, reference.version)->deleted) continue;
-    return refuse(Code::kInvalidSchema,
-                  fmt::format("The reference {} names version {} of subject '{}', which is deleted.",
-                              reference.name, reference.version, reference.subject));
+    return refuse(
+        Code::kInvalidSchema,
+        fmt::format("The reference {} names version {} of subject '{}', which is deleted.",
+                    reference.name, reference.version, reference.subject));
   }
   std::size_t bytes = definition.bytes();
   for (const Stored* stored : TRY(closure_of(turn.state, definition))) {
@@ -311,8 +315,8 @@ Body look_up(Turn& turn) {
   const std::vector<Place> places = TRY(versions_like(turn, candidate, with_deleted));
   const Place* place = same_version(places, candidate);
   if (place != nullptr) return describe_version(turn, *place);
-  return refuse(Code::kNoSchema,
-                fmt::format("Schema not found: it is no version of subject '{}'.", turn.call.subject));
+  return refuse(Code::kNoSchema, fmt::format("Schema not found: it is no version of subject '{}'.",
+                                             turn.call.subject));
 }
 
 Body check_schema(Turn& turn) {
@@ -333,7 +337,8 @@ Body register_schema(Turn& turn) {
   std::vector<Place> places = TRY(versions_like(turn, candidate, true));
   std::vector<Place> live;
   std::ranges::copy_if(places, std::back_inserter(live), [&candidate](const Place& place) {
-    return !place.version->deleted && (candidate.version == 0 || candidate.version == place.number) &&
+    return !place.version->deleted &&
+           (candidate.version == 0 || candidate.version == place.number) &&
            (candidate.id == 0 || candidate.id == place.version->schema->id);
   });
   // Also when nothing may be written, so that producers go on.
@@ -358,8 +363,9 @@ Body register_schema(Turn& turn) {
       TRY(value_for(turn, candidate, with_contract_of(places, candidate.completed)));
   const Key key{.kind = KeyKind::kSchema, .subject = turn.call.subject, .version = number};
   turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
-  turn.outcome.change = fmt::format("{} version {} of subject {} with id {}",
-                                    imports ? "imported" : "registered", number, key.subject, value.id);
+  turn.outcome.change =
+      fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
+                  number, key.subject, value.id);
   return registered(value.id, value.guid, number, value.definition);
 }
 

@@ -11,8 +11,8 @@ namespace moldau::registry {
 namespace {
 
 constexpr std::array<std::string_view, 7> kLevels{
-    "NONE",   "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL",
-    "FULL_TRANSITIVE"};
+    "NONE", "BACKWARD",       "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE",
+    "FULL", "FULL_TRANSITIVE"};
 constexpr std::array<std::string_view, 4> kModes{"READWRITE", "READONLY", "READONLY_OVERRIDE",
                                                  "IMPORT"};
 
@@ -44,9 +44,11 @@ Result<void> store(Turn& turn, KeyKind kind, json::object value) {
   const std::string_view before = turn.state.setting(kind, subject);
   if (text == before) return {};
   // A full registry must still be able to leave the mode READONLY, so that it can delete.
-  const bool is_needed = subject.empty() || (kind == KeyKind::kMode && turn.state.versions(subject));
+  const bool is_needed =
+      subject.empty() || (kind == KeyKind::kMode && turn.state.versions(subject));
   if (text.size() > before.size() && !is_needed) TRY(check_room(turn, text.size() - before.size()));
-  turn.outcome.records.push_back({.key = Key{.kind = kind, .subject = subject}.text(), .value = std::move(text)});
+  turn.outcome.records.push_back(
+      {.key = Key{.kind = kind, .subject = subject}.text(), .value = std::move(text)});
   return {};
 }
 
@@ -165,7 +167,8 @@ Body read_mode(Turn& turn) {
   const std::string& subject = turn.call.subject;
   if (!subject.empty() && !turn.call.flag("defaultToGlobal") &&
       stored_mode(turn.state, subject).empty()) {
-    return refuse(Code::kNoSubjectMode, fmt::format("Subject '{}' has no mode of its own.", subject));
+    return refuse(Code::kNoSubjectMode,
+                  fmt::format("Subject '{}' has no mode of its own.", subject));
   }
   return json::serialize(json::object{{"mode", mode_in_force(turn)}});
 }

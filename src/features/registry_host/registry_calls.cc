@@ -1,0 +1,127 @@
+// How the leader serves a call.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "apis/on_partition.h"
+#include "registry_host/registry_leader.h"
+#include "rt/work.h"
+
+namespace moldau::broker {
+namespace {
+
+// Below the silence after which a broker gives up its connection. That broker asks again.
+constexpr base::Duration kLeaderPatience = std::chrono::seconds(4);
+
+}  // namespace
+
+rt::Task<RegistryReply> RegistryLeader::serve(ApiContext* shard, const RegistryQuestion* question) {
+  start();
+  const Visit visit{.shard = shard,
+                    .question = question,
+                    .term = term_,
+                    .deadline = shard->loop().now() + kLeaderPatience};
+  if (!leads()) co_return not_ready(visit);
+  if (question->call.changes()) co_return co_await change(visit);
+  // A new leader's high watermark lags behind what the old one has acknowledged.
+  const replica::Replica& replica = *partition_->replica();
+  const base::Offset end =
+      std::max(replica.high_watermark(), std::min(replica.epoch_start(), replica.log_end()));
+  if (!co_await wait_for_replay(visit, end)) co_return not_ready(visit);
+  registry::Outcome outcome = co_await decide(visit);
+  // What an id means is the same under every leader.
+  const bool found_by_id =
+      question->call.route == registry::Route::kSchema && outcome.response.status == 200;
+  RegistryReply reply = reply_of(*shard, *question, outcome);
+  if (found_by_id) co_return reply;
+  co_return co_await confirmed(visit, std::move(reply));
+}
+
+rt::Task<bool> RegistryLeader::wait_for_replay(Visit visit, base::Offset end) {
+  while (lasts(visit.term) && replayed_ < std::max(end, base::Offset(0))) {
+    if (!load_error_.empty() || replicas_->loop().now() >= visit.deadline) co_return false;
+    co_await progress_.wait(visit.deadline);
+  }
+  co_return lasts(visit.term);
+}
+
+RegistryReply RegistryLeader::not_ready(const Visit& visit) const {
+  if (!lasts(visit.term)) return not_done("The leader of _schemas is changing.");
+  if (!load_error_.empty()) {
+    return refused_call(registry::Code::kStoreFailed,
+                        "The registry cannot read _schemas: " + load_error_);
+  }
+  return not_done("The leader of _schemas is still reading it, or waits for its followers.");
+}
+
+rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
+  const RegistryQuestion* question = visit.question;
+  const std::shared_ptr<const registry::State> state = state_;
+  registry::Circumstances circumstances{.read_only = read_only(),
+                                        .bytes_max = status_->bytes_max,
+                                        .chance = replicas_->loop().rng().next(),
+                                        .may_see = {}};
+  const auto respond = [&state, question, &circumstances] {
+    return registry::respond(*state, question->call, question->body.text(), circumstances);
+  };
+  if (!question->call.is_heavy()) {
+    circumstances.may_see = [&visit](std::string_view subject) {
+      return sees_subject(*visit.shard, *visit.question, subject);
+    };
+    co_return respond();
+  }
+  static_cast<void>(co_await readers_.acquire(1));
+  registry::Outcome outcome = co_await rt::run_work(replicas_->loop(), respond);
+  readers_.release(1);
+  co_return outcome;
+}
+
+// A deposed leader would say that a new id is unknown, or that an old version is the latest.
+rt::Task<RegistryReply> RegistryLeader::confirmed(Visit visit, RegistryReply reply) {
+  if (!lasts(visit.term)) co_return not_ready(visit);
+  if (co_await may_be_deposed(visit.shard, partition_) || !lasts(visit.term)) {
+    co_return not_done("The leader of _schemas cannot confirm that it still leads.");
+  }
+  co_return reply;
+}
+
+rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
+  RegistryReply reply;
+  {
+    const auto turn = co_await changing_.lock();
+    if (!lasts(visit.term)) co_return not_ready(visit);
+    if (replicas_->loop().now() >= visit.deadline) {
+      co_return not_done("The leader of _schemas is busy with other changes.");
+    }
+    const base::Offset end = partition_->replica()->log_end();
+    if (!co_await wait_for_replay(visit, end)) co_return not_ready(visit);
+    registry::Outcome outcome = co_await decide(visit);
+    reply = reply_of(*visit.shard, *visit.question, outcome);
+    if (reply.fate == Fate::kDecided && !outcome.records.empty()) {
+      if (!lasts(visit.term) || replayed_ != end || partition_->replica()->log_end() != end ||
+          !read_only().empty()) {
+        co_return not_done("The topic _schemas has changed meanwhile.");
+      }
+      if (ids_need_record()) co_return not_done("The topic _schemas takes no records at present.");
+      const auto appended = append(outcome.records);
+      if (!appended) co_return append_refused(appended.error());
+      // It has waited for its turn, and for a worker; the commit gets time of its own.
+      visit.deadline = std::max(visit.deadline, replicas_->loop().now() + (kLeaderPatience / 2));
+      if (co_await wait_for_replay(visit, *appended)) co_return reply;
+      co_return outcome_unknown("The replicas of _schemas have not confirmed the change.");
+    }
+  }
+  co_return co_await confirmed(visit, std::move(reply));
+}
+
+RegistryReply RegistryLeader::append_refused(wire::ErrorCode error) const {
+  if (error == wire::ErrorCode::kMessageTooLarge) {
+    return refused_call(registry::Code::kSchemaTooLarge,
+                        "The change is larger than max.message.bytes of _schemas, which is " +
+                            std::to_string(partition_->config().message_bytes_max) + ". Raise it.");
+  }
+  return not_done("The topic _schemas takes no records at present (" + std::string(name(error)) +
+                  "). Run moldau check.");
+}
+
+}  // namespace moldau::broker

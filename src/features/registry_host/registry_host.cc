@@ -1,0 +1,222 @@
+// The broker that gets a call asks the ACLs and writes the audit trail. The leader only applies the
+// caller's rights to what the state adds: lists, ids and references.
+#include "registry_host/registry_host.h"
+
+#include <utility>
+
+#include "config/memory_budget.h"
+#include "controller_server/admin_changes.h"
+#include "metadata/schemas_topic.h"
+#include "registry_host/known_schemas.h"
+#include "registry_host/produce_checks.h"
+#include "registry_host/registry_leader.h"
+#include "registry_host/registry_router.h"
+#include "wire/change_schemas_request.h"
+#include "wire/change_schemas_response.h"
+#include "wire/read_schemas_request.h"
+#include "wire/read_schemas_response.h"
+
+namespace moldau::broker {
+namespace {
+
+using registry::Right;
+
+// The refusal of a caller who lacks the right; the denial goes to the audit trail.
+std::optional<RegistryReply> lacks_right(const ApiContext& shard, const RequestContext& context,
+                                         Right right, std::string_view subject) {
+  struct Need {
+    Operation operation;
+    std::string_view name;
+  };
+  // By Right.
+  constexpr std::array<Need, 6> kNeeds{{{},
+                                        {Operation::kDescribe, "Describe"},
+                                        {Operation::kWrite, "Write"},
+                                        {Operation::kAlterConfigs, "AlterConfigs"},
+                                        {Operation::kAlter, "Alter"},
+                                        {Operation::kClusterAction, "ClusterAction"}}};
+  if (right == Right::kNone) return std::nullopt;
+  const Need& need = kNeeds.at(std::to_underlying(right));
+  const bool of_cluster = right >= Right::kAlterCluster;
+  const std::string_view resource = of_cluster ? kClusterResource : registry::topic_of(subject);
+  if (shard.authorizer().authorize(context, need.operation,
+                                   of_cluster ? ResourceType::kCluster : ResourceType::kTopic,
+                                   resource)) {
+    return std::nullopt;
+  }
+  return refused_call(registry::Code::kDenied,
+                      context.principal.to_string() + " needs " + std::string(need.name) +
+                          " on the " + (of_cluster ? "cluster" : "topic " + std::string(resource)) +
+                          ".");
+}
+
+void leave_traces(ApiContext& shard, const RequestContext& context,
+                  const RegistryQuestion& question, const RegistryReply& reply) {
+  if (reply.fate == Fate::kDeniedSubject && !reply.subjects.empty()) {
+    static_cast<void>(lacks_right(shard, context, Right::kDescribe, reply.subjects.front()));
+  } else if (reply.fate == Fate::kDeniedCluster) {
+    static_cast<void>(lacks_right(shard, context, Right::kAlterCluster, {}));
+  }
+  AdminChanges changes;
+  if (!reply.change.empty()) {
+    changes.add(reply.change);
+  } else if (reply.fate == Fate::kUnknown) {
+    changes.add("asked the schema registry to " + question.method + " " + question.target);
+    changes.mark_unconfirmed();
+  } else {
+    return;
+  }
+  tell(shard.admin_log(), context, changes);
+}
+
+class SchemaRegistry final : public Feature {
+ public:
+  SchemaRegistry(BrokerServices& broker, std::size_t bytes_max)
+      : broker_(&broker),
+        status_(std::make_shared<RegistryStatus>(bytes_max / 4 * 3)),
+        routers_(broker),
+        known_(broker, routers_, bytes_max / 4) {}
+
+  void add_apis(ApiTable& table) override {
+    table.add(
+        routed(Routing::kEntry,
+               by_broker<&serve_call<wire::ReadSchemasRequest, wire::ReadSchemasResponse>>(this)));
+    table.add(routed(
+        Routing::kEntry,
+        by_broker<&serve_call<wire::ChangeSchemasRequest, wire::ChangeSchemasResponse>>(this)));
+  }
+  std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
+    replicas.add_feature(make_produce_checks(known_, replicas.loop()));
+    return make_registry_leaders(replicas, status_);
+  }
+  rt::Task<> stop_on_loop(ApiContext* shard) override { co_await routers_.of(*shard).stop(); }
+  void check_health(Health& health) const override {
+    if (const auto problem = status_->problem.load()) {
+      health.add(HealthKind::kRegistryFailed, metadata::kSchemasTopic, *problem);
+    }
+  }
+  rt::Task<MetricFamilies> metrics() override;
+
+ private:
+  template <class Request, class Response>
+  static rt::Task<Response> serve_call(SchemaRegistry* self, ApiContext* shard,
+                                       RequestContext context, Request request);
+  rt::Task<RegistryReply> serve_client(ApiContext* shard, RequestContext context,
+                                       RegistryQuestion question);
+  rt::Task<RegistryReply> serve_broker(ApiContext* shard, RequestContext context,
+                                       RegistryQuestion question, std::string principal,
+                                       std::string host);
+
+  BrokerServices* broker_;
+  std::shared_ptr<RegistryStatus> status_;  // the partitions outlive the feature
+  PerLoop<RegistryRouter> routers_;
+  KnownSchemas known_;
+  std::array<std::atomic<std::uint64_t>, 3> calls_{};  // by the class of their status
+};
+
+template <class Request, class Response>
+rt::Task<Response> SchemaRegistry::serve_call(SchemaRegistry* self, ApiContext* shard,
+                                              RequestContext context, Request request) {
+  auto call = registry::Call::parse(request.method, request.target);
+  RegistryReply reply;
+  if (!call) {
+    reply.response = call.error().response();
+  } else if (call->changes() && Request::kApiKey == wire::ApiKey::kReadSchemas) {
+    reply = refused_call(registry::Code::kWrongMethod, "A change must come as ChangeSchemas.");
+  } else if (request.body.size() > registry::kBodyBytesMax) {
+    reply = refused_call(registry::Code::kTooLarge,
+                         "The body is over " + std::to_string(registry::kBodyBytesMax) + " bytes.");
+  } else {
+    RegistryQuestion question{.method = std::move(request.method),
+                              .target = std::move(request.target),
+                              .body = std::move(request.body),
+                              .call = std::move(*call),
+                              .caller = std::nullopt};
+    if (request.forwarded) {
+      reply = co_await self->serve_broker(shard, std::move(context), std::move(question),
+                                          std::move(request.principal), std::move(request.host));
+    } else {
+      reply = co_await self->serve_client(shard, std::move(context), std::move(question));
+    }
+  }
+  Response response;
+  response.status = reply.response.status;
+  response.body = base::SharedBytes::copy_of(reply.response.body);
+  if (request.forwarded) {
+    response.fate = std::to_underlying(reply.fate);
+    response.change = std::move(reply.change);
+    response.subjects = std::move(reply.subjects);
+  } else {
+    ++self->calls_.at(response.status < 400 ? 0 : (response.status < 500 ? 1 : 2));
+  }
+  co_return response;
+}
+
+rt::Task<RegistryReply> SchemaRegistry::serve_client(ApiContext* shard, RequestContext context,
+                                                     RegistryQuestion question) {
+  const registry::Call& call = question.call;
+  if (auto denied = lacks_right(*shard, context, call.right(), call.subject)) co_return *denied;
+  question.caller = context;
+  RegistryReply reply;
+  if (call.route == registry::Route::kSchema && !call.is_heavy() &&
+      call.option("format") != "resolved" && !call.flag("fetchMaxId")) {
+    reply = co_await known_.read_by_id(shard, &question);
+  } else {
+    reply = co_await routers_.of(*shard).ask(&question, shard->loop().now() + kRegistryPatience);
+  }
+  leave_traces(*shard, context, question, reply);
+  co_return reply;
+}
+
+rt::Task<RegistryReply> SchemaRegistry::serve_broker(ApiContext* shard, RequestContext context,
+                                                     RegistryQuestion question,
+                                                     std::string principal, std::string host) {
+  if (auto denied = lacks_right(*shard, context, Right::kClusterAction, {})) co_return *denied;
+  if (const std::size_t colon = principal.find(':'); colon != std::string::npos) {
+    context.principal = {.type = principal.substr(0, colon), .name = principal.substr(colon + 1)};
+    context.peer.host = std::move(host);
+    context.forwarded = true;
+    question.caller = std::move(context);
+  }
+  co_return co_await routers_.of(*shard).ask_here(&question);
+}
+
+rt::Task<MetricFamilies> SchemaRegistry::metrics() {
+  const ImagePtr image = broker_->image();
+  if (image == nullptr || !metadata::registry_is_on(*image)) co_return {};
+  MetricFamilies families;
+  const auto add = [&families](std::string_view name, std::string_view help, auto value) {
+    families.push_back({.name = name, .help = help});
+    families.back().add({}, value);
+  };
+  MetricFamily calls{"moldau_registry_calls_total", "Calls of the schema registry from clients."};
+  calls.add({{"status", "2xx"}}, calls_[0].load());
+  calls.add({{"status", "4xx"}}, calls_[1].load());
+  calls.add({{"status", "5xx"}}, calls_[2].load());
+  families.push_back(std::move(calls));
+  add("moldau_registry_cache_bytes", "Memory of the schemas that this broker has cached.",
+      known_.bytes());
+  add("moldau_registry_id_skips_total",
+      "Times that this broker has skipped ids after a promotion or an unclean election.",
+      status_->skips.load());
+  if (!status_->loaded) co_return families;
+  add("moldau_registry_subjects", "Subjects, also softly deleted ones.", status_->subjects.load());
+  add("moldau_registry_versions", "Versions, also softly deleted ones.", status_->versions.load());
+  add("moldau_registry_bytes", "Memory of the registry's state.", status_->bytes.load());
+  add("moldau_registry_bytes_limit", "Beyond this the registry takes no new schemas.",
+      status_->bytes_max);
+  add("moldau_registry_ignored_records",
+      "Records of _schemas that are malformed, of an unknown kind or of another context.",
+      status_->passed_over.load());
+  co_return families;
+}
+
+}  // namespace
+
+std::unique_ptr<Feature> make_schema_registry(BrokerServices& broker) {
+  const std::int64_t bytes_max =
+      config::limit_for(broker.config().layers, config::MemoryUse::kSchemas, kRegistryBytesMax);
+  return std::make_unique<SchemaRegistry>(broker, static_cast<std::size_t>(bytes_max));
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,258 @@
+// The task that follows the log, and keeps the record of the highest id.
+#include "registry_host/registry_leader.h"
+
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "metadata/schemas_topic.h"
+#include "record/builder.h"
+#include "replication/replica_manager.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr std::size_t kRegistryReadBytes = std::size_t{256} << 10;
+constexpr base::Duration kRegistryReloadPause = std::chrono::seconds(5);
+constexpr base::Duration kIdsRecordPause = std::chrono::milliseconds(500);
+
+class RegistryLeaders final : public PartitionFeature {
+ public:
+  RegistryLeaders(ReplicaManager& replicas, std::shared_ptr<RegistryStatus> status)
+      : replicas_(&replicas), status_(std::move(status)) {}
+
+  void configure(Partition& partition) override {
+    if (partition.topic().view() != metadata::kSchemasTopic ||
+        partition.id().partition != base::PartitionIndex(0) ||
+        partition.attached<RegistryLeader>() != nullptr) {
+      return;
+    }
+    partition.attach(std::make_unique<RegistryLeader>(*replicas_, partition, status_));
+  }
+
+ private:
+  ReplicaManager* replicas_;
+  std::shared_ptr<RegistryStatus> status_;
+};
+
+}  // namespace
+
+std::unique_ptr<PartitionFeature> make_registry_leaders(ReplicaManager& replicas,
+                                                        std::shared_ptr<RegistryStatus> status) {
+  return std::make_unique<RegistryLeaders>(replicas, std::move(status));
+}
+
+RegistryLeader::RegistryLeader(ReplicaManager& replicas, Partition& partition,
+                               std::shared_ptr<RegistryStatus> status)
+    : replicas_(&replicas),
+      partition_(&partition),
+      status_(std::move(status)),
+      link_step_(partition.config().link.step),
+      changed_(replicas.loop()),
+      progress_(replicas.loop()),
+      readers_(replicas.loop(), kHeavyCallsMax),
+      changing_(replicas.loop()) {}
+
+bool RegistryLeader::leads() const {
+  return partition_->live() && partition_->is_leader() &&
+         partition_->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
+}
+
+void RegistryLeader::setup_changed() {
+  // A link's step may cut off committed records.
+  const std::int64_t step = partition_->config().link.step;
+  if (std::exchange(link_step_, step) != step || !leads()) begin_term();
+  changed_.notify_all();
+  start();
+}
+
+void RegistryLeader::role_changed() {
+  const ImagePtr image = replicas_->image();
+  const metadata::Topic* topic = image->topic(partition_->id().topic_id);
+  const auto* now = topic == nullptr ? nullptr : topic->partitions.find(partition_->id().partition);
+  if (now != nullptr && now->replicas.size() > 1 && partition_->is_leader() &&
+      now->leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
+    elected_uncleanly_ = true;
+    skipped_to_ = 0;
+  }
+  begin_term();
+  start();
+}
+
+void RegistryLeader::begin_term() {
+  ++term_;
+  replayed_ = base::kNoOffset;
+  changed_.notify_all();
+  progress_.notify_all();
+}
+
+void RegistryLeader::start() {
+  if (running_ || !leads() || !metadata::registry_is_on(*replicas_->image())) return;
+  running_ = true;
+  replicas_->spawn(run(std::make_unique<Partition::Use>(*partition_)));
+}
+
+rt::Task<> RegistryLeader::run(std::unique_ptr<Partition::Use> use) {
+  rt::Loop& loop = replicas_->loop();
+  while (leads()) {
+    const std::uint64_t term = term_;
+    const auto followed = co_await follow(term);
+    replayed_ = base::kNoOffset;
+    state_.reset();
+    status_->loaded = false;
+    if (followed || !lasts(term)) continue;
+    if (std::exchange(load_error_, followed.error()) != followed.error()) {
+      LOG_ERROR(loop.log(), "registry", "the schema registry cannot read {topic}: {error}",
+                partition_->topic(), load_error_);
+    }
+    status_->problem.store(
+        std::make_shared<const std::string>("it cannot be read: " + load_error_));
+    progress_.notify_all();
+    const base::Instant until = loop.now() + kRegistryReloadPause;
+    while (lasts(term) && loop.now() < until) co_await changed_.wait(until);
+  }
+  load_error_.clear();
+  status_->problem.store(nullptr);
+  running_ = false;
+  progress_.notify_all();
+  use.reset();
+}
+
+rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t term) {
+  storage::Log& log = *partition_->log();
+  const auto prepared = co_await log.prepare();
+  if (!prepared) co_return std::unexpected(prepared.error().message);
+  state_ = std::make_shared<registry::State>();
+  base::Offset at = log.log_start_offset();
+  while (lasts(term)) {
+    const base::Offset end = partition_->replica()->high_watermark();
+    if (at < log.log_start_offset() || at > partition_->replica()->log_end()) break;
+    if (at < end) {
+      static_cast<void>(co_await readers_.acquire(kHeavyCallsMax));
+      std::expected<void, std::string> read;
+      if (lasts(term)) {
+        read = co_await replay_range(replicas_, partition_, this, at, end, kRegistryReadBytes);
+      }
+      readers_.release(kHeavyCallsMax);
+      CO_TRY(std::move(read));
+      if (!lasts(term)) break;
+      at = end;
+    }
+    replayed_ = at;
+    load_error_.clear();
+    if (skipped_to_ > 0 && state_->ids().highest >= skipped_to_) elected_uncleanly_ = false;
+    if (at == partition_->replica()->log_end() && ids_need_record()) record_ids();
+    report();
+    progress_.notify_all();
+    if (!lasts(term) || at < partition_->replica()->high_watermark()) continue;
+    co_await changed_.wait(ids_need_record() ? replicas_->loop().now() + kIdsRecordPause
+                                             : base::kNever);
+  }
+  co_return {};
+}
+
+std::expected<void, std::string> RegistryLeader::replay(const coord::LoadedRecord& loaded) {
+  const auto& [key, value] = loaded.record;
+  state_->replay(key.text(), value ? std::optional(value->text()) : std::nullopt);
+  return {};
+}
+
+void RegistryLeader::report() {
+  status_->subjects = state_->subjects().size();
+  status_->versions = state_->version_count();
+  status_->bytes = state_->bytes();
+  status_->passed_over = state_->passed_over();
+  status_->loaded = true;
+  std::string problem = misfit();
+  if (problem.empty() && state_->bytes() > status_->bytes_max - (status_->bytes_max / 100)) {
+    problem = "It has used up its memory. Delete unused subjects permanently.";
+  }
+  status_->problem.store(problem.empty() ? nullptr : std::make_shared<const std::string>(problem));
+}
+
+std::string RegistryLeader::misfit() const {
+  const config::TopicConfig& config = partition_->config();
+  const ImagePtr image = replicas_->image();
+  const metadata::Topic* topic = image->topic(partition_->id().topic_id);
+  if (topic != nullptr && topic->partitions.size() > 1) {
+    return "The topic _schemas has more than one partition, and the registry reads only the first. "
+           "Copy the records into a topic of that name with one partition.";
+  }
+  if (config.link.merged) {
+    return "The topic _schemas is merged with other regions, which could give one id to different "
+           "schemas. Take it out of the link, and mirror it.";
+  }
+  if (!config.cleanup_compact || config.cleanup_delete) {
+    return "The topic _schemas would lose old schemas. Run moldau config set topic _schemas "
+           "cleanup.policy=compact.";
+  }
+  return {};
+}
+
+std::string RegistryLeader::read_only() const {
+  const config::LinkState link = partition_->config().link.state;
+  if (link != config::LinkState::kOpen) {
+    return "The registry is read-only, because a link has _schemas in the state " +
+           std::string(to_string(link)) +
+           ". Change schemas in the cluster that writes the topic, or promote it here.";
+  }
+  if (!metadata::registry_is_on(*replicas_->image())) return "The registry has been turned off.";
+  return misfit();
+}
+
+// The term of a topic that has been promoted ends in its step.
+std::string RegistryLeader::promotion() const {
+  const ImagePtr image = replicas_->image();
+  const std::string_view term =
+      config::text_at(image->configs(metadata::ResourceType::kTopic, metadata::kSchemasTopic),
+                      config::kLinkTermKey);
+  return term.contains('/') ? std::string(term) : std::string();
+}
+
+bool RegistryLeader::ids_need_record() const {
+  if (!read_only().empty()) return false;
+  const std::string promoted = promotion();
+  return elected_uncleanly_ || state_->ids_unsaved() ||
+         (!promoted.empty() && promoted != state_->ids().promotion);
+}
+
+void RegistryLeader::record_ids() {
+  registry::IdsValue ids = state_->ids();
+  const std::string promoted = promotion();
+  const bool was_promoted = !promoted.empty() && std::exchange(ids.promotion, promoted) != promoted;
+  const bool skips = was_promoted || elected_uncleanly_;
+  rt::Loop& loop = replicas_->loop();
+  if (skips) ids = registry::after_skip(std::move(ids), loop.rng().next());
+  if (!append({ids.record()}) || !skips) return;
+  skipped_to_ = ids.highest;
+  ++status_->skips;
+  LOG_WARN(
+      loop.log(), "registry",
+      "{topic} {event}, so it may lack the newest schemas; the registry skips the ids after "
+      "{known} up to {highest}. Records with such an id cannot be decoded until you import "
+      "their schema",
+      partition_->topic(),
+      std::string_view(was_promoted ? "was promoted from a mirror" : "had an unclean election"),
+      state_->ids().highest, ids.highest);
+}
+
+std::expected<base::Offset, wire::ErrorCode> RegistryLeader::append(
+    const std::vector<registry::Record>& records) {
+  if (!replicas_->log_store().has_room()) return std::unexpected(wire::ErrorCode::kRequestTimedOut);
+  record::BatchBuilder builder(
+      {.compression = {},
+       .size_max = static_cast<std::size_t>(partition_->config().message_bytes_max)});
+  for (const registry::Record& one : records) {
+    record::NewRecord added{.timestamp = replicas_->loop().wall_now(),
+                            .key = base::as_bytes(one.key),
+                            .value = {},
+                            .headers = {}};
+    if (one.value) added.value = base::as_bytes(*one.value);
+    if (!builder.add(added)) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
+  }
+  auto batch = builder.finish(replicas_->codec_contexts());
+  if (!batch) return std::unexpected(wire::ErrorCode::kMessageTooLarge);
+  return partition_->append_own(std::move(*batch));
+}
+
+}  // namespace moldau::broker

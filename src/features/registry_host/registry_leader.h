@@ -1,0 +1,114 @@
+// RegistryLeader is the registry where _schemas is led. Its state is a replay of the committed log
+// and of nothing else, so it is the same whether this broker, a link or an older release has
+// written the records. Changes take turns: each is decided on the whole log, appended in the same
+// leader epoch, and gets its response once it is replayed. Heavy calls read the state off the loop,
+// and a replay waits for them. The partition owns it; on the partition's loop.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <string>
+
+#include "coordinator/load_coordinator.h"
+#include "registry/state.h"
+#include "registry_host/registry_reply.h"
+#include "replication/partition_feature.h"
+#include "rt/published.h"
+#include "rt/sync.h"
+
+namespace moldau::broker {
+
+// Calls that parse schemas at one time. Other work needs the threads too.
+inline constexpr std::size_t kHeavyCallsMax = 2;
+
+// For the node's metrics and health. Any loop.
+struct RegistryStatus {
+  explicit RegistryStatus(std::size_t limit) : bytes_max(limit) {}
+
+  const std::size_t bytes_max;
+  std::atomic<bool> loaded = false;  // the sizes count only then
+  std::atomic<std::size_t> subjects = 0;
+  std::atomic<std::size_t> versions = 0;
+  std::atomic<std::size_t> bytes = 0;
+  std::atomic<std::size_t> passed_over = 0;
+  std::atomic<std::uint64_t> skips = 0;
+  rt::Published<std::string> problem{nullptr};
+};
+
+class RegistryLeader final : public PartitionObserver, private RecordReplay {
+ public:
+  RegistryLeader(ReplicaManager& replicas, Partition& partition,
+                 std::shared_ptr<RegistryStatus> status);
+
+  // The caller holds a Partition::Use.
+  rt::Task<RegistryReply> serve(ApiContext* shard, const RegistryQuestion* question);
+
+  void setup_changed() override;
+  void role_changed() override;
+  void partition_changed() override { changed_.notify_all(); }
+  void records_lost() override { begin_term(); }
+
+ private:
+  // A request's hold on the term in which it came.
+  struct Visit {
+    ApiContext* shard = nullptr;
+    const RegistryQuestion* question = nullptr;
+    std::uint64_t term = 0;
+    base::Instant deadline;
+  };
+
+  std::expected<void, std::string> replay(const coord::LoadedRecord& loaded) override;
+  void replay_marker(base::ProducerId /*producer_id*/, bool /*commit*/) override {}
+  [[nodiscard]] bool skips_keyless() const override { return true; }
+
+  // --- registry_leader.cc: the log
+  [[nodiscard]] bool leads() const;
+  [[nodiscard]] bool lasts(std::uint64_t term) const { return term == term_ && leads(); }
+  void begin_term();
+  void start();
+  rt::Task<> run(std::unique_ptr<Partition::Use> use);
+  rt::Task<std::expected<void, std::string>> follow(std::uint64_t term);
+  void report();
+  // Each is a sentence, or empty.
+  [[nodiscard]] std::string misfit() const;
+  [[nodiscard]] std::string read_only() const;
+  [[nodiscard]] std::string promotion() const;
+  [[nodiscard]] bool ids_need_record() const;
+  void record_ids();
+  [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append(
+      const std::vector<registry::Record>& records);
+
+  // --- registry_calls.cc: requests
+  rt::Task<bool> wait_for_replay(Visit visit, base::Offset end);
+  [[nodiscard]] RegistryReply not_ready(const Visit& visit) const;
+  rt::Task<registry::Outcome> decide(Visit visit);
+  rt::Task<RegistryReply> confirmed(Visit visit, RegistryReply reply);
+  rt::Task<RegistryReply> change(Visit visit);
+  [[nodiscard]] RegistryReply append_refused(wire::ErrorCode error) const;
+
+  ReplicaManager* replicas_;
+  Partition* partition_;
+  std::shared_ptr<RegistryStatus> status_;
+  // Counts the events after which the log is read anew.
+  std::uint64_t term_ = 0;
+  std::int64_t link_step_ = 0;
+  bool running_ = false;
+  std::shared_ptr<registry::State> state_;
+  base::Offset replayed_ = base::kNoOffset;  // until the term's first replay has ended
+  std::string load_error_;
+  bool elected_uncleanly_ = false;  // until the state has reached skipped_to_
+  std::int32_t skipped_to_ = 0;
+  rt::Signal changed_;
+  rt::Signal progress_;
+  rt::Semaphore readers_;
+  rt::Mutex changing_;
+};
+
+// Gives the partition of _schemas its RegistryLeader.
+[[nodiscard]] std::unique_ptr<PartitionFeature> make_registry_leaders(
+    ReplicaManager& replicas, std::shared_ptr<RegistryStatus> status);
+
+}  // namespace moldau::broker
