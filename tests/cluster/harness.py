@@ -25,6 +25,7 @@ import segments
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 COMBINED = "broker,controller"
 WAIT_SECONDS_MAX = float(os.environ.get("CLUSTER_WAIT_SECONDS", "120"))
+LOOPS = os.environ.get("CLUSTER_LOOPS")  # of each node, unless its test chooses
 POLL_SECONDS = 0.2
 # A query that meets a paused node is given up after this long, and asked again.
 QUERY_SECONDS = 5
@@ -82,6 +83,8 @@ class ClusterNode(Node):
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
             "moldau.http.listener": f"127.0.0.1:{self.http}",
         }
+        if LOOPS:
+            self.settings["moldau.cores"] = int(LOOPS)
 
     def write_settings(self):
         self.file.write_text("".join(f"{key}={value}\n" for key, value in self.settings.items()))

@@ -23,7 +23,7 @@ constexpr base::BrokerId kSelf{1};
 // Takes what it is given and commits nothing. The RPCs are nobody's here.
 class StubRaft final : public RaftDriver {
  public:
-  explicit StubRaft(rt::Loop& loop) : loop_(&loop) {}
+  explicit StubRaft(rt::Loop& loop) : released(loop), loop_(&loop) {}
 
   rt::Task<std::expected<storage::JournalEvidence, std::string>> journal_evidence(
       base::BrokerId) override {
@@ -51,6 +51,10 @@ class StubRaft final : public RaftDriver {
                                                           base::Instant deadline) override {
     constexpr int kFar = 100'000;
     ++waits;
+    if (commits) {
+      if (holds_from && next_ >= *holds_from) co_await released.wait();
+      co_return {};
+    }
     // An endless loop around this call shall be a failed test, not one that hangs.
     if (waits > kFar) co_await rt::sleep_for(*loop_, 1h);
     rt::TimedEvent end(*loop_, deadline);
@@ -106,6 +110,9 @@ class StubRaft final : public RaftDriver {
   }
 
   std::optional<ErrorCode> refusal;
+  bool commits = false;  // at once, but in a log as long as `holds_from` only once `released`
+  std::optional<base::Offset> holds_from;
+  rt::Event released;
   int waits = 0;
   int refused = 0;
   std::size_t appended = 0;
@@ -430,6 +437,102 @@ TEST_F(ControllerDriverTest, BootstrapRecordsThatAreNotServedStopItBeforeItWrite
       << *driver.failed();
   EXPECT_EQ(raft_.appended, 0U);
   run(driver.stop());
+}
+
+// Brokers 100 and 101 hold all partitions, so that fencing one takes two batches.
+class LargeClusterTest : public ControllerDriverTest {
+ protected:
+  static constexpr int kTopics = 4;
+  static constexpr int kPartitions = 8'000;  // of each
+
+  LargeClusterTest() {
+    raft_.commits = true;
+    lead_with_unfenced_broker();
+    ask(101, 1);
+    world_.run_for(1ms);
+    run(beat_on_loop(101));
+    world_.run_for(1ms);
+    run(create_topics());
+    answers_.clear();
+  }
+
+  rt::Task<> create_topics() {
+    for (int i = 0; i < kTopics; ++i) {
+      wire::CreateTopicsRequest request;
+      request.timeout_ms = 1000ms;
+      auto& topic = request.topics.emplace_back();
+      topic.name = base::TopicName("large-" + std::to_string(i));
+      topic.num_partitions = kPartitions;
+      topic.replication_factor = 2;
+      static_cast<void>(co_await driver_.serve(std::move(request)));
+    }
+  }
+  // Returns between the two batches that fence broker 100.
+  rt::Task<> let_session_end() {
+    for (int i = 0; i < 8; ++i) {
+      co_await beat_one(101);
+      co_await rt::sleep_for(loop(), 1s);
+    }
+    co_await beat_one(101);
+    answers_.clear();
+    raft_.holds_from = raft_.next_offset() + kPartitions;
+    co_await rt::sleep_for(loop(), 2s);
+  }
+  rt::Task<> release() {
+    raft_.released.set();
+    co_return;
+  }
+  [[nodiscard]] int isrs_with(int id) const {
+    int count = 0;
+    for (const auto& [topic_id, topic] : driver_.image().topics()) {
+      if (!topic->name.view().starts_with("large")) continue;
+      for (const auto& [index, partition] : topic->partitions) {
+        count += partition.isr.contains(base::BrokerId(id)) ? 1 : 0;
+      }
+    }
+    return count;
+  }
+};
+
+// Regression: the loop was held until the voters had elected another leader, again and again.
+TEST_F(LargeClusterTest, BetweenTheBatchesOfAFencingOnlyOtherBrokersSessionsAreServed) {
+  run(let_session_end());
+  ASSERT_EQ(isrs_with(100), (kTopics * kPartitions) - static_cast<int>(raft::kAtomicRecordsMax));
+  const std::size_t appended = raft_.appended;
+  run(beat_on_loop(100));
+  create_topic(60'000ms);
+  world_.run_for(1s);
+  EXPECT_TRUE(answers_.empty());
+  run(beat_on_loop(101));
+  world_.run_for(1ms);
+  EXPECT_EQ(answers_.size(), 1U);
+  create_topic(10ms);
+  world_.run_for(20ms);
+  EXPECT_EQ(answers_, (std::vector{ErrorCode::kNone, ErrorCode::kRequestTimedOut}));
+  EXPECT_EQ(raft_.appended, appended);
+
+  answers_.clear();
+  run(release());
+  world_.run_for(100ms);
+  EXPECT_EQ(answers_, std::vector(2, ErrorCode::kNone));
+  EXPECT_EQ(isrs_with(100), 0);
+  EXPECT_EQ(isrs_with(101), kTopics * kPartitions);
+  EXPECT_FALSE(fenced(100)) << "its heartbeat was decided after the fencing";
+}
+
+TEST_F(LargeClusterTest, TheRestOfADecisionIsNotAppendedInALaterEpoch) {
+  run(let_session_end());
+  run([](ControllerDriver& driver, base::Offset end) -> rt::Task<> {
+    driver.handle_commit({.base_offset = end - 1, .last_offset = end - 1});
+    driver.handle_leader_change({.leader = kSelf, .epoch = base::LeaderEpoch(2)});
+    co_return;
+  }(driver_, *raft_.holds_from - kPartitions));
+  const base::Offset end = raft_.next_offset();
+  run(release());
+  world_.run_for(10ms);
+  EXPECT_EQ(raft_.next_offset(), end);
+  EXPECT_EQ(isrs_with(100), kTopics * kPartitions);
+  EXPECT_FALSE(fenced(100));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <ctime>
 #include <deque>
 #include <fcntl.h>
+#include <map>
 #include <memory>
 #include <string>
 #include <sys/stat.h>
@@ -102,6 +103,29 @@ rt::Task<> write_and_read(Runtime& runtime, std::string folder) {
   EXPECT_EQ((co_await disk.write_at(file, 0, base::Bytes{})).value_or(1), 0U);
 }
 TEST_P(DiskBackends, WhatIsWrittenIsRead) { run(1, write_and_read); }
+
+rt::Task<> write_on_all_loops(Runtime& runtime, std::string folder) {
+  const auto write = [](rt::Loop& loop, std::string path) -> rt::Task<> {
+    const rt::FileRef file = co_await open(loop, std::move(path));
+    const std::vector<std::byte> bytes = pattern(4000, loop.index());
+    for (std::size_t at = 0; at < bytes.size(); at += 100) {
+      CO_ASSERT(co_await loop.disk().write_at(file, at, base::Bytes(bytes).subspan(at, 100)));
+    }
+    std::vector<std::byte> into(bytes.size());
+    CO_ASSERT(co_await loop.disk().read_at(file, 0, into));
+    EXPECT_EQ(into, bytes);
+  };
+  rt::Scope scope(runtime.loop(0));
+  internal::Shared& shared = static_cast<internal::EventLoop&>(runtime.loop(0)).shared();
+  std::map<const internal::ThreadPool*, int> loops_of;
+  for (rt::Loop* loop : runtime.loops()) {
+    scope.spawn(rt::call(runtime.loop(0), *loop,
+                         write(*loop, folder + "/" + std::to_string(loop->index()))));
+    EXPECT_LE(++loops_of[&shared.writers_of(loop->index())], 2);
+  }
+  co_await scope.join();
+}
+TEST_P(DiskBackends, AtMostTwoLoopsShareAPoolOfWriters) { run(15, write_on_all_loops); }
 
 rt::Task<> gather(Runtime& runtime, std::string folder) {
   rt::Loop& loop = runtime.loop(0);

@@ -22,6 +22,7 @@
 #include "io/internal/testing.h"
 #include "rt/call.h"
 #include "rt/published.h"
+#include "rt/published_to_loops.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "rt/sync.h"
@@ -155,6 +156,49 @@ rt::Task<> publish_to_all(Runtime& runtime) {
 }
 
 TEST(Runtime, APublishedValueIsReadWholeOnAllLoops) { run(3, publish_to_all); }
+
+using PublishedNumber = rt::PublishedToLoops<int>;
+
+// `heard` stands for the messages between loops.
+rt::Task<> read_through_copy(const PublishedNumber& published, std::atomic<int>& heard, int until) {
+  PublishedNumber::Copy copy;
+  for (int seen = 0; seen < until;) {
+    const int by_others = heard.load(std::memory_order_acquire);
+    seen = *published.load(copy);
+    CO_ASSERT(seen >= by_others);
+    if (seen > by_others) heard.store(seen, std::memory_order_release);
+  }
+}
+
+rt::Task<> publish_to_copies(Runtime& runtime) {
+  constexpr int kVersions = 20'000;
+  rt::Loop& here = runtime.loop(0);
+  PublishedNumber published(std::make_shared<const int>(0));
+  std::atomic<int> heard = 0;
+  rt::Scope scope(here);
+  for (std::size_t i = 1; i < runtime.loops().size(); ++i) {
+    scope.spawn(rt::call(here, runtime.loop(i), read_through_copy(published, heard, kVersions)));
+  }
+  co_await rt::sleep_for(here, {});
+  for (int i = 1; i <= kVersions; ++i) published.store(std::make_shared<const int>(i));
+  co_await scope.join();
+}
+
+TEST(Runtime, NoLoopsCopyIsOlderThanWhatAnotherHasSeen) { run(4, publish_to_copies); }
+
+TEST(Runtime, ALoopsCopyTakesOneReferenceOfThePublishedValue) {
+  const auto first = std::make_shared<const int>(1);
+  PublishedNumber published(first);
+  PublishedNumber::Copy copy;
+  std::vector<PublishedNumber::Ref> loaded(100);
+  for (auto& each : loaded) each = published.load(copy);
+  EXPECT_EQ(first.use_count(), 3);
+  published.store(std::make_shared<const int>(2));
+  EXPECT_EQ(*published.load(copy), 2);
+  EXPECT_EQ(*loaded.front(), 1);
+  loaded.clear();
+  EXPECT_EQ(first.use_count(), 1);
+}
 
 struct CountJob : rt::Job {
   explicit CountJob(std::vector<int>& into) : Job(&CountJob::add), order(&into) {}
