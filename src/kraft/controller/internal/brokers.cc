@@ -226,10 +226,7 @@ void unfence(const View& view, const BrokerRegistration& broker,
   auto change = change_record(broker);
   change.fenced = -1;
   records.push_back(view.record(std::move(change)));
-  // Partitions that wait for a leader may have found one.
-  std::vector<base::TopicIdPartition> leaderless;
-  for (const auto& [id, present] : view.state.without_leader) leaderless.push_back(id);
-  move_leaders(view, {.added = broker.id}, leaderless, records);
+  elect_missing_leaders(view, {.added = broker.id}, records);
 }
 
 void begin_shutdown(const View& view, const BrokerRegistration& broker,

@@ -86,6 +86,10 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
     if (open) {
       abort();
       upkeep.note = "aborts the metadata transaction that was open";
+    } else {
+      // The last controller may have committed a part of a fencing. If that broker is heard again,
+      // it is never fenced, and no unfencing gives it its partitions back.
+      elect_missing_leaders(view, {}, upkeep.records);
     }
     return upkeep;
   }

@@ -100,6 +100,9 @@ bool loses_directory(const View& view, const Departure& departure,
 void move_leaders(const View& view, const Departure& departure,
                   const std::vector<base::TopicIdPartition>& partitions,
                   std::vector<metadata::Record>& records);
+// The same for the partitions that have no leader.
+void elect_missing_leaders(const View& view, const Departure& departure,
+                           std::vector<metadata::Record>& records);
 std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view,
                                                                base::BrokerId broker);
 std::vector<base::TopicIdPartition> partitions_with_replica(const View& view,

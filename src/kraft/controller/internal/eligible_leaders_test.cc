@@ -34,6 +34,26 @@ TEST_F(EligibleLeadersTest, AReplicaThatSyncsStaysEligibleAfterACrash) {
   EXPECT_EQ(leaders(), "leader 2 isr 21 elr ");
 }
 
+TEST_F(EligibleLeadersTest, ANewControllerUndoesWhatHalfAFencingLeftWithoutALeader) {
+  kill(2);
+  kill(3);
+  std::vector<Record> records = controller_.frozen()->fence(BrokerId(1));
+  records.pop_back();
+  append(records);
+  ASSERT_EQ(leaders(), "leader -1 isr  elr 13");
+  controller_.deactivate();
+  activate();
+  EXPECT_EQ(leaders(), "leader 1 isr 1 elr 3");
+}
+
+TEST_F(EligibleLeadersTest, ANewControllerElectsNoFencedBroker) {
+  lose_all();
+  const std::size_t records = log_.size();
+  controller_.deactivate();
+  activate();
+  EXPECT_EQ(log_.size(), records);
+}
+
 TEST_F(EligibleLeadersTest, APartitionThatBeginsBelowTheMinimumSurvivesALostDisk) {
   for (const int id : {2, 3, 4, 5}) kill(id);
   create("strict", 1, 5, {{"min.insync.replicas", "2"}});

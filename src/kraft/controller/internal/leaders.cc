@@ -286,6 +286,13 @@ void move_leaders(const View& view, const Departure& departure,
   }
 }
 
+void elect_missing_leaders(const View& view, const Departure& departure,
+                           std::vector<metadata::Record>& records) {
+  std::vector<base::TopicIdPartition> leaderless;
+  for (const auto& [id, present] : view.state.without_leader) leaderless.push_back(id);
+  move_leaders(view, departure, leaderless, records);
+}
+
 std::vector<base::TopicIdPartition> partitions_with_isr_member(const View& view, BrokerId broker) {
   return partitions_where(
       view, [&](const Partition& partition) { return partition.isr.contains(broker); });
