@@ -13,6 +13,7 @@
 #include "replication/replica_manager.h"
 #include "replication/route.h"
 #include "rt/call.h"
+#include "rt/sleep.h"
 #include "server/quotas.h"
 #include "storage/storage.h"
 
@@ -22,6 +23,8 @@ namespace {
 // Images that wait for their turn; a further one is merged into the last.
 constexpr std::size_t kStepsMax = 64;
 constexpr std::size_t kSnapshotRecordsPerPiece = 512;
+// After so many partitions, requests and heartbeats get a turn of the loop.
+constexpr std::size_t kUpdatesInTurn = 1'000;
 
 void merge_into(metadata::Changes& into, metadata::Changes from) {
   into.created_topics.merge(from.created_topics);
@@ -101,13 +104,14 @@ struct MetadataPublisher::ShardWork {
       std::ranges::partition(work.updates,
                              [&](const Update& update) { return was_busy(shard, update); });
     }
+    std::size_t updated = 0;
     for (const auto& update : work.updates) {
       host.update(*update.topic, update.partition, update.config, work.at_start);
+      if (++updated % kUpdatesInTurn == 0) co_await rt::sleep_for(shard.replicas->loop(), {});
     }
     if (work.brokers_changed) host.brokers_changed();
     if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
     if (work.tells_coordinators) host.image_published();
-    co_return;
   }
 };
 

@@ -98,7 +98,8 @@ rt::Task<ControllerDriver::Appended> ControllerDriver::append_in_turns(
   while (leads_in(epoch)) {
     if (left.empty()) co_return replayed_to_;
     const base::Offset before = replayed_to_;
-    const auto batch = left.first(std::min(left.size(), raft::kAtomicRecordsMax));
+    // With a receipt behind them, the most records that a request may name stay one batch.
+    const auto batch = left.first(std::min(left.size(), controller::kRecordsInDecisionMax + 1));
     const Appended last = append_batch(batch);
     left = left.subspan(batch.size());
     if (!last || left.empty()) co_return last;

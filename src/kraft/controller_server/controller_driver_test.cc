@@ -439,10 +439,10 @@ TEST_F(ControllerDriverTest, BootstrapRecordsThatAreNotServedStopItBeforeItWrite
   run(driver.stop());
 }
 
-// Brokers 100 and 101 hold all partitions, so that fencing one takes two batches.
+// Brokers 100 and 101 hold all partitions, so that fencing one takes three batches.
 class LargeClusterTest : public ControllerDriverTest {
  protected:
-  static constexpr int kTopics = 4;
+  static constexpr int kTopics = 3;
   static constexpr int kPartitions = 8'000;  // of each
 
   LargeClusterTest() {
@@ -467,7 +467,7 @@ class LargeClusterTest : public ControllerDriverTest {
       static_cast<void>(co_await driver_.serve(std::move(request)));
     }
   }
-  // Returns between the two batches that fence broker 100.
+  // Returns after the first of the batches that fence broker 100.
   rt::Task<> let_session_end() {
     for (int i = 0; i < 8; ++i) {
       co_await beat_one(101);
@@ -497,7 +497,8 @@ class LargeClusterTest : public ControllerDriverTest {
 // Regression: the loop was held until the voters had elected another leader, again and again.
 TEST_F(LargeClusterTest, BetweenTheBatchesOfAFencingOnlyOtherBrokersSessionsAreServed) {
   run(let_session_end());
-  ASSERT_EQ(isrs_with(100), (kTopics * kPartitions) - static_cast<int>(raft::kAtomicRecordsMax));
+  ASSERT_EQ(isrs_with(100),
+            (kTopics * kPartitions) - static_cast<int>(controller::kRecordsInDecisionMax + 1));
   const std::size_t appended = raft_.appended;
   run(beat_on_loop(100));
   create_topic(60'000ms);

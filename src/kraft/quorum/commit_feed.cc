@@ -6,6 +6,7 @@
 #include "raft/control_records.h"
 #include "raft/snapshot.h"
 #include "record/batch.h"
+#include "rt/sleep.h"
 
 namespace moldau::broker {
 
@@ -13,6 +14,7 @@ namespace {
 
 // Read and told without a pause: bounds how long the loop is held.
 constexpr std::uint32_t kTellBytes = 256 << 10;
+constexpr std::int64_t kRecordsInTurn = 1'000;
 
 }  // namespace
 
@@ -39,11 +41,14 @@ rt::Task<> CommitFeed::run(rt::StopToken token) {
       co_await changed_.wait(token);
       continue;
     }
+    const base::Offset from = next_;
     const auto advanced = co_await advance(token);
     if (!advanced) {
       hooks_.failed(advanced.error());
       co_return;
     }
+    // A cached read does not suspend, and the quorum's fetches and heartbeats share this loop.
+    if (next_ >= from + kRecordsInTurn) co_await rt::sleep_for(*loop_, {}, token);
   }
 }
 
