@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "replication/joining_replicas.h"
 #include "replication/replica_manager.h"
 #include "rt/sync.h"
 #include "wire/compaction_tag.h"
@@ -68,9 +69,11 @@ class FollowerSlice {
     std::size_t item = 0;
     base::PartitionEpoch seen_epoch{-1};  // the partition's, at the last fetch that was counted
     Stage stage = Stage::kUnchanged;
+    bool waits_to_join = false;  // it is in joining_
   };
 
   void take_changes(const FollowerFetch& asked);
+  void take_joining();
   void mark_changed(Entry& entry, bool urgent);
   rt::Task<> read_changed();
   // The read that the entry needs; nothing when it is done with.
@@ -85,6 +88,7 @@ class FollowerSlice {
   // For the next fetch: first those whose records did not fit, so that all get their turn.
   std::vector<base::TopicIdPartition> held_back_;
   std::vector<base::TopicIdPartition> again_;
+  JoiningReplicas joining_;
   bool lost_ = false;
   base::Instant used_at_ = base::kNever;  // kNever during a fetch
 
@@ -133,6 +137,7 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
     }
     ids->clear();
   }
+  take_joining();
   for (const FetchTarget& target : asked.changed) {
     const base::TopicIdPartition id{.topic_id = target.topic_id, .partition = target.partition};
     Entry& entry = entries_.try_emplace(id, *this, id).first->second;
@@ -148,6 +153,15 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
     entry.sent_high_watermark = base::kNoOffset;
     entry.sent_log_start = base::kNoOffset;
     mark_changed(entry, false);
+  }
+}
+
+void FollowerSlice::take_joining() {
+  for (const base::TopicIdPartition& id : joining_.take_due(replicas_->loop().now())) {
+    const auto found = entries_.find(id);
+    if (found == entries_.end()) continue;
+    found->second.waits_to_join = false;
+    mark_changed(found->second, false);
   }
 }
 
@@ -197,8 +211,7 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
       outcome = partition->check_follower_fetch(entry.position);
     }
     const bool in_sync = partition->is_in_sync(entry.position.replica);
-    // Each fetch is its next chance to join the ISR.
-    if (!in_sync) again_.push_back(entry.id);
+    if (!in_sync && !std::exchange(entry.waits_to_join, true)) joining_.add(entry.id);
     if (outcome.decision.upto > entry.position.fetch_offset) {
       const base::Instant free_at = replicas_->node().throttles().leader.free_at();
       if (in_sync || !partition->throttled_as_leader() || free_at <= replicas_->loop().now()) {

@@ -72,13 +72,15 @@ std::vector<base::TopicIdPartition> PartitionHost::ids() const {
 }
 
 void PartitionHost::for_each(const std::function<void(Partition&)>& visit) const {
-  std::vector<Partition*> ordered;
+  // With the ids beside them, sorting touches no partition.
+  using Named = std::pair<base::TopicIdPartition, Partition*>;
+  std::vector<Named> ordered;
   ordered.reserve(partitions_.size());
   for (const auto& [id, partition] : partitions_) {
-    if (partition != nullptr) ordered.push_back(partition.get());
+    if (partition != nullptr) ordered.emplace_back(id, partition.get());
   }
-  std::ranges::sort(ordered, {}, [](const Partition* partition) { return partition->id(); });
-  for (Partition* partition : ordered) visit(*partition);
+  std::ranges::sort(ordered, {}, &Named::first);
+  for (const auto& [id, partition] : ordered) visit(*partition);
 }
 
 void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex index,
