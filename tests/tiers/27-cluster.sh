@@ -17,5 +17,10 @@ for file in tests/cluster/test_*.py; do
   name=$(basename "$file" .py)
   start "${name#test_}" tests/cluster/run.py "$LOGS" "${choice[@]}" "$name."
 done
+if is_named; then
+  start sixteen-loops env CLUSTER_LOOPS=16 tests/cluster/run.py "$LOGS/sixteen-loops" \
+    test_failover.test_rolling_restart test_kill_of_all_nodes_at_once test_copiers_on_three_nodes \
+    test_a_group_carries_on test_every_node_has_each_acknowledged_value
+fi
 collect
 finish
