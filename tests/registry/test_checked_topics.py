@@ -1,0 +1,127 @@
+"""Topics that demand schemas: moldau.schema.value, key and subject."""
+
+import random
+import uuid
+
+from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
+                     varint)
+from harness import expect, thorough
+from registries import framed, ok, register, registry_cluster
+
+BET = """syntax = "proto3"; package bets;
+         message Bet { repeated Leg legs = 1; } message Leg { double odds = 1; bytes note = 2; }"""
+GOOD_BET = b"\0\x0a\x00"
+BAD_BET = b"\0\x0a\x00\x0a\x02\x08\x01"  # legs[1].odds is a varint
+
+
+def create(cluster, topic, **settings):
+    options = [word for key, value in settings.items()
+               for word in ("--config", f"moldau.schema.{key}={value}")]
+    cluster.create_topic(topic, 1, *options)
+
+
+def expect_stored(outcome, offset):
+    expect((outcome.error, outcome.offset) == (0, offset), f"{outcome}")
+
+
+def expect_refused(outcome, index, *words):
+    expect(outcome.error == INVALID_RECORD and list(outcome.refused) == [index], f"{outcome}")
+    for word in (f"record {index} ", *words):
+        expect(word in outcome.refused[index] and word in outcome.message, f"{word}: {outcome}")
+
+
+def check_ids(cluster, node):
+    create(cluster, "ids", value="id", key="id")
+    value = register(node, "ids-value", BET, "PROTOBUF")
+    key = register(node, "ids-key", '"string"')
+    good = Record(framed(value, BAD_BET), framed(key, b""))
+    expect_refused(produce(node, "ids", good, b'{"plain":1}'), 1, "names no schema")
+    expect_refused(produce(node, "ids", good, good, framed(999, b"")), 2, "id 999")
+    expect_refused(produce(node, "ids", good, framed(key, b"")), 1, "subject ids-value")
+    expect_refused(produce(node, "ids", Record(None, b"k")), 0, "The key names no schema")
+    expect_stored(produce(node, "ids", good, Record(None, good.key), good.value), 0)
+    # The node has the schema in its cache, without this subject.
+    ok(node, "PUT", "/config/ids-value", {"compatibility": "NONE"})
+    expect(register(node, "ids-value", '"string"') == key, "the schema has another id")
+    expect_stored(produce(node, "ids", framed(key, b"")), 3)
+    many = [framed(1000 + number, b"") for number in range(300)]
+    expect("id 1000," in produce(node, "ids", *many).message, "a flood of ids")
+
+
+def check_bytes(cluster, node):
+    create(cluster, "bets", value="full")
+    schema = register(node, "bets-value", BET, "PROTOBUF")
+    good, bad = framed(schema, GOOD_BET), framed(schema, BAD_BET)
+    # A Leg that is checked off the loop, and is longer than the window of a compressed batch.
+    large = framed(schema, b"\x02\x02\x12" + varint(40_000) + random.Random(1).randbytes(80_000))
+    for packed in (False, True):
+        for first in (good, large):
+            expect_refused(produce(node, "bets", first, bad, packed=packed), 1, "legs[1].odds")
+    expect_refused(produce(node, "bets", large[:-1], packed=True), 0, "note")
+    expect_stored(produce(node, "bets", large, good, None, packed=True), 0)
+    guid = uuid.UUID(ok(node, "GET", "/subjects/bets-value/versions/1")["guid"])
+    header = [("__value_schema_id", b"\1" + guid.bytes + b"\0")]
+    expect_refused(produce(node, "bets", Record(BAD_BET[1:], None, header)), 0, "legs[1].odds")
+    expect_stored(produce(node, "bets", Record(GOOD_BET[1:], None, header)), 3)
+    for options in ((), ("--transactional-id", "t")):
+        error = cluster.run("produce", "bets", *options, text="plain\n", status=1).stderr
+        expect("names no schema" in error, error)
+    cluster.run("config", "set", "topic", "bets", "moldau.schema.value=none")
+    cluster.wait("the demand ends", lambda: produce(node, "bets", b"plain").error == 0)
+
+
+def check_naming(cluster, node):
+    for topic, naming, subject in (("a", "record", "bets.Bet"), ("b", "topic-record", "b-bets.Bet")):
+        create(cluster, topic, value="id", subject=naming)
+        schema = register(node, subject, BET, "PROTOBUF")
+        bet, leg = framed(schema, GOOD_BET), framed(schema, b"\x02\x02")
+        expect_refused(produce(node, topic, bet, leg), 1, subject.replace("Bet", "Leg"))
+        expect_stored(produce(node, topic, bet), 0)
+
+
+def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
+    with registry_cluster(folder) as cluster:
+        for check in (check_ids, check_bytes, check_naming):
+            check(cluster, cluster[1])
+        error = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
+        expect("need moldau.version 4: a, b, bets, ids" in error, error)
+
+
+@thorough
+def test_a_deleted_subject_stops_counting(folder):
+    with registry_cluster(folder) as cluster:
+        create(cluster, "t", value="id")
+        record = framed(register(cluster[1], "t-value", '"null"'), b"")
+        expect_stored(produce(cluster[1], "t", record), 0)
+        ok(cluster[1], "DELETE", "/subjects/t-value")
+        cluster.wait("the record is refused",
+                     lambda: produce(cluster[1], "t", record).error == INVALID_RECORD)
+
+
+@thorough
+def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
+    cluster = registry_cluster(folder, ["controller", "broker", "broker"])
+    with cluster:
+        registry, broker = cluster[2], cluster[3]
+        broker.stop()
+        ok(registry, "PUT", "/config", {"compatibility": "NONE"})
+        first, second = (framed(register(registry, "t-value", text), b"")
+                         for text in ('"null"', '"long"'))
+        cluster.start(broker)
+        cluster.run("topic", "create", "t", "--assignment", "3", "--config",
+                    "moldau.schema.value=id")
+        cluster.wait_for_full_isr("t")
+        # Only the first batch has to wait for the registry.
+        outcomes = produce_all(broker, "t", [batch(first), batch(None), batch(None)])
+        expect([each.offset for each in outcomes] == [0, 1, 2], f"{outcomes}")
+
+        registry.stop()
+        batches = [batch(second, producer=(7, 0, 0)), batch(None, producer=(7, 0, 1))]
+        outcomes = produce_all(broker, "t", batches)
+        expect([each.error for each in outcomes] == [NOT_ENOUGH_REPLICAS] * 2, f"{outcomes}")
+        expect("registry" in outcomes[0].message, outcomes[0].message)
+        expect_stored(produce(broker, "t", None, producer=(8, 0, 0)), 3)
+        cluster.start(registry)
+        cluster.wait("the first batch is taken",
+                     lambda: produce_all(broker, "t", batches[:1])[0].error == 0)
+        expect_stored(produce_all(broker, "t", batches[1:])[0], 5)
