@@ -71,7 +71,8 @@ def check_bytes(cluster, node):
 
 
 def check_naming(cluster, node):
-    for topic, naming, subject in (("a", "record", "bets.Bet"), ("b", "topic-record", "b-bets.Bet")):
+    cases = (("a", "record", "bets.Bet"), ("b", "topic-record", "b-bets.Bet"))
+    for topic, naming, subject in cases:
         create(cluster, topic, value="id", subject=naming)
         schema = register(node, subject, BET, "PROTOBUF")
         bet, leg = framed(schema, GOOD_BET), framed(schema, b"\x02\x02")
@@ -103,13 +104,15 @@ def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
     cluster = registry_cluster(folder, ["controller", "broker", "broker"])
     with cluster:
         registry, broker = cluster[2], cluster[3]
+        # The topic and _schemas each lie on the one broker that is up.
+        registry.stop()
+        cluster.create_topic("t", 1, "-r", 1, "--config", "moldau.schema.value=id")
+        cluster.start(registry)
         broker.stop()
         ok(registry, "PUT", "/config", {"compatibility": "NONE"})
         first, second = (framed(register(registry, "t-value", text), b"")
                          for text in ('"null"', '"long"'))
         cluster.start(broker)
-        cluster.run("topic", "create", "t", "--assignment", "3", "--config",
-                    "moldau.schema.value=id")
         cluster.wait_for_full_isr("t")
         # Only the first batch has to wait for the registry.
         outcomes = produce_all(broker, "t", [batch(first), batch(None), batch(None)])

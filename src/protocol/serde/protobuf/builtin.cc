@@ -70,11 +70,11 @@ constexpr BuiltinFile kBuiltinFiles[] = {
       message Api {
         string name = 1; repeated Method methods = 2; repeated Option options = 3;
         string version = 4; SourceContext source_context = 5; repeated Mixin mixins = 6;
-        Syntax syntax = 7; }
+        Syntax syntax = 7; string edition = 8; }
       message Method {
         string name = 1; string request_type_url = 2; bool request_streaming = 3;
         string response_type_url = 4; bool response_streaming = 5; repeated Option options = 6;
-        Syntax syntax = 7; }
+        Syntax syntax = 7; string edition = 8; }
       message Mixin { string name = 1; string root = 2; })"},
     {"google/type/calendar_period", R"(
       enum CalendarPeriod {
@@ -132,7 +132,10 @@ constexpr BuiltinFile kBuiltinFiles[] = {
         int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; })"},
     {"confluent/meta", R"(
       import "google/protobuf/descriptor.proto";
-      message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }
+      message Meta {
+        string doc = 1; map<string, string> params = 2; repeated string tags = 3;
+        repeated Rule rules = 4; }
+      message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }
       extend google.protobuf.FileOptions { Meta file_meta = 1088; }
       extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
       extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
@@ -146,6 +149,33 @@ constexpr BuiltinFile kBuiltinFiles[] = {
 // Python's client has the folder confluent/type under this name.
 constexpr std::string_view kPythonsDecimalFile = "confluent/types/decimal.proto";
 
+// Standard options that are newer than libprotobuf 3.21.
+constexpr std::string_view kNewerOptions = R"(
+    message FieldOptions {
+      enum OptionRetention { RETENTION_UNKNOWN = 0; RETENTION_RUNTIME = 1; RETENTION_SOURCE = 2; }
+      enum OptionTargetType {
+        TARGET_TYPE_UNKNOWN = 0; TARGET_TYPE_FILE = 1; TARGET_TYPE_EXTENSION_RANGE = 2;
+        TARGET_TYPE_MESSAGE = 3; TARGET_TYPE_FIELD = 4; TARGET_TYPE_ONEOF = 5; TARGET_TYPE_ENUM = 6;
+        TARGET_TYPE_ENUM_ENTRY = 7; TARGET_TYPE_SERVICE = 8; TARGET_TYPE_METHOD = 9; }
+      optional bool debug_redact = 16; optional OptionRetention retention = 17;
+      repeated OptionTargetType targets = 19; }
+    message EnumValueOptions { optional bool debug_redact = 3; })";
+
+// A copy: as an underlay the generated pool would remember each name that it was asked in vain.
+pb::FileDescriptorProto descriptors_file() {
+  pb::FileDescriptorProto file;
+  pb::FileDescriptorProto::descriptor()->file()->CopyTo(&file);
+  if (pb::FieldOptions::descriptor()->FindFieldByName("debug_redact") != nullptr) return file;
+  const Result<pb::FileDescriptorProto> newer = read_source(kNewerOptions);
+  ASSERT(newer.has_value());
+  for (pb::DescriptorProto& type : *file.mutable_message_type()) {
+    for (const pb::DescriptorProto& more : newer->message_type()) {
+      if (more.name() == type.name()) type.MergeFrom(more);
+    }
+  }
+  return file;
+}
+
 std::unique_ptr<pb::DescriptorPool> build_builtin_pool() {
   pb::SetLogHandler(nullptr);
   auto pool = std::make_unique<pb::DescriptorPool>();
@@ -156,10 +186,7 @@ std::unique_ptr<pb::DescriptorPool> build_builtin_pool() {
     const pb::FileDescriptor* built = pool->BuildFile(*file);
     ASSERT(built != nullptr);
   };
-  // A copy: as an underlay the generated pool would remember each name that it was asked in vain.
-  pb::FileDescriptorProto descriptors;
-  pb::FileDescriptorProto::descriptor()->file()->CopyTo(&descriptors);
-  pool->BuildFile(descriptors);
+  pool->BuildFile(descriptors_file());
   for (const BuiltinFile& file : kBuiltinFiles) {
     std::string package(file.name.substr(0, file.name.rfind('/')));
     std::ranges::replace(package, '/', '.');

@@ -28,7 +28,7 @@ using errors::refuse;
 constexpr const char* kOwnFileName = "default";
 // Of a schema's descriptor and those of all its imports, which are copied into its pool.
 constexpr std::size_t kDescriptorBytesMax = 8 * kSchemaBytesMax;
-// What a pool takes, as tcmalloc counts it for small and for large files.
+// An estimate of what a pool takes, from the heap's growth for Google's common types.
 constexpr std::size_t kPoolBytes = 4096;
 constexpr std::size_t kPoolBytesPerDescriptorByte = 14;
 

@@ -106,6 +106,17 @@ TEST(ProtobufText, HasOneSpelling) {
             text);
 }
 
+TEST(ProtobufText, KeepsNewerOptionsAndThoseOfConfluentWithoutTheirImport) {
+  const SchemaPtr schema = proto(
+      proto3("message A { int32 a = 1 [(confluent.field_meta) = { params: [{key: 'z', value: '1'}, "
+             "{key: 'y', value: '2'}] }, debug_redact = true]; }"));
+  const std::string text = schema->text(TextForm::kCanonical);
+  EXPECT_TRUE(
+      text.contains(R"([debug_redact = true, (confluent.field_meta) = { params { key: "y")"))
+      << text;
+  EXPECT_EQ(canonical(schema->text(TextForm::kSerialized)), text);
+}
+
 TEST(ProtobufText, KeepsTheMeaningOfShadowedNames) {
   const std::string text = canonical(
       proto3("package p; message A { message B {} .p.B outer = 1; B inner = 2; .p.string s = 3; }"

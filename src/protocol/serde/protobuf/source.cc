@@ -20,6 +20,7 @@ namespace {
 using errors::refuse;
 
 constexpr std::size_t kLibraryErrorBytesMax = 500;
+constexpr const char* kMetaFile = "confluent/meta.proto";
 
 class FirstSyntaxError final : public pb::io::ErrorCollector {
  public:
@@ -107,6 +108,11 @@ class FileLimits {
       const std::size_t inner = TRY(check_element(service, scope));
       for (const auto& method : service.method()) TRY(check_element(method, inner));
     }
+    // Confluent's registry takes these options without their import, and has stored such schemas.
+    if (has_meta_options_ && file.package() != "confluent" &&
+        std::ranges::count(file.dependency(), kMetaFile) == 0) {
+      file.add_dependency(kMetaFile);
+    }
     return {};
   }
 
@@ -121,21 +127,25 @@ class FileLimits {
   }
 
   template <class Element>
-  static Result<void> check_options(const Element& element) {
+  Result<void> check_options(const Element& element) {
     if (std::cmp_greater(element.options().uninterpreted_option_size(), kOptionsMax)) {
       return refuse("An element of the schema has more than {} options.", kOptionsMax);
+    }
+    for (const pb::UninterpretedOption& option : element.options().uninterpreted_option()) {
+      const std::string name = option.name().empty() ? "" : option.name(0).name_part();
+      if (name.starts_with("confluent.") && name.ends_with("_meta")) has_meta_options_ = true;
     }
     return {};
   }
 
   template <class Element>
-  static Result<std::size_t> check_element(const Element& element, std::size_t scope) {
+  Result<std::size_t> check_element(const Element& element, std::size_t scope) {
     TRY(check_options(element));
     return name_bytes(scope, element.name());
   }
 
-  static Result<void> check_fields(pb::RepeatedPtrField<pb::FieldDescriptorProto>& fields,
-                                   std::size_t scope) {
+  Result<void> check_fields(pb::RepeatedPtrField<pb::FieldDescriptorProto>& fields,
+                            std::size_t scope) {
     for (pb::FieldDescriptorProto& field : fields) {
       TRY(check_element(field, scope));
       // Some compilers write it for each field, and others only where the text has it.
@@ -189,6 +199,7 @@ class FileLimits {
   }
 
   std::size_t ranges_ = 0;
+  bool has_meta_options_ = false;
 };
 
 // Only a parser writes these, and nothing has limited their depth.
