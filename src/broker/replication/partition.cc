@@ -526,7 +526,7 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
   if (!validation) {
     const std::unique_ptr<BatchCheck> check = new_check();
     validation = co_await validate(input.records, terms, check.get());
-    if (check && check->undecided()) {
+    while (check && check->undecided()) {
       auto fetched = co_await check->fetch_missing(terms.deadline);
       if (!fetched) {
         note_judgement(input.records, true);

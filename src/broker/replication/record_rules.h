@@ -24,7 +24,7 @@ class BatchCheck : public record::RecordCheck {
   // Whether objection() has met a record that it could not judge. The outcome of that validation
   // does not count.
   [[nodiscard]] virtual bool undecided() const = 0;
-  // Fetches what was missing, so that the next validation decides. The error says why it cannot.
+  // Fetches what was missing, so that the next validation gets further. The error says why not.
   virtual rt::Task<std::expected<void, std::string>> fetch_missing(base::Instant deadline) = 0;
 };
 

@@ -14,7 +14,7 @@
 namespace moldau::broker {
 namespace {
 
-// The batches that have queued behind a failed question get its error, and do not each wait again.
+// The batches that have queued behind a slow failure get its error, and do not each wait again.
 constexpr std::chrono::milliseconds kLookupFailureHoldsFor{250};
 
 // The questions of one loop's partitions to the registry's leader.
@@ -28,11 +28,12 @@ class PacedLookup {
   rt::Task<std::expected<KnownSchemaPtr, std::string>> ask(SchemaJudge::Doubt doubt) {
     if (now() < free_at_) co_await rt::sleep_until(*loop_, free_at_);
     if (now() < fails_until_) co_return std::unexpected(failure_);
+    const base::Instant asked = now();
     auto known = co_await lookup_->fetch(loop_, doubt.name);
-    if (!known) {
+    if (!known && now() - asked >= kLookupFailureHoldsFor) {
       failure_ = known.error();
       fails_until_ = now() + kLookupFailureHoldsFor;
-    } else if (*known == nullptr || doubt.cached) {
+    } else if (!known || *known == nullptr || doubt.cached) {
       free_at_ = std::max(free_at_, now()) + kPauseAfterFruitlessLookup;
     }
     co_return known;
@@ -62,6 +63,8 @@ class SchemaBatchCheck final : public BatchCheck {
       std::expected<KnownSchemaPtr, std::string> known =
           std::unexpected("The request's time has run out.");
       if (i == 0 || leader_->now() < deadline) known = co_await leader_->ask(doubt);
+      // While the leader is away, the cache offers again what it had before.
+      if (!known && judge_.recall(doubt.name, leader_->now())) continue;
       if (!known) {
         co_return std::unexpected(
             fmt::format("The topic demands schemas, and the registry has not told about {}: {}",

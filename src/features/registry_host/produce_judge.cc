@@ -32,6 +32,14 @@ void SchemaJudge::learn(const serde::SchemaName& name, KnownSchemaPtr known) {
   }
 }
 
+bool SchemaJudge::recall(const serde::SchemaName& name, base::Instant now) {
+  Named& named = *std::ranges::find(named_, name, &Named::name);
+  if (named.known != nullptr) return false;
+  named.known = lookup_->cached(name, now);
+  named.doubted = named.known == nullptr;
+  return !named.doubted;
+}
+
 bool SchemaJudge::judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record) {
   const auto header = record.header_count == 0 ? std::nullopt : record.last_header(side.header);
   if (!header && side.passing_id && serde::id_in(bytes) == side.passing_id) return true;

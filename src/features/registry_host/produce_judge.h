@@ -47,8 +47,10 @@ class SchemaJudge {
   [[nodiscard]] const std::vector<Doubt>& doubts() const { return doubts_; }
   // What the leader has said; null for a schema that does not exist.
   void learn(const serde::SchemaName& name, KnownSchemaPtr known);
-  // The next walk is the last. Call it when every doubt is cleared, or one schema does not exist:
-  // that refuses the batch, whatever the other doubts are.
+  // Takes the schema from the cache if that has it by now, and had not.
+  [[nodiscard]] bool recall(const serde::SchemaName& name, base::Instant now);
+  // Before the next walk. Call it when every doubt is cleared, or one schema does not exist: that
+  // refuses the batch, whatever the other doubts are.
   void close_doubts() { doubts_.clear(); }
 
  private:
