@@ -91,6 +91,10 @@ void append_utf8(std::string& text, std::uint32_t code_point) {
 }
 
 bool is_valid_utf8(std::string_view text) {
+  // Most text is ASCII, and the compiler turns this loop into a few vector instructions.
+  unsigned char bits = 0;
+  for (const char c : text) bits |= static_cast<unsigned char>(c);
+  if (bits < 0x80) return true;
   while (!text.empty()) {
     const std::size_t bytes = utf8_character_bytes(text);
     if (bytes == 0) return false;
