@@ -25,7 +25,8 @@ NO_ADMIN_CHANGE = {
         DescribeDelegationToken ListPartitionReassignments DescribeClientQuotas
         DescribeUserScramCredentials DescribeQuorum DescribeCluster DescribeProducers
         DescribeTransactions ListTransactions ConsumerGroupDescribe ListConfigResources
-        DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource""",
+        DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource
+        ReadSchemas""",
     "the daily work of producers and consumers": """Produce InitProducerId AddPartitionsToTxn
         AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup
         ConsumerGroupHeartbeat""",

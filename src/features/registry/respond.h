@@ -41,7 +41,8 @@ struct Circumstances {
 struct Outcome {
   Response response;
   std::vector<Record> records;
-  std::string change;  // what the records do, for the audit trail
+  std::string change;             // what the records do, for the audit trail
+  std::vector<TextHash> learned;  // for State::remember()
 
   std::vector<std::string> sees_one_of;  // the subjects of a schema that is read by id
   std::vector<std::string> sees_all_of;  // the subjects that a request refers to

@@ -44,6 +44,14 @@ void State::replay(std::string_view key, std::optional<std::string_view> value) 
   if (parsed->kind != KeyKind::kNoop) note_spelling(*parsed, key, value.has_value());
 }
 
+void State::remember(const std::vector<TextHash>& hashes) {
+  for (const TextHash& one : hashes) {
+    const Stored* stored = with_id(one.id);
+    if (stored == nullptr || stored->guid != one.guid) continue;
+    stored->text_hashes.at(one.normalized ? 1 : 0) = one.hash;
+  }
+}
+
 bool State::apply(const Key& key, std::optional<std::string_view> value) {
   if (key.kind == KeyKind::kConfig || key.kind == KeyKind::kMode) return set(key, value);
   if (!value) {

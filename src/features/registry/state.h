@@ -4,7 +4,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -26,9 +25,17 @@ struct Stored {
   std::int32_t id = 0;
   base::Uuid guid;
   Definition definition;
-  // Hashes of the canonical and the normalized text, once a call has parsed it; 0 before. They
-  // spare later calls the parsing of each version of a subject.
-  mutable std::array<std::atomic<std::uint64_t>, 2> text_hashes{};
+  // Of the canonical and the normalized text; 0 until State::remember() has been told.
+  mutable std::array<std::uint64_t, 2> text_hashes{};
+};
+
+// What a call has learned by parsing a stored schema. It spares later calls the parsing of each
+// version of a subject.
+struct TextHash {
+  std::int32_t id = 0;
+  base::Uuid guid;
+  bool normalized = false;
+  std::uint64_t hash = 0;
 };
 
 struct Version {
@@ -54,6 +61,8 @@ class State {
   State& operator=(const State&) = delete;
 
   void replay(std::string_view key, std::optional<std::string_view> value);
+  // As for replay(), nobody may read meanwhile. It changes no response.
+  void remember(const std::vector<TextHash>& hashes);
 
   // None is without versions.
   [[nodiscard]] const Subjects& subjects() const { return subjects_; }

@@ -73,6 +73,10 @@ rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
   static_cast<void>(co_await readers_.acquire(1));
   registry::Outcome outcome = co_await rt::run_work(replicas_->loop(), respond);
   readers_.release(1);
+  if (state == state_ && !outcome.learned.empty()) learned_ = std::move(outcome.learned);
+  if (readers_.available() == kHeavyCallsMax && state_ != nullptr) {
+    state_->remember(std::exchange(learned_, {}));
+  }
   co_return outcome;
 }
 

@@ -129,6 +129,7 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
     if (at < log.log_start_offset() || at > partition_->replica()->log_end()) break;
     if (at < end) {
       static_cast<void>(co_await readers_.acquire(kHeavyCallsMax));
+      state_->remember(std::exchange(learned_, {}));
       std::expected<void, std::string> read;
       if (lasts(term)) {
         read = co_await replay_range(replicas_, partition_, this, at, end, kRegistryReadBytes);

@@ -97,6 +97,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   std::int64_t link_step_ = 0;
   bool running_ = false;
   std::shared_ptr<registry::State> state_;
+  std::vector<registry::TextHash> learned_;  // until nobody reads the state
   base::Offset replayed_ = base::kNoOffset;  // until the term's first replay has ended
   std::string load_error_;
   bool elected_uncleanly_ = false;  // until the state has reached skipped_to_

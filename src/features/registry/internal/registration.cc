@@ -100,8 +100,9 @@ Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& 
     return false;
   }
   if (definition.text == candidate.given.text) return true;
-  auto& known = stored.text_hashes.at(candidate.form == serde::TextForm::kCanonical ? 0 : 1);
-  if (const std::uint64_t seen = known.load(); seen != 0 && seen != hash) return false;
+  const bool normalized = candidate.form == serde::TextForm::kNormalized;
+  const std::uint64_t known = stored.text_hashes.at(normalized ? 1 : 0);
+  if (known != 0 && known != hash) return false;
   const auto schema = turn.parsed.of(stored);
   if (!schema && schema.error().code == Code::kOverLimit) {
     // The hashes that are known by now let the next call get further.
@@ -109,7 +110,7 @@ Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& 
   }
   if (!schema) return false;
   const std::string text = (*schema)->text(candidate.form);
-  known.store(text_hash(text));
+  turn.outcome.learned.push_back({stored.id, stored.guid, normalized, text_hash(text)});
   return text == candidate.given.text;
 }
 
