@@ -15,7 +15,7 @@
 namespace moldau::broker {
 
 // Long enough for the election after a broker has died.
-inline constexpr base::Duration kRegistryPatience = std::chrono::seconds(15);
+inline constexpr base::Duration kRegistryPatience = std::chrono::seconds(10);
 inline constexpr std::int16_t kSchemasReplicasMax = 3;
 
 class RegistryRouter {
