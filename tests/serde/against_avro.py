@@ -21,7 +21,9 @@ EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
 def kind(schema):
-    return "union" if isinstance(schema, list) else schema if isinstance(schema, str) else schema["type"]
+    if isinstance(schema, list):
+        return "union"
+    return schema if isinstance(schema, str) else schema["type"]
 
 
 class Generator:
@@ -185,7 +187,7 @@ class AgainstAvro(driver.DriverTest):
                 theirs = checker.get_compatibility(parsed[reader], parsed[writer])
                 ours = self.ask((old, new)[reader], writer=(old, new)[writer])
                 verdicts.append(theirs.compatibility.name == "compatible")
-                self.assertEqual(ours.get("differences") == [], verdicts[-1], (seed, old, new, ours))
+                self.assertEqual(ours["differences"] == [], verdicts[-1], (seed, old, new, ours))
         self.assertGreater(min(verdicts.count(True), verdicts.count(False)), driver.SEEDS / 2)
 
     def test_canonical_text_is_the_same_schema(self):

@@ -115,9 +115,11 @@ class AgainstJsonSchema(driver.DriverTest):
         return [not error for error in errors]
 
     def test_the_official_suite(self):
+        # The suite's names for these files. They are given as references, and nothing is fetched.
+        root = SUITE / "remotes"
         remotes = {
-            f"http://localhost:1234/{path.relative_to(SUITE / 'remotes')}": json.loads(path.read_text())
-            for path in sorted((SUITE / "remotes").rglob("*.json"))
+            f"http://localhost:1234/{path.relative_to(root)}": json.loads(path.read_text())
+            for path in sorted(root.rglob("*.json"))
         }
         count = 0
         for draft, validator in DRAFTS.items():
@@ -142,7 +144,8 @@ class AgainstJsonSchema(driver.DriverTest):
             schema = some_schema(pick)
             values = [some_value(pick) for _ in range(30)]
             theirs = map(jsonschema.Draft7Validator(schema).is_valid, values)
-            for value, one, other in zip(values, self.verdicts(schema, values), theirs, strict=True):
+            ours = self.verdicts(schema, values)
+            for value, one, other in zip(values, ours, theirs, strict=True):
                 self.assertEqual(one, other, (seed, schema, value))
 
     def test_no_value_disproves_a_compatible_change(self):

@@ -1,82 +1,75 @@
 // Puts src/protocol/serde behind lines of JSON, for tests in Python. A request has:
 //   format, schema    "AVRO" or "JSON", and the schema's text
-//   references        optional: an object from names to texts; each may use those before it
-//   writer            optional: a schema's text
-//   payloads, values  optional: payloads in base64, and texts of JSON
+//   references        an object from names to texts; each may use those before it
+//   writer            a schema's text, or ""
+//   payloads, values  payloads in base64, and texts of JSON
 // The response has `error`, or `text`, `differences`, `decoded` and `encoded`.
-#include <iostream>
+#include <cstdio>
 #include <string>
 #include <vector>
 
+#include <boost/json.hpp>
+
 #include "base/base64.h"
 #include "base/result.h"
-#include "serde/internal/json.h"
 #include "serde/schema.h"
 
 namespace moldau::serde {
 namespace {
 
-std::string member(std::string_view key, std::string_view text) {
-  std::string out = "\"" + std::string(key) + "\":";
-  json::append_string(out, text);
-  return out;
-}
+namespace json = boost::json;
 
-template <class Items, class Each>
-std::string list(const Items& items, Each each) {
-  std::string out;
-  for (const auto& item : items) out += (out.empty() ? "{" : ",{") + each(item) + "}";
-  return "[" + out + "]";
-}
+json::object failure(const Error& error) { return {{"error", error.text()}}; }
 
-std::string decoded(const Schema& schema, const json::Value& item) {
-  const std::string payload = base::from_base64(item.text).value_or("");
+json::object decoded(const Schema& schema, std::string_view in_base64) {
+  const std::string payload = base::from_base64(in_base64).value_or("");
   std::string text;
   Result<void> done = schema.validate(base::as_bytes(payload));
   if (done) done = schema.to_json(base::as_bytes(payload), text);
-  return done ? member("json", text) : member("error", done.error().text());
+  return done ? json::object{{"json", text}} : failure(done.error());
 }
 
-std::string encoded(const Schema& schema, const json::Value& item) {
-  const Result<std::string> payload = schema.from_json(item.text, "");
-  return payload ? member("payload", base::to_base64(*payload))
-                 : member("error", payload.error().text());
+json::object encoded(const Schema& schema, std::string_view text) {
+  const Result<std::string> payload = schema.from_json(text, "");
+  return payload ? json::object{{"payload", base::to_base64(*payload)}} : failure(payload.error());
 }
 
-Result<std::string> respond(std::string_view line) {
-  const json::Document document = TRY(json::Document::parse(line, json::Source::kRecord));
-  const auto get = [&document](std::string_view key) {
-    const json::Value* value = document.root().find(key);
-    return value != nullptr ? *value : json::Value{};
-  };
-  const Format format = format_named(get("format").text).value_or(Format::kAvro);
+Result<json::object> respond(const json::value& request) {
+  const Format format = format_named(request.at("format").as_string()).value_or(Format::kAvro);
   std::vector<Reference> references;
-  for (const json::Value& item : get("references").items) {
-    SchemaPtr schema = TRY(parse(format, item.text, references));
-    references.push_back({std::string(item.key), std::move(schema)});
+  for (const auto& item : request.at("references").as_object()) {
+    SchemaPtr schema = TRY(parse(format, item.value().as_string(), references));
+    references.push_back({item.key(), std::move(schema)});
   }
-  const SchemaPtr schema = TRY(parse(format, get("schema").text, references));
-  std::vector<Error> differences;
-  if (!get("writer").text.empty()) {
-    const SchemaPtr writer = TRY(parse(format, get("writer").text, references));
-    differences = schema->cannot_read(*writer);
+  const SchemaPtr schema = TRY(parse(format, request.at("schema").as_string(), references));
+  json::array differences;
+  if (const json::string& text = request.at("writer").as_string(); !text.empty()) {
+    const SchemaPtr writer = TRY(parse(format, text, references));
+    for (const Error& error : schema->cannot_read(*writer)) differences.push_back(failure(error));
   }
-  return member("text", schema->text(TextForm::kCanonical)) + ",\"differences\":" +
-         list(differences, [](const Error& error) { return member("error", error.text()); }) +
-         ",\"decoded\":" +
-         list(get("payloads").items, [&](const auto& item) { return decoded(*schema, item); }) +
-         ",\"encoded\":" +
-         list(get("values").items, [&](const auto& item) { return encoded(*schema, item); });
+  const auto each = [&](std::string_view key, auto convert) {
+    json::array results;
+    for (const json::value& item : request.at(key).as_array()) {
+      results.push_back(convert(*schema, item.as_string()));
+    }
+    return results;
+  };
+  return json::object{{"text", schema->text(TextForm::kCanonical)},
+                      {"differences", differences},
+                      {"decoded", each("payloads", decoded)},
+                      {"encoded", each("values", encoded)}};
 }
 
 }  // namespace
 }  // namespace moldau::serde
 
 int main() {
-  for (std::string line; std::getline(std::cin, line);) {
-    const auto response = moldau::serde::respond(line);
-    std::cout << '{'
-              << (response ? *response : moldau::serde::member("error", response.error().text()))
-              << '}' << std::endl;
+  using namespace moldau::serde;
+  char* line = nullptr;
+  std::size_t capacity = 0;
+  while (getline(&line, &capacity, stdin) > 0) {
+    const auto response = respond(json::parse(line));
+    std::puts(json::serialize(response ? *response : failure(response.error())).c_str());
+    std::fflush(stdout);
   }
 }

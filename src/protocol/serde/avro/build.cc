@@ -49,6 +49,8 @@ Result<void> check_aliases(const json::Value& source) {
   for (const json::Value& alias : TRY(member(source, "aliases", json::Kind::kArray))->items) {
     if (!alias.is(json::Kind::kString)) return refuse("Each alias must be a string.");
   }
+  if (aliases_in(source).size() > kAliasesMax)
+    return refuse("There are more than {} aliases.", kAliasesMax);
   return {};
 }
 

@@ -24,6 +24,7 @@ using errors::refuse;
 
 // With its namespace, which each type within repeats.
 inline constexpr std::size_t kNameBytesMax = 512;
+inline constexpr std::size_t kAliasesMax = 1000;  // of one type or field
 // A step is a value. Nulls and empty records take no bytes, so a short array can claim any number.
 inline constexpr std::size_t kStepsPerRecord = 4096;
 inline constexpr std::size_t kStepsPerByte = 16;

@@ -133,6 +133,7 @@ class Builder {
       target->is_shared = true;
       link.from->all.push_back(target);
       targets_.emplace(link.from, target);
+      model_.targets.push_back(target->number);
     }
     for (const Link& link : links_) TRY(check_chain(link));
     return std::move(model_);
@@ -145,7 +146,11 @@ class Builder {
     return id != nullptr && id->is(Kind::kString) ? id : nullptr;
   }
 
-  Node& add_node() { return *model_.nodes.emplace_back(std::make_unique<Node>()); }
+  Node& add_node() {
+    Node& node = *model_.nodes.emplace_back(std::make_unique<Node>());
+    node.number = static_cast<std::uint32_t>(model_.nodes.size());
+    return node;
+  }
 
   Node& add_part(Node& whole) {
     Node& part = add_node();
@@ -224,13 +229,16 @@ class Builder {
     if (name.size() > kUriBytesMax) return refuse("A $ref has over {} bytes.", kUriBytesMax);
     Scope& scope = *within.scope;
     const std::string uri = resolve_uri(within.uri, name);
-    if (const auto own = scope.resources.find(uri); own != scope.resources.end())
-      return own->second;
-    for (const auto* sources : {&scope.references, &reachable_}) {
-      auto found = sources->find(uri);
-      if (found == sources->end()) found = sources->find(resolve_uri("", name));
-      if (found != sources->end()) return in_field(load(*found->second, uri), name);
-    }
+    const auto among = [&](const std::map<std::string, const Source*>& sources) {
+      auto found = sources.find(uri);
+      if (found == sources.end()) found = sources.find(resolve_uri("", name));
+      return found != sources.end() ? found->second : nullptr;
+    };
+    const Source* source = among(scope.references);
+    const auto own = scope.resources.find(uri);
+    if (source == nullptr && own != scope.resources.end()) return own->second;
+    if (source == nullptr) source = among(reachable_);
+    if (source != nullptr) return in_field(load(*source, uri), name);
     return refuse("The $ref {} is never fetched. Register that schema, and name it as a reference.",
                   cited(name));
   }
@@ -427,6 +435,7 @@ class Builder {
                                kPatternsMax, kPatternInstructionsMax));
     } else {
       model_.instructions += compiled->steps("");
+      entry->second.steps_per_byte = steps_per_byte(text, *compiled);
       entry->second.compiled = std::move(*compiled);
     }
     if (!entry->second.compiled) ++failed_regexes_;

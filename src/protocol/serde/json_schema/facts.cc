@@ -16,6 +16,18 @@ constexpr std::array<json::Value, 3> kConstants = {
 
 bool is_empty(Range range) { return range.least > range.most; }
 
+bool is_open(Range range) { return range.least == 0 && range.most == SIZE_MAX; }
+
+// As a $ref does. Two sets that differ only in such nodes are the same.
+bool only_leads_on(const Node& node) {
+  return node.types == kAnyType && !node.values && node.number_rules.empty() &&
+         is_open(node.length) && !node.regex && is_open(node.item_count) && !node.item(0) &&
+         !node.unique_items && !node.contains && is_open(node.property_count) &&
+         node.required.empty() && node.properties.empty() && node.pattern_properties.empty() &&
+         !node.other_properties && !node.property_names && node.dependencies.empty() &&
+         node.choices.empty() && !node.negated && !node.condition;
+}
+
 bool bounds_exclude(const Facts& facts) {
   const NumberRule* lower = nullptr;
   const NumberRule* upper = nullptr;
@@ -49,11 +61,13 @@ const Facts& FactFinder::combine(std::vector<const Node*> nodes, std::vector<con
   for (std::size_t i = 0; i < more.size() && spend(1); ++i) {
     const Node* node = more[i];
     if (node == nullptr || !seen.insert(node).second) continue;
-    nodes.push_back(node);
+    if (!only_leads_on(*node)) nodes.push_back(node);
     more.insert(more.end(), node->all.begin(), node->all.end());
   }
   spend(2 + 2 * nodes.size());
-  const auto [entry, is_new] = known_.try_emplace({seen.begin(), seen.end()});
+  std::vector<const Node*> key = nodes;
+  std::ranges::sort(key);
+  const auto [entry, is_new] = known_.try_emplace(std::move(key));
   Facts& facts = entry->second;
   if (!is_new) return facts;
   spend(16);

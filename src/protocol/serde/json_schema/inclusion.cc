@@ -340,12 +340,14 @@ class Inclusion {
     return std::nullopt;
   }
 
-  // Between two oneOf. A value of one of the writer's choices fits none of the writer's others, and
-  // so no choice of the reader that lies within those.
-  bool keeps_choices_apart(const Node& reader, const Facts& writer, const Node& among) {
+  // Whether each of the writer's choices has one of the reader's, and for oneOf no second. A value
+  // of one choice of a oneOf fits none of the others, and so no choice of the reader within those.
+  bool pairs_choices(const Node& reader, const Facts& writer, const Node& among) {
+    if (among.choices.empty() || (reader.exactly_one && !among.exactly_one)) return false;
     std::vector<std::optional<std::size_t>> within;
     std::size_t next = 0;
     for (const Node* choice : reader.choices) {
+      if (!reader.exactly_one) break;
       within.push_back(choice_for(among, find_.of({choice}), next));
       if (const auto found = within.back()) next = *found + 1;
     }
@@ -364,11 +366,8 @@ class Inclusion {
   }
 
   Errors compare_choices(const Node& reader, const Facts& writer) {
-    if (reader.exactly_one && any_fact(writer, [&](const Node& fact) {
-          return fact.exactly_one && keeps_choices_apart(reader, writer, fact);
-        })) {
+    if (any_fact(writer, [&](const Node& n) { return pairs_choices(reader, writer, n); }))
       return {};
-    }
     std::vector<const Node*> possible;
     for (const Node* choice : reader.choices) {
       if (!find_.exclude(writer, find_.of({choice}))) possible.push_back(choice);

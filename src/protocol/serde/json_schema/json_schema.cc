@@ -61,7 +61,10 @@ class JsonSchema final : public Schema {
     const Model& other = static_cast<const JsonSchema&>(writer).model_;
     // It also holds for keywords that cannot be compared.
     const auto identity = [](const Source* one) { return identity_of(one->document.root()); };
-    if (std::ranges::equal(model_.sources, other.sources, {}, identity, identity)) return {};
+    if (model_.targets == other.targets &&
+        std::ranges::equal(model_.sources, other.sources, {}, identity, identity)) {
+      return {};
+    }
     return differences(*model_.nodes[0], *other.nodes[0]);
   }
 

@@ -35,7 +35,7 @@ inline constexpr std::size_t kIdsMax = 10'000;
 // A schema beyond these two is registered, but cannot check records.
 inline constexpr std::size_t kPatternsMax = 256;
 inline constexpr std::size_t kPatternInstructionsMax = 200'000;
-inline constexpr std::size_t kComparisonStepsMax = 4'000'000;
+inline constexpr std::size_t kComparisonStepsMax = 2'000'000;
 
 // A set of the types of JSON.
 using Types = std::uint8_t;
@@ -80,13 +80,17 @@ struct NumberRule {
 struct Regex {
   std::string_view text;
   std::optional<pattern::Pattern> compiled;  // none if RE2 cannot match it
+  std::size_t steps_per_byte = 0;            // at worst
 };
 
 // The pattern is ECMA-262's, and may match anywhere in a text. The error is a clause.
 [[nodiscard]] std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text);
 
+[[nodiscard]] std::size_t steps_per_byte(std::string_view text, const pattern::Pattern& compiled);
+
 // A value must meet all of it. A null pointer demands nothing.
 struct Node {
+  std::uint32_t number = 0;  // within its model
   Types types = kAnyType;
   bool has_default = false;
   bool is_shared = false;  // a $ref leads here
@@ -138,7 +142,8 @@ struct Model {
   std::map<std::string_view, Regex> regexes;
   std::size_t instructions = 0;  // of the regexes
   std::vector<const Source*> sources;
-  std::optional<Error> unchecked;  // why it cannot validate records
+  std::vector<std::uint32_t> targets;  // of each $ref
+  std::optional<Error> unchecked;      // why it cannot validate records
 };
 
 using NamedSources = std::span<const std::pair<std::string_view, const Source*>>;

@@ -1,4 +1,5 @@
 // From ECMA-262's regular expressions to RE2's, where the same text means something else.
+#include <algorithm>
 #include <charconv>
 
 #include "serde/json_schema/model.h"
@@ -65,6 +66,14 @@ std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text
   // Else the text could close the group that it is put in.
   if (open != 0 || in_class) return std::unexpected("its brackets do not match");
   return pattern::Pattern::compile("(?s:.*)(?:" + out + ")(?s:.*)");
+}
+
+// A pattern like ^.{1,1000}$ has a long program, but a match is at only a few places of it at once.
+std::size_t steps_per_byte(std::string_view text, const pattern::Pattern& compiled) {
+  const auto repeats = [](char c) { return std::string_view("*+?{").contains(c); };
+  const bool is_narrow = text.starts_with('^') && text.find_first_of("(|") == text.npos &&
+                         std::ranges::count_if(text, repeats) <= 1;
+  return std::min<std::size_t>(compiled.steps(""), is_narrow ? 16 * text.size() : SIZE_MAX);
 }
 
 }  // namespace moldau::serde::json_schema

@@ -68,7 +68,7 @@ bool Validator::spend(std::size_t steps) {
 
 bool Validator::matches(const Regex& regex, std::string_view text) {
   if (!regex.compiled) return give_up(error("RE2 cannot match {}.", cited(regex.text)));
-  return spend(1 + regex.compiled->steps(text) / 64) && regex.compiled->matches(text);
+  return spend(1 + regex.steps_per_byte * (text.size() + 1) / 64) && regex.compiled->matches(text);
 }
 
 bool Validator::trial(const Node& node, const json::Value& value) {

@@ -1,0 +1,228 @@
+#include <algorithm>
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include "serde/internal/checks_test.h"
+
+namespace moldau::serde::json_schema {
+namespace {
+
+using checks::error_of;
+using checks::says;
+using checks::times;
+using checks::verdict;
+
+// The tables write ' for ".
+std::string json_of(std::string_view text) {
+  std::string out(text);
+  std::ranges::replace(out, '\'', '"');
+  return out;
+}
+
+SchemaPtr schema(std::string_view text, std::vector<Reference> references = {}) {
+  return checks::parsed(Format::kJson, json_of(text), std::move(references));
+}
+
+std::string why_invalid(const SchemaPtr& parsed, std::string_view value) {
+  const std::string text = json_of(value);
+  return error_of(parsed->validate(base::as_bytes(text)));
+}
+
+struct Case {
+  std::string_view schema;
+  std::string_view other;  // a value, or the writer's schema
+  std::string_view part;   // of the error
+};
+
+TEST(JsonSchema, KeepsItsTextButForWhiteSpace) {
+  const SchemaPtr bet = schema("{'title': 'Bet', 'maximum': 1.10, 'enum': [{'b':1, 'a':2}]}");
+  EXPECT_EQ(bet->text(TextForm::kCanonical),
+            R"({"title":"Bet","maximum":1.10,"enum":[{"b":1,"a":2}]})");
+  EXPECT_EQ(bet->text(TextForm::kNormalized),
+            R"({"enum":[{"a":2,"b":1}],"maximum":1.10,"title":"Bet"})");
+  EXPECT_EQ(bet->record_name({}), "Bet");
+}
+
+TEST(JsonSchema, RefusesAMalformedSchemaAndSaysWhere) {
+  const std::pair<std::string, std::string_view> cases[] = {
+      {"'string'", "A schema is an object"},
+      {"{'properties':{'a':{'type':'int'}}}", "properties.a.type: The type is \"int\""},
+      {"{'minLength':-1}", "whole number"},
+      {"{'multipleOf':0}", "over 0"},
+      {"{'$ref':'https://example.com/a.json'}", "never fetched"},
+      {"{'$ref':'#/definitions/a'}", "leads nowhere"},
+      {"{'$ref':'#'}", "circle"},
+      {times(102, "{'not':") + "{}" + times(102, "}"), "more than 100 deep"},
+      {"{'anyOf':[" + times(50'000, "{},") + "{}]}", "50000 subschemas"},
+  };
+  for (const auto& [text, part] : cases) {
+    EXPECT_TRUE(says(error_of(parse(Format::kJson, json_of(text))), part));
+  }
+}
+
+TEST(JsonSchema, ValidatesExactlyOrSaysThatItCannot) {
+  const Case cases[] = {
+      {"{'properties':{'legs':{'items':{'required':['odds']}}}}", "{'legs':[{'odds':1},{}]}",
+       "legs[1].odds: The required property is missing."},
+      {"{'oneOf':[{'type':'null'},{'type':'object','required':['a']}]}", "{}", "a: The required"},
+      {"{'multipleOf':0.01}", "19.99", ""},
+      {"{'multipleOf':0.01}", "19.991", "a multiple of 0.01"},
+      {"{'maximum':9007199254740992}", "9007199254740993", "at most"},
+      {"{'uniqueItems':true}", "[{'a':1,'b':2},{'b':2.0,'a':1}]", "[1]: The items must be unique"},
+      {"{'properties':{'a':{'type':'integer'}}}", "{'a':1,'\\u0061':'x'}", "a: The value is \"x\""},
+      {R"({'pattern':'^\\u00e9\\s[^]$'})", "'\\u00e9\\u00a0\\n'", ""},
+      {"{'pattern':'^(a+)+$'}", "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'",
+       "does not match"},
+      {"{'pattern':'a)|(b'}", "1", "cannot check records"},
+      {"{'pattern':'^(?!a)'}", "1", "RE2 cannot match the pattern"},
+      {"{'allOf':[{}],'unevaluatedProperties':false}", "1", "keyword unevaluatedProperties"},
+      {"{'unevaluatedProperties':false}", "{'a':1}", "a: The schema has no such property"},
+      {"{'$schema':'http://json-schema.org/draft-04/schema#','const':1}", "1", "no keyword const"},
+      {"{'prefixItems':[{'type':'null'}],'items':false}", "[null,1]", "[1]: The schema allows no"},
+      {"{'$schema':'https://json-schema.org/draft/2020-12/schema','$ref':'#n','minimum':2,"
+       "'$defs':{'n':{'$anchor':'n','type':'integer'}}}",
+       "1", "at least 2"},
+      {"{'allOf':[{'$ref':'#'}]}", "1", "lead to each other"},
+      {"{}", "{'a':1} x", "not JSON"},
+  };
+  for (const Case& one : cases) {
+    EXPECT_TRUE(says(why_invalid(schema(one.schema), one.other), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, DecodesAlsoWhatItCannotCheck) {
+  std::string out;
+  EXPECT_TRUE(schema("{'pattern':'(?!a)'}")->to_json(base::as_bytes("[1.10,\n -2e3]"), out));
+  EXPECT_FALSE(schema("{'type':'null'}")->to_json(base::as_bytes("1"), out));
+  EXPECT_EQ(out, "[1.10,-2e3]");
+}
+
+TEST(JsonSchema, FollowsReferencesByTheNamesThatEachSchemaGivesThem) {
+  const auto order = [](std::string_view type) {
+    const SchemaPtr leaf = schema(fmt::format("{{'definitions':{{'n':{{'type':'{}'}}}}}}", type));
+    const SchemaPtr inner =
+        schema("{'items':{'$ref':'a.json#/definitions/n'}}", {{"a.json", leaf}});
+    return schema("{'$id':'http://example.com/x/y','properties':{'p':{'$ref':'./a.json'}}}",
+                  {{"a.json", inner}});
+  };
+  EXPECT_EQ(why_invalid(order("integer"), "{'p':[1]}"), "");
+  EXPECT_TRUE(says(why_invalid(order("integer"), "{'p':[1.5]}"), "p[0]: "));
+  EXPECT_EQ(verdict(order("number"), order("integer")), "");
+  EXPECT_TRUE(says(verdict(order("integer"), order("number")), "p[]: The writer allows the type"));
+}
+
+TEST(JsonSchema, NoticesThatOnlyAReferenceHasChanged) {
+  const SchemaPtr a = schema("{'type':'null'}");
+  const SchemaPtr b = schema("{'type':'string'}");
+  const std::string_view text = "{'items':[{'$ref':'a'},{'$ref':'b'},{'$ref':'c'}]}";
+  EXPECT_TRUE(says(verdict(schema(text, {{"a", a}, {"b", b}, {"c", a}}),
+                           schema(text, {{"a", a}, {"b", b}, {"c", b}})),
+                   "[2]: "));
+}
+
+TEST(JsonSchema, KnowsOpenClosedAndPartlyOpenContentModels) {
+  const std::string_view open = "{'type':'object'}";
+  const std::string_view open_a = "{'type':'object','properties':{'a':{'type':'string'}}}";
+  const std::string_view closed = "{'type':'object','additionalProperties':false}";
+  const std::string_view closed_a =
+      "{'properties':{'a':{'type':'string'}},'additionalProperties':false}";
+  const Case cases[] = {
+      {open_a, open, "a: The reader adds this property"},
+      {open, open_a, ""},
+      {"{'properties':{'a':{'description':'anything'}}}", open, ""},
+      {closed_a, closed, ""},
+      {closed, "{'type':'object','properties':{'a':{}},'additionalProperties':false}",
+       "a: The writer has this property"},
+      {closed, open, "additional properties"},
+      {open, closed, ""},
+      {"{'properties':{'a':{}},'required':['a']}", closed, "a: The reader requires"},
+      {"{'properties':{'a':{'default':1}},'required':['a']}", closed, ""},
+      {open_a, "{'type':'object','additionalProperties':{'type':'string'}}", ""},
+      {open_a, "{'type':'object','additionalProperties':{'type':'integer'}}",
+       "a: The writer allows"},
+      {open_a, "{'type':'object','patternProperties':{'^a':{'type':'string'}}}", ""},
+      {"{'patternProperties':{'^a':{'type':'string'}},'additionalProperties':false}", closed_a, ""},
+      {"{'dependencies':{'a':['b']}}", "{'dependencies':{'a':['b','c']}}", ""},
+      {"{'dependencies':{'a':['b','c']}}", "{'dependencies':{'a':['b']}}", "a: With this property"},
+      {"{'items':[{},{'type':'null'}]}", "{'items':[{}],'additionalItems':false}", ""},
+      {"{'items':[{},{'type':'null'}]}", "{'items':[{}]}", "[1]: "},
+  };
+  for (const Case& one : cases) {
+    EXPECT_TRUE(says(verdict(schema(one.schema), schema(one.other)), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, ComparesBoundsCombinationsAndCycles) {
+  const Case cases[] = {
+      {"{'minimum':1}", "{'type':'integer','exclusiveMinimum':0}", ""},
+      {"{'minimum':1}", "{'exclusiveMinimum':0}", "at least 1"},
+      {"{'multipleOf':0.1}", "{'multipleOf':0.3}", ""},
+      {"{'maxLength':2}", "{'maxLength':3}", "at most 2 characters"},
+      {"{'enum':['a']}", "{'enum':['a','b']}", "allows \"b\""},
+      {"{'pattern':'(?!a)','title':'t'}", "{'pattern':'(?!a)'}", ""},
+      {"{'oneOf':[{'type':'null'},{'type':'string'}]}", "{'type':['string','null']}", ""},
+      {"{'type':['string','null']}", "{'oneOf':[{'type':'null'},{'type':'string'}]}", ""},
+      {"{'oneOf':[{'type':'null'}]}", "{'oneOf':[{'type':'null'},{'type':'string'}]}", "string"},
+      {"{'oneOf':[{'required':['a']},{'required':['b']}]}",
+       "{'oneOf':[{'required':['b']},{'required':['a']}]}", ""},
+      {"{'oneOf':[{'required':['a']},{'required':['b']}]}", "{'oneOf':[{'required':['a']}]}",
+       "several choices"},
+      {"{'oneOf':[{'properties':{'k':{'const':1}}},{'properties':{'k':{'const':2}}}]}",
+       "{'type':'object','properties':{'k':{'const':1}},'required':['k']}", ""},
+      {"{'type':'string','maxLength':5}", "{'allOf':[{'type':'string'},{'maxLength':4}]}", ""},
+      {"{'not':{'type':'integer'}}", "{'not':{'type':'number'}}", ""},
+      {"{'not':{'type':'number'}}", "{'not':{'type':'integer'}}", "\"not\""},
+      {"{'items':{'$ref':'#'},'maxItems':3}", "{'items':{'$ref':'#'},'maxItems':2}", ""},
+      {"{'$dynamicRef':'#a'}", "{'$dynamicRef':'#a'}", ""},
+      {"{'$dynamicRef':'#a'}", "{'$dynamicRef':'#b'}", "no change can be proved"},
+  };
+  for (const Case& one : cases) {
+    EXPECT_TRUE(says(verdict(schema(one.schema), schema(one.other)), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, VisitsSharedSubschemasOnce) {
+  for (const std::string_view keyword : {"allOf", "anyOf"}) {
+    const auto doubling = [keyword](std::string_view leaf) {
+      std::string text = fmt::format("{{'$ref':'#/$defs/60','$defs':{{'0':{{'type':'{}'}}", leaf);
+      for (int i = 1; i <= 60; ++i) {
+        text += fmt::format(",'{0}':{{'{1}':[{{'$ref':'#/$defs/{2}'}},{{'$ref':'#/$defs/{2}'}}]}}",
+                            i, keyword, i - 1);
+      }
+      return schema(text + "}}");
+    };
+    EXPECT_EQ(why_invalid(doubling("integer"), "1"), "");
+    EXPECT_TRUE(says(why_invalid(doubling("integer"), "1.5"), "The value is 1.5"));
+    EXPECT_NE(verdict(doubling("integer"), doubling("number")), "");
+    EXPECT_EQ(verdict(doubling("number"), doubling("integer")), "") << keyword;
+  }
+}
+
+TEST(JsonSchema, AddsAChoiceToHundreds) {
+  for (const std::string_view keyword : {"oneOf", "anyOf"}) {
+    const auto events = [keyword](int first) {
+      std::string text;
+      for (int i = first; i < 300; ++i) {
+        text += fmt::format(
+            "{}{{'type':'object','required':['k'],'properties':{{'k':{{'const':{}}}}}}}",
+            i == first ? "" : ",", i);
+      }
+      return schema(fmt::format("{{'{}':[{}]}}", keyword, text));
+    };
+    EXPECT_EQ(verdict(events(0), events(1)), "");
+    EXPECT_TRUE(says(verdict(events(1), events(0)), "No choice"));
+  }
+}
+
+TEST(JsonSchema, LimitsTheStepsForARecord) {
+  const SchemaPtr costly = schema("{'items':{'allOf':[" + times(1000, "{},") + "{}]}}");
+  EXPECT_EQ(why_invalid(costly, "[1]"), "");
+  const std::string text = "'" + times(1000, "a") + "'";
+  EXPECT_EQ(why_invalid(schema("{'pattern':'^.{1,1000}$'}"), text), "");
+  EXPECT_TRUE(says(why_invalid(schema("{'pattern':'a.{1000}b'}"), text), "more than the limit"));
+  EXPECT_TRUE(says(why_invalid(costly, "[" + times(1000, "1,") + "1]"), "more than the limit"));
+}
+
+}  // namespace
+}  // namespace moldau::serde::json_schema

@@ -1,0 +1,60 @@
+// Feeds Avro and JSON Schema with three lines: a schema, another schema, and a record, which is
+// tried as a payload and as JSON.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/assert.h"
+#include "serde/internal/json.h"
+#include "serde/schema.h"
+
+namespace moldau::serde {
+namespace {
+
+std::string_view take_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(line.size() + 1, text.size()));
+  return line;
+}
+
+void try_record(const Schema& schema, std::string_view record) {
+  std::string text;
+  const bool is_valid = schema.validate(base::as_bytes(record)).has_value();
+  const bool is_printed = schema.to_json(base::as_bytes(record), text).has_value();
+  ASSERT(is_printed || (!is_valid && text.empty()));
+  if (is_printed) ASSERT(json::Document::parse(text, json::Source::kSchema).has_value());
+  if (const auto payload = schema.from_json(record, "")) {
+    ASSERT(schema.format() == Format::kJson || schema.validate(base::as_bytes(*payload)));
+  }
+  static_cast<void>(schema.record_name(base::as_bytes(record)).has_value());
+}
+
+void try_format(Format format, std::string_view text) {
+  const auto schema = parse(format, take_line(text));
+  if (!schema) return;
+  for (const TextForm form : {TextForm::kCanonical, TextForm::kNormalized}) {
+    const std::string printed = (*schema)->text(form);
+    const auto again = parse(format, printed);
+    ASSERT(again.has_value());
+    ASSERT((*again)->text(form) == printed);
+  }
+  const Reference reference{.name = "r", .schema = *schema};
+  if (const auto other = parse(format, take_line(text), {&reference, 1})) {
+    static_cast<void>((*other)->cannot_read(**schema).size());
+    static_cast<void>((*schema)->cannot_read(**other).size());
+  }
+  try_record(**schema, text);
+}
+
+}  // namespace
+}  // namespace moldau::serde
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace moldau;
+  const std::string_view text = base::as_text(std::as_bytes(std::span(data, size)));
+  serde::try_format(serde::Format::kAvro, text);
+  serde::try_format(serde::Format::kJson, text);
+  return 0;
+}
