@@ -6,6 +6,9 @@
 
 #include <re2/re2.h>
 
+#include "base/result.h"
+#include "pattern/internal/compile.h"
+
 namespace moldau::pattern {
 namespace {
 
@@ -83,12 +86,14 @@ std::string with_re2_groups(std::string_view text) {
   return result;
 }
 
-std::expected<Pattern, std::string> Pattern::compile(std::string_view text, Origin origin) {
+std::expected<std::shared_ptr<const re2::RE2>, std::string> internal::compile(std::string_view text,
+                                                                              Origin origin,
+                                                                              bool captures) {
   const bool limited = origin == Origin::kClient;
   if (auto why = limited ? why_too_large(text) : std::nullopt) return std::unexpected(*why);
   re2::RE2::Options options;
   options.set_log_errors(false);
-  options.set_never_capture(true);
+  options.set_never_capture(!captures);
   options.set_max_mem(limited ? kCompiledBytesMax : kStoredLinkBytesMax);
   auto compiled = std::make_shared<const re2::RE2>(with_re2_groups(text), options);
   if (compiled->error_code() == re2::RE2::ErrorPatternTooLarge ||
@@ -100,7 +105,11 @@ std::expected<Pattern, std::string> Pattern::compile(std::string_view text, Orig
   if (!compiled->ok()) {
     return std::unexpected(compiled->error().substr(0, compiled->error().find(':')));
   }
-  return Pattern(std::move(compiled));
+  return compiled;
+}
+
+std::expected<Pattern, std::string> Pattern::compile(std::string_view text, Origin origin) {
+  return Pattern(TRY(internal::compile(text, origin, false)));
 }
 
 bool Pattern::matches(std::string_view name) const {
