@@ -6,6 +6,7 @@
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/codec_option.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/registry_options.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/sql/sql_run.h"
 
@@ -17,6 +18,7 @@ constexpr auto kSqlMetadataAge = std::chrono::seconds(10);
 
 struct SqlOptions {
   ClientOptions client;
+  RegistryOptions registry;
   std::optional<std::string> query;
   bool csv = false;
   bool quiet = false;
@@ -33,6 +35,7 @@ struct SqlOptions {
 std::expected<SqlPlan, std::string> sql_plan_of(const SqlOptions& options, base::Timestamp now) {
   using Form = ResultText::Form;
   SqlPlan plan{.cluster = TRY(options.client.cluster_options()),
+               .registry = &options.registry,
                .form = options.client.json ? Form::kJson
                        : options.csv       ? Form::kCsv
                                            : Form::kTable,
@@ -135,6 +138,7 @@ void add_sql(CLI::App& app, Action& action) {
   command->add_flag("--csv", options->csv, "Print CSV, with a row of names")->excludes("--json");
   command->add_flag("--quiet,-q", options->quiet, "No progress and no summary");
   add_continuous_options(*command, *options);
+  options->registry.add_to(*command);
   command->footer(
       "A topic has the columns partition, offset, timestamp (milliseconds), key, value and "
       "headers.\n"

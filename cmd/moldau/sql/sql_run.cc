@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/registry_options.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "sql/cluster_source.h"
@@ -162,7 +163,9 @@ sql::Result<void> write_into_topic(sql::BlockingClient& client, sql::Source& sou
 
 sql::Result<void> execute_sql(sql::BlockingClient& client, SqlScreen& screen, const SqlPlan& plan,
                               std::string_view text) {
-  sql::ClusterSource source(client, screen);
+  const auto registry = plan.registry->open(*client.cluster());
+  if (!registry) return sql::fail(sql::ErrorKind::kQuery, registry.error());
+  sql::ClusterSource source(client, screen, **registry);
   const bool continuous = plan.follow || plan.enrichment.has_value();
   const std::unique_ptr<sql::Query> query = TRY(sql::Query::prepare(
       source, screen, text, continuous ? sql::Query::Mode::kContinuous : sql::Query::Mode::kOnce));
@@ -227,7 +230,9 @@ std::string_view without_space(std::string_view text) {
 void list_sql_tables(rt::Loop& loop, const SqlPlan& plan) {
   sql::BlockingClient client(loop, plan.cluster, sql_cancel);
   SqlScreen screen(client, plan);
-  const auto topics = sql::ClusterSource(client, screen).topics();
+  const auto registry = plan.registry->open(*client.cluster());
+  if (!registry) return print_error(registry.error());
+  const auto topics = sql::ClusterSource(client, screen, **registry).topics();
   if (!topics) return print_error(topics.error().message);
   for (const base::TopicName& topic : *topics) std::cout << escaped(topic.view()) << "\n";
   std::cout.flush();

@@ -10,8 +10,11 @@
 
 namespace moldau::cmd {
 
+class RegistryOptions;
+
 struct SqlPlan {
   client::ClusterOptions cluster;
+  const RegistryOptions* registry = nullptr;
   ResultText::Form form = ResultText::Form::kTable;
   bool quiet = false;
   bool follow = false;

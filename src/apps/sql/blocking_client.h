@@ -28,10 +28,15 @@ class BlockingClient {
   ~BlockingClient();
 
   void run(rt::Task<> task);
+  template <class T, class E>
+  [[nodiscard]] std::expected<T, E> wait_for(rt::Task<std::expected<T, E>> task) {
+    std::expected<T, E> result = std::unexpected(E{});
+    run(keep_result(std::move(task), &result));
+    return result;
+  }
   template <class T>
   [[nodiscard]] Result<T> call(rt::Task<client::ClientResult<T>> task) {
-    client::ClientResult<T> result = std::unexpected(client::ClientError{});
-    run(keep_result(std::move(task), &result));
+    client::ClientResult<T> result = wait_for(std::move(task));
     if (!result) return std::unexpected(error_of(result.error()));
     if constexpr (std::is_void_v<T>) {
       return {};

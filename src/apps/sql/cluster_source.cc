@@ -198,8 +198,9 @@ class ClusterSource::RangeReader final : public Reader {
   bool out_of_range_ = false;
 };
 
-ClusterSource::ClusterSource(BlockingClient& client, Observer& observer)
-    : client_(&client), observer_(&observer) {}
+ClusterSource::ClusterSource(BlockingClient& client, Observer& observer,
+                             schema_client::Registry& registry)
+    : client_(&client), observer_(&observer), decoder_(registry) {}
 
 ClusterSource::~ClusterSource() = default;
 
@@ -320,6 +321,31 @@ Result<std::optional<std::vector<Versions>>> ClusterSource::look_up(
     }
   }
   return client_->call(ask_index(std::move(query)));
+}
+
+Result<bool> ClusterSource::decode(base::Bytes bytes, std::optional<base::Bytes> header,
+                                   std::string& out) {
+  using Why = schema_client::ErrorKind;
+  const schema_client::Encoded encoded{.bytes = bytes, .header = header};
+  schema_client::Result<schema_client::Decoded> decoded = decoder_.decode_known(encoded, out);
+  if (!decoded && decoded.error().kind != Why::kNotFramed &&
+      decoded.error().kind != Why::kDoesNotFit) {
+    decoded = client_->wait_for(decoder_.decode(encoded, &out));
+  }
+  if (decoded) return true;
+  switch (decoded.error().kind) {
+    case Why::kNotFramed:
+      return false;
+    case Why::kUnknown:
+    case Why::kDoesNotFit:
+      return fail(ErrorKind::kRecord, decoded.error().message);
+    case Why::kAway:
+      return fail(ErrorKind::kTransient, decoded.error().message);
+    case Why::kStopped:
+      return cancelled();
+    default:
+      return fail(ErrorKind::kFailed, decoded.error().message);
+  }
 }
 
 }  // namespace moldau::sql

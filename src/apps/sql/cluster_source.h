@@ -1,10 +1,12 @@
-// The Source that is a Kafka cluster. It needs Describe and Read on the topics, and nothing else.
+// The Source that is a Kafka cluster. It needs Describe and Read on the topics, and a registry only
+// to decode.
 #pragma once
 
 #include <map>
 #include <memory>
 
 #include "client/key_lookup.h"
+#include "schema_client/decoder.h"
 #include "sql/blocking_client.h"
 #include "sql/source.h"
 
@@ -16,8 +18,8 @@ class LogWatch;
 
 class ClusterSource final : public Source {
  public:
-  // Both outlive it, and it outlives its readers.
-  ClusterSource(BlockingClient& client, Observer& observer);
+  // All outlive it, and it outlives its readers.
+  ClusterSource(BlockingClient& client, Observer& observer, schema_client::Registry& registry);
   ~ClusterSource() override;
 
   Result<std::vector<base::TopicName>> topics() override;
@@ -30,6 +32,8 @@ class ClusterSource final : public Source {
   Result<std::optional<std::vector<Versions>>> look_up(const base::TopicName& topic,
                                                        const std::vector<std::string>& keys,
                                                        const Offsets& below) override;
+  Result<bool> decode(base::Bytes bytes, std::optional<base::Bytes> header,
+                      std::string& out) override;
 
  private:
   class RangeReader;
@@ -45,6 +49,7 @@ class ClusterSource final : public Source {
 
   BlockingClient* client_;
   Observer* observer_;
+  schema_client::Decoder decoder_;  // the loop uses it only while this thread waits
   std::map<base::TopicName, base::TopicId> ids_;
   std::map<base::TopicName, bool> indexed_;
   std::map<base::TopicName, std::unique_ptr<internal::LogWatch>> watches_;

@@ -4,24 +4,35 @@
 #include <algorithm>
 #include <set>
 
+#include <fmt/core.h>
+
 #include "base/nearest_word.h"
 #include "base/result.h"
-#include "sql/internal/json_field.h"
+#include "sql/internal/doubts.h"
+#include "sql/internal/probes.h"
 #include "sql/internal/stateless.h"
+#include "sql/internal/statistics.h"
+#include "sql/internal/tokens.h"
 #include "sql/internal/virtual_table.h"
 
 namespace moldau::sql {
 namespace {
 
 using internal::Table;
+using internal::Token;
 
 constexpr std::string_view kNoSuchTable = "no such table: ";
+constexpr std::string_view kNoSuchColumn = "no such column: ";
 constexpr std::string_view kLatestPrefix = "latest.";
 // About a millisecond.
 constexpr int kInstructionsBetweenChecks = 20'000;
 // With more lookups than this in a chunk, it pays to run the next one twice and ask for its keys
 // together.
 constexpr std::size_t kKeysWorthRehearsal = 16;
+// A continuous query has no end at which it could tell that a field is missing.
+constexpr std::uint64_t kRecordsToMissField = 1000;
+// SQLITE_QueryFlattener, which sqlite3.h does not name.
+constexpr unsigned kFlattener = 1;
 
 bool same_but_for_case(const std::string& a, const std::string& b) {
   return sqlite3_stricmp(a.c_str(), b.c_str()) == 0;
@@ -34,9 +45,56 @@ bool stands_bare(std::string_view name, std::string_view sql) {
          std::string_view(" \t\r\n,(.").contains(sql[at - 1]);
 }
 
+// Without EXPLAIN.
+std::string_view body_of(std::string_view sql) {
+  const std::vector<Token> tokens = internal::tokens_of(sql);
+  const auto first = std::find_if(tokens.begin() + 1, tokens.end(), [](const Token& token) {
+    return !token.is_one_of({";", "EXPLAIN", "QUERY", "PLAN"});
+  });
+  return {first->text.begin(), sql.end()};
+}
+
+// Whether the bracket that closes here holds a row, as in (key, offset), and not arguments.
+bool closes_row(const Token* close) {
+  bool has_comma = false;
+  const Token* at = close - 1;
+  for (; at->depth > close->depth; --at) {
+    has_comma = has_comma || (at->depth == close->depth + 1 && at->is(","));
+  }
+  return has_comma && at->is("(") &&
+         (at[-1].kind != Token::Kind::kWord ||
+          at[-1].is_one_of({"WHERE", "ON", "AND", "OR", "HAVING"}));
+}
+
+// SQLite tells a table neither the collation of an IN list, nor that a row is looked up in one.
+internal::Narrowing narrowing_for(std::string_view sql, const internal::Review& review) {
+  internal::Narrowing may{.at_all = true, .keys_as_numbers = review.keys_as_numbers};
+  for (const Token& token : internal::tokens_of(sql)) {
+    if (token.is("COLLATE")) may.by_key_list = false;
+    if (token.is(")") && (&token + 1)->is("IN") && closes_row(&token)) may.by_key = false;
+  }
+  return may;
+}
+
 }  // namespace
 
 struct Query::State {
+  State(Source& source, Observer& observer, Mode mode)
+      : context{.source = &source,
+                .observer = &observer,
+                .probes = &probes,
+                .continuous = mode == Mode::kContinuous},
+        functions(observer),
+        fields(functions, context.continuous ? kRecordsToMissField : 1),
+        decoding(functions, fields, source),
+        tables{.functions = &functions, .decoding = &decoding},
+        probes(functions, decoding) {}
+
+  Result<void> open();
+  Result<void> check_one_query(std::string_view sql);
+  Result<void> review(std::string_view body);
+  Result<std::string> with_indexes(std::string_view body);
+  void raise_doubts(bool at_end);
   Result<void> compile(std::string_view sql);
   Result<void> add_missing(const std::string& name, std::string_view sql);
   Result<void> add_table(const base::TopicName& topic, bool latest);
@@ -44,14 +102,20 @@ struct Query::State {
   Result<void> list_topics();
   std::string hint_for(const std::string& message, std::string_view sql);
   Error explain_failure();
-  Result<bool> is_json(const Row& row);
-  Result<std::string> first_that_is_not_json();
+  std::string place_of_culprit(const Table& table, const Row& row, std::string& schema) const;
+  Result<std::string> search_for_culprit(std::string& schema);
 
   internal::Context context;
+  internal::Functions functions;
+  internal::JsonFields fields;
+  internal::Decoding decoding;
   internal::VirtualTables tables;
+  // All above outlive it, and it outlives the statements below.
   internal::Database database;
+  internal::Probes probes;
   internal::Statement statement;
-  internal::Statement json_check;
+  std::vector<internal::Doubt> doubts;  // that have not been raised
+  bool stepped = false;
   std::vector<std::string> columns;
   std::vector<base::TopicName> topics;
   bool listed = false;
@@ -139,6 +203,11 @@ std::string Query::State::hint_for(const std::string& message, std::string_view 
     return "; a topic has the columns partition, offset, timestamp, key, value and headers, and a "
            "field of JSON is value ->> '$.name'";
   }
+  const std::vector<Token> tokens = internal::tokens_of(sql);
+  if (message.ends_with("syntax error") &&
+      std::ranges::any_of(tokens, [](const Token& token) { return token.is("WITHIN"); })) {
+    return "; a percentile is written percentile_cont(value ->> 'ms', 0.95)";
+  }
   if (message.ends_with("may not be modified")) return "; --into writes rows to a topic";
   const bool unreadable = message.ends_with("syntax error") || message.starts_with("unrecognized");
   if (!unreadable || !list_topics()) return {};
@@ -156,14 +225,26 @@ std::string Query::State::hint_for(const std::string& message, std::string_view 
 
 // SQLite names one missing table at a time, in the order of the FROM clause.
 Result<void> Query::State::compile(std::string_view sql) {
-  for (;;) {
+  sqlite3_db_config(database.get(), SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
+  for (bool strict = true;;) {
     Result<internal::Statement> prepared = internal::prepare(database.get(), sql);
     if (prepared) {
       statement = std::move(*prepared);
       return {};
     }
-    if (tables.failure) return std::unexpected(*tables.failure);
+    if (functions.failure) return std::unexpected(*functions.failure);
     Error error = std::move(prepared).error();
+    if (error.message.starts_with(kNoSuchColumn) && std::exchange(strict, false)) {
+      // If it compiles now, that name stands in double quotes. Since 3.41 SQLite says so itself.
+      sqlite3_db_config(database.get(), SQLITE_DBCONFIG_DQS_DML, 1, nullptr);
+      std::string name = error.message.substr(kNoSuchColumn.size());
+      if (name.starts_with('"')) name = name.substr(1, name.rfind('"') - 1);
+      doubts.push_back(
+          {.warning = fmt::format("\"{0}\" is no column, and counts as the text '{0}'; a field of "
+                                  "JSON is value ->> '{0}'",
+                                  name)});
+      continue;
+    }
     if (!error.message.starts_with(kNoSuchTable)) {
       error.message += hint_for(error.message, sql);
       return std::unexpected(std::move(error));
@@ -182,36 +263,96 @@ std::optional<std::string> take_statement(std::string& text) {
   return std::nullopt;
 }
 
-Result<std::unique_ptr<Query>> Query::prepare(Source& source, Observer& observer,
-                                              std::string_view sql, Mode mode) {
-  auto state = std::make_unique<State>();
-  state->context = {
-      .source = &source, .observer = &observer, .continuous = mode == Mode::kContinuous};
-  state->database = TRY(internal::open_database());
-  sqlite3* database = state->database.get();
-  TRY(state->tables.install(database));
-  TRY(internal::install_json_field(database));
-  TRY(internal::execute(database, "ATTACH ':memory:' AS latest"));
-  TRY(state->compile(sql));
-  sqlite3_stmt* statement = state->statement.get();
-  if (statement == nullptr) return nullptr;
-  if (sqlite3_stmt_readonly(statement) == 0 || sqlite3_column_count(statement) == 0) {
+Result<void> Query::State::open() {
+  database = TRY(internal::open_database());
+  TRY(functions.open(database.get()));
+  TRY(tables.install(database.get()));
+  TRY(fields.install());
+  TRY(decoding.install());
+  TRY(probes.install());
+  TRY(internal::install_text_functions(functions));
+  TRY(internal::install_time_functions(functions));
+  TRY(internal::install_statistics(functions));
+  return internal::execute(database.get(), "ATTACH ':memory:' AS latest");
+}
+
+Result<void> Query::State::check_one_query(std::string_view sql) {
+  if (sqlite3_stmt_readonly(statement.get()) == 0 || sqlite3_column_count(statement.get()) == 0) {
     return fail(
         ErrorKind::kQuery,
         "only queries can be run: SELECT, WITH, VALUES and EXPLAIN. --into writes rows to a "
         "topic, and `moldau topic` creates and deletes topics");
   }
-  const std::string_view compiled = sqlite3_sql(statement);
-  const auto more = internal::prepare(database, sql.substr(std::min(compiled.size(), sql.size())));
+  const std::string_view compiled = sqlite3_sql(statement.get());
+  const auto more =
+      internal::prepare(database.get(), sql.substr(std::min(compiled.size(), sql.size())));
   if (!more || *more != nullptr) return fail(ErrorKind::kQuery, "give one query, not several");
-  for (int i = 0; i < sqlite3_column_count(statement); ++i) {
-    state->columns.emplace_back(sqlite3_column_name(statement, i));
+  return {};
+}
+
+// Until now no condition narrows a pass, so the program shows each of them.
+Result<void> Query::State::review(std::string_view body) {
+  const internal::Program program = TRY(internal::program_of(database.get(), body));
+  for (const internal::Instruction& one : program) {
+    if (one.begins(internal::kNoDocumentPlan))
+      return std::unexpected(internal::no_document_error());
   }
+  internal::Review found = internal::review_of(program);
+  for (const std::string& path : found.paths) fields.watch(path);
+  if (found.decodes) decoding.use();
+  std::ranges::move(internal::doubts_about_names(database.get(), body), std::back_inserter(doubts));
+  std::ranges::move(found.doubts, std::back_inserter(doubts));
+  tables.narrowing = narrowing_for(body, found);
+  return {};
+}
+
+// A query that would read a topic again and again gets probes. If that is not enough, SQLite is
+// kept from dissolving subqueries, whose rows it can index by itself.
+Result<std::string> Query::State::with_indexes(std::string_view body) {
+  const auto repeats = [this](const internal::PlanSummary& plan) {
+    return context.continuous ? plan.whole_passes : plan.repeated_passes;
+  };
+  std::string best(body);
+  internal::PlanSummary plan = TRY(internal::plan_of(database.get(), best));
+  if (repeats(plan) == 0) return best;
+  const std::string probed = probes.added_to(body);
+  if (const auto other = internal::plan_of(database.get(), probed);
+      other && repeats(*other) < repeats(plan)) {
+    best = probed;
+    plan = *other;
+  }
+  if (repeats(plan) == 0 || context.continuous) return best;
+  sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kFlattener);
+  const auto other = internal::plan_of(database.get(), best);
+  if (!other || other->automatic_indexes <= plan.automatic_indexes) {
+    sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), 0U);
+  }
+  return best;
+}
+
+Result<std::unique_ptr<Query>> Query::prepare(Source& source, Observer& observer,
+                                              std::string_view sql, Mode mode) {
+  auto state = std::make_unique<State>(source, observer, mode);
+  TRY(state->open());
+  sqlite3* database = state->database.get();
+  TRY(state->compile(sql));
+  if (state->statement == nullptr) return nullptr;
+  TRY(state->check_one_query(sql));
+  for (int i = 0; i < sqlite3_column_count(state->statement.get()); ++i) {
+    state->columns.emplace_back(sqlite3_column_name(state->statement.get(), i));
+  }
+  const std::string_view body = body_of(sql);
+  TRY(state->review(body));
+  const std::string indexed = TRY(state->with_indexes(body));
+  for (const std::unique_ptr<Table>& table : state->tables.tables) table->forget_probes();
+  state->statement =
+      TRY(internal::prepare(database, std::string(sql.begin(), body.begin()) + indexed));
+  sqlite3_stmt* statement = state->statement.get();
   if (mode == Mode::kContinuous) {
     if (state->tables.tables.empty() || sqlite3_stmt_isexplain(statement) != 0) {
       return fail(ErrorKind::kQuery, "a continuous query is a SELECT from a topic");
     }
-    TRY(internal::check_stateless(database, sql, state->tables.tables.front()->topic()));
+    TRY(internal::check_stateless(database, indexed, state->tables.tables.front()->topic()));
     // Or the run for each record would begin and end a transaction of its own.
     TRY(internal::execute(database, "BEGIN"));
   }
@@ -228,58 +369,74 @@ Query::~Query() = default;
 
 // --- Naming the record that failed --------------------------------------------------------------
 
-Result<bool> Query::State::is_json(const Row& row) {
-  if (!row.record.value) return true;
-  if (json_check == nullptr) {
-    json_check = TRY(internal::prepare(database.get(), "SELECT json_valid(CAST(? AS TEXT))"));
+// Empty unless the row has the bytes for which a function failed.
+std::string Query::State::place_of_culprit(const Table& table, const Row& row,
+                                           std::string& schema) const {
+  for (const internal::Column column : {internal::kValue, internal::kKey}) {
+    const auto& bytes = column == internal::kKey ? row.record.key : row.record.value;
+    if (!bytes || base::as_text(*bytes) != functions.culprit) continue;
+    const char* name = column == internal::kKey ? "key" : "value";
+    if (const std::optional<std::string> named = internal::schema_to_decode(row, column)) {
+      schema = fmt::format("it names the schema with the {}, and decode({}) gives it as JSON",
+                           *named, name);
+    }
+    return fmt::format("the {} at {}", name, place_of(table.topic(), row));
   }
-  internal::bind_bytes(json_check.get(), 1, row.record.value);
-  const bool valid =
-      sqlite3_step(json_check.get()) == SQLITE_ROW && sqlite3_column_int(json_check.get(), 0) != 0;
-  if (sqlite3_reset(json_check.get()) == SQLITE_OK) return valid;
-  return internal::last_error(database.get(), ErrorKind::kFailed);
+  return {};
 }
 
-// GROUP BY and others compute after the pass, when no row knows where it came from.
-Result<std::string> Query::State::first_that_is_not_json() {
-  std::string places;
+Result<std::string> Query::State::search_for_culprit(std::string& schema) {
+  for (const internal::VirtualTables::Stopped& pass : tables.stopped) {
+    std::string place = place_of_culprit(*pass.table, *pass.row, schema);
+    if (!place.empty()) return place;
+  }
+  // GROUP BY and others compute after the pass, when no row knows where it came from.
   for (const std::unique_ptr<Table>& table : tables.tables) {
     const std::unique_ptr<internal::Rows> rows = TRY(table->reopen());
     while (const Row* row = rows != nullptr ? TRY(rows->next()) : nullptr) {
-      if (TRY(is_json(*row))) continue;
-      places += (places.empty() ? "" : " and at ") + place_of(table->topic(), *row);
-      break;
+      std::string place = place_of_culprit(*table, *row, schema);
+      if (!place.empty()) return place;
     }
   }
-  return places;
+  return std::string();
 }
 
 Error Query::State::explain_failure() {
-  if (tables.failure) {
-    Error failure = std::move(*tables.failure);
-    tables.failure.reset();
-    return failure;
-  }
+  if (functions.failure) return *std::exchange(functions.failure, std::nullopt);
   Error error = internal::last_error(database.get(), ErrorKind::kRecord).error();
   if (error.kind != ErrorKind::kRecord || context.rehearsing) return error;
   sqlite3_reset(statement.get());
-  const bool about_json = error.message == "malformed JSON";
-  std::string at;
-  std::string not_json;
-  for (const internal::VirtualTables::Stopped& pass : tables.stopped) {
-    const std::string place = place_of(pass.table->topic(), *pass.row);
-    at += (at.empty() ? "" : " with ") + place;
-    if (!about_json || is_json(*pass.row).value_or(true)) continue;
-    not_json += (not_json.empty() ? "" : " and at ") + place;
-  }
-  if (about_json && not_json.empty()) not_json = first_that_is_not_json().value_or("");
-  if (!not_json.empty()) {
-    error.message = "the value at " + not_json + " is not JSON";
-    if (!context.continuous) error.message += "; WHERE json_valid(value) leaves such records out";
-  } else if (!at.empty()) {
-    error.message += ", at " + at;
+  std::string schema;
+  const std::string culprit = functions.culprit ? search_for_culprit(schema).value_or("") : "";
+  if (culprit.empty()) {
+    for (const char* word = ", at ";
+         const internal::VirtualTables::Stopped& pass : tables.stopped) {
+      error.message += std::exchange(word, " with ") + place_of(pass.table->topic(), *pass.row);
+    }
+  } else if (error.message != internal::kMalformedJson) {
+    error.message = "cannot decode " + culprit + ": " + error.message;
+  } else {
+    error.message = culprit + " is not JSON";
+    if (!schema.empty()) {
+      error.message += "; " + schema;
+    } else if (!context.continuous) {
+      error.message +=
+          culprit.starts_with("the key") ? "; WHERE json_valid(key)" : "; WHERE json_valid(value)";
+      error.message += " leaves such records out";
+    }
   }
   return error;
+}
+
+// Those that need no record come with the first row, and the others once the records are known.
+void Query::State::raise_doubts(bool at_end) {
+  const bool first = !std::exchange(stepped, true);
+  if (!(at_end && fields.take_news()) && !first) return;
+  std::erase_if(doubts, [&](const internal::Doubt& doubt) {
+    if ((!at_end && !doubt.signs.empty()) || !doubt.confirmed_by(fields)) return false;
+    functions.warn(doubt.warning, doubt.warning);
+    return true;
+  });
 }
 
 // --- Running ------------------------------------------------------------------------------------
@@ -298,9 +455,11 @@ std::vector<base::TopicName> Query::topics() const {
 
 Result<bool> Query::step() {
   const int code = sqlite3_step(state_->statement.get());
+  if (code == SQLITE_ROW || code == SQLITE_DONE) state_->raise_doubts(code == SQLITE_DONE);
   if (code == SQLITE_ROW) return true;
   Result<bool> result = false;
   if (code != SQLITE_DONE) result = std::unexpected(state_->explain_failure());
+  state_->functions.culprit.reset();
   state_->tables.stopped.clear();
   if (!result || state_->context.continuous) return result;
   for (const std::unique_ptr<Table>& table : state_->tables.tables) {
@@ -330,6 +489,10 @@ std::optional<base::Bytes> Query::bytes(std::size_t column) const {
   return internal::column_bytes(state_->statement.get(), static_cast<int>(column));
 }
 
+void Query::warn(std::string_view subject, const std::string& text) {
+  state_->functions.warn(subject, text);
+}
+
 const base::TopicName& Query::stream() const { return state_->tables.tables.front()->topic(); }
 
 void Query::begin(const Row& row) {
@@ -342,6 +505,7 @@ Result<void> Query::prepare_for(const Chunk& chunk) {
   internal::Context& context = state_->context;
   sqlite3_reset(state_->statement.get());
   state_->tables.stopped.clear();
+  TRY(state_->decoding.forget());
   TRY(context.took(chunk));
   for (const std::unique_ptr<Table>& table : state_->tables.tables) TRY(table->refresh());
   if (chunk.rows.empty() || std::exchange(context.keys_asked, 0) <= kKeysWorthRehearsal) return {};

@@ -47,6 +47,8 @@ class Query {
   // Both are valid until the next step(). bytes() gives a number as its digits.
   [[nodiscard]] Value value(std::size_t column) const;
   [[nodiscard]] std::optional<base::Bytes> bytes(std::size_t column) const;
+  // Tells the Observer, once for each subject.
+  void warn(std::string_view subject, const std::string& text);
 
   // Of a continuous query.
   [[nodiscard]] const base::TopicName& stream() const;

@@ -10,21 +10,9 @@
 namespace moldau::sql {
 namespace {
 
+using testing::answer;
 using testing::MemorySource;
 using testing::rows_of;
-
-std::string answer(MemorySource& source, const std::string& sql) {
-  source.fetched = 0;
-  source.lookups = 0;
-  const auto query = Query::prepare(source, source, sql, Query::Mode::kOnce);
-  return query ? rows_of(**query) : "refused: " + query.error().message;
-}
-
-#define EXPECT_SAYS(text, part)                             \
-  do {                                                      \
-    const std::string said = (text);                        \
-    EXPECT_TRUE(said.contains(part)) << "it says " << said; \
-  } while (false)
 
 // Ten records in each of two partitions, a second apart.
 void add_bets(MemorySource& source) {

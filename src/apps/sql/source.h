@@ -70,6 +70,10 @@ class Source {
   // no index of its keys.
   [[nodiscard]] virtual Result<std::optional<std::vector<Versions>>> look_up(
       const base::TopicName& topic, const std::vector<std::string>& keys, const Offsets& below) = 0;
+  // Appends a key or a value as JSON, by the schema that it or this header names. False if neither
+  // names one.
+  [[nodiscard]] virtual Result<bool> decode(base::Bytes bytes, std::optional<base::Bytes> header,
+                                            std::string& out) = 0;
 };
 
 struct Progress {

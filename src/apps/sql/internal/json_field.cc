@@ -1,202 +1,297 @@
-// Walks over JSON (RFC 8259). Texts end with a zero byte, which nothing here steps over. Each
-// function yields what follows its part, or null when that is malformed.
 #include "sql/internal/json_field.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cstring>
 
+#include "base/json_escapes.h"
 #include "base/result.h"
+#include "sql/internal/time_units.h"
 
 namespace moldau::sql::internal {
 namespace {
 
-constexpr int kJsonDepthMax = 64;
-constexpr std::size_t kSafeIntegerBytes = 18;
-
-bool is_digit(char letter) { return letter >= '0' && letter <= '9'; }
-
-const char* after_space(const char* at) {
-  while (*at == ' ' || *at == '\n' || *at == '\t' || *at == '\r') ++at;
-  return at;
+bool is_json_integer(std::string_view json) {
+  return std::ranges::all_of(json,
+                             [](char one) { return one == '-' || (one >= '0' && one <= '9'); });
 }
 
-const char* after_string(const char* at) {
-  if (*at != '"') return nullptr;
-  for (++at; *at != '"'; ++at) {
-    if (static_cast<unsigned char>(*at) < ' ') return nullptr;
-    if (*at != '\\') continue;
-    if (*++at == 'u') {
-      if (std::strspn(at + 1, "0123456789abcdefABCDEF") < 4) return nullptr;
-    } else if (!std::string_view("\"\\/bfnrt").contains(*at)) {
-      return nullptr;
-    }
+// Of an integer.
+unsigned likeness_to_time(std::string_view digits) {
+  std::int64_t number = 0;
+  if (digits.size() > 8) std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  const auto time = static_cast<double>(number);
+  return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
+}
+
+unsigned kind_of_json(std::string_view json) {
+  if (json[0] == '"') {
+    const std::string_view text = json.substr(1, json.size() - 2);
+    if (!is_numeric(text)) return kOtherString;
+    return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
   }
-  return at + 1;
+  if (json[0] == 't' || json[0] == 'f') return kBoolean;
+  if (json[0] > '9') return 0;
+  return is_json_integer(json) ? kInteger | likeness_to_time(json) : unsigned{kReal};
 }
-
-const char* after_digits(const char* at) {
-  if (!is_digit(*at)) return nullptr;
-  while (is_digit(*at)) ++at;
-  return at;
-}
-
-const char* after_number(const char* at) {
-  if (*at == '-') ++at;
-  at = *at == '0' ? at + 1 : after_digits(at);
-  if (at != nullptr && *at == '.') at = after_digits(at + 1);
-  if (at == nullptr || (*at != 'e' && *at != 'E')) return at;
-  return after_digits(at + (at[1] == '+' || at[1] == '-' ? 2 : 1));
-}
-
-const char* after_word(const char* at, std::string_view word) {
-  for (const char letter : word) {
-    if (*at++ != letter) return nullptr;
-  }
-  return at;
-}
-
-const char* after_value(const char* at, int depth) {
-  if (*at == '"') return after_string(at);
-  if (*at == 't') return after_word(at, "true");
-  if (*at == 'f') return after_word(at, "false");
-  if (*at == 'n') return after_word(at, "null");
-  if (*at != '{' && *at != '[') return after_number(at);
-  if (depth == kJsonDepthMax) return nullptr;
-  const char close = *at == '{' ? '}' : ']';
-  at = after_space(at + 1);
-  if (*at == close) return at + 1;
-  for (;;) {
-    if (close == '}') {
-      at = after_string(at);
-      if (at == nullptr || *(at = after_space(at)) != ':') return nullptr;
-      at = after_space(at + 1);
-    }
-    at = after_value(at, depth + 1);
-    if (at == nullptr) return nullptr;
-    at = after_space(at);
-    if (*at != ',') return *at == close ? at + 1 : nullptr;
-    at = after_space(at + 1);
-  }
-}
-
-// "a.b" for $.a.b, and "a" for a. Empty for each other form.
-std::string_view plain_path(std::string_view path) {
-  const bool rooted = path.starts_with("$.");
-  if (rooted) path.remove_prefix(2);
-  char before = '.';
-  for (const char letter : path) {
-    const bool begins = letter == '_' || ((letter | ' ') >= 'a' && (letter | ' ') <= 'z');
-    if (!begins && (before == '.' || !(is_digit(letter) || (rooted && letter == '.')))) return {};
-    before = letter;
-  }
-  return before == '.' ? std::string_view() : path;
-}
-
-// In a document that is well-formed. "null" when it has no such member; empty when a name has
-// escapes, which versions of SQLite compare in different ways.
-std::string_view member_at(const char* at, std::string_view path) {
-  while (!path.empty()) {
-    const std::string_view wanted = path.substr(0, path.find('.'));
-    path.remove_prefix(std::min(wanted.size() + 1, path.size()));
-    if (*at != '{') return "null";
-    for (;; at = after_space(after_value(at, 0))) {
-      if (*at == '}' || *(at = after_space(at + 1)) == '}') return "null";
-      const std::string_view name(at + 1, after_string(at) - 1);
-      at = after_space(after_space(name.data() + name.size() + 1) + 1);
-      if (name == wanted) break;
-      if (std::ranges::count(name, '\\') > 0) return {};
-    }
-  }
-  return {at, after_value(at, 0)};
-}
-
-std::string_view text_in(sqlite3_value* value) {
-  if (sqlite3_value_type(value) != SQLITE_TEXT) return {};
-  const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(value));
-  if (text == nullptr) return {};
-  return {text, static_cast<std::size_t>(sqlite3_value_bytes(value))};
-}
-
-class JsonField {
- public:
-  JsonField(Database database, Statement own)
-      : database_(std::move(database)), sqlites_own_(std::move(own)) {}
-
-  void compute(sqlite3_context* result, sqlite3_value* json, sqlite3_value* path) {
-    const std::string_view document = text_in(json);
-    const std::string_view names = plain_path(text_in(path));
-    const bool plain = !document.empty() && !names.empty() && is_well_formed(document);
-    const std::string_view found = plain ? member_at(after_space(document.data()), names) : "";
-    if (!found.empty() && give_simple(result, found)) return;
-    sqlite3_stmt* own = sqlites_own_.get();
-    if (found.empty()) {
-      sqlite3_bind_value(own, 1, json);
-      sqlite3_bind_value(own, 2, path);
-    } else {
-      sqlite3_bind_text64(own, 1, found.data(), found.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
-      sqlite3_bind_text(own, 2, "$", -1, SQLITE_STATIC);
-    }
-    if (const int code = sqlite3_step(own); code == SQLITE_ROW) {
-      sqlite3_result_value(result, sqlite3_column_value(own, 0));
-    } else {
-      sqlite3_result_error(result, sqlite3_errmsg(database_.get()), -1);
-      sqlite3_result_error_code(result, code);
-    }
-    sqlite3_reset(own);
-  }
-
- private:
-  // A row mostly takes several fields from each of a few documents.
-  bool is_well_formed(std::string_view document) {
-    if (std::ranges::find(checked_, document) != checked_.end()) return true;
-    const char* end = after_value(after_space(document.data()), 0);
-    if (end == nullptr || after_space(end) != document.data() + document.size()) return false;
-    checked_[next_++ % checked_.size()] = document;
-    return true;
-  }
-
-  static bool give_simple(sqlite3_context* result, std::string_view json) {
-    if (json[0] == 'n') return true;
-    if (json[0] == '"') {
-      if (json.contains('\\')) return false;
-      sqlite3_result_text64(result, json.data() + 1, json.size() - 2, SQLITE_TRANSIENT,
-                            SQLITE_UTF8);
-      return true;
-    }
-    std::int64_t number = json[0] == 't' ? 1 : 0;
-    const char* end = json.data() + json.size();
-    const bool whole =
-        json[0] == 't' || json[0] == 'f' ||
-        (json.size() <= kSafeIntegerBytes && std::from_chars(json.data(), end, number).ptr == end);
-    if (whole) sqlite3_result_int64(result, number);
-    return whole;
-  }
-
-  Database database_;  // where the operator is not replaced
-  Statement sqlites_own_;
-  std::array<std::string, 4> checked_;
-  std::size_t next_ = 0;
-};
 
 }  // namespace
 
-Result<void> install_json_field(sqlite3* database) {
-  Database other = TRY(open_database());
-  Statement own = TRY(prepare(other.get(), "SELECT ? ->> ?"));
-  const auto compute = [](sqlite3_context* result, int, sqlite3_value** arguments) {
-    static_cast<JsonField*>(sqlite3_user_data(result))->compute(result, arguments[0], arguments[1]);
-  };
-  const auto destroy = [](void* state) {
-    const std::unique_ptr<JsonField> owner(static_cast<JsonField*>(state));
-  };
-  const int code = sqlite3_create_function_v2(
-      database, "->>", 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
-      std::make_unique<JsonField>(std::move(other), std::move(own)).release(), compute, nullptr,
-      nullptr, destroy);
-  if (code != SQLITE_OK) return last_error(database, ErrorKind::kFailed);
+const char* json_type_of(std::string_view json) {
+  switch (json[0]) {
+    case '{':
+      return "object";
+    case '[':
+      return "array";
+    case '"':
+      return "text";
+    case 't':
+      return "true";
+    case 'f':
+      return "false";
+    case 'n':
+      return "null";
+    default:
+      return is_json_integer(json) ? "integer" : "real";
+  }
+}
+
+// --- Documents and fields -----------------------------------------------------------------------
+
+Result<const JsonFields::Document*> JsonFields::read(std::string_view bytes) {
+  for (const Document& known : documents_) {
+    if (known.bytes == bytes) return &known;
+  }
+  Document& document = documents_[next_++ % documents_.size()];
+  document.bytes = bytes;
+  document.root = json_text_in(document.bytes);
+  if (document.root.empty() || walk_json(document.root, &document.members)) return &document;
+  document = {};
+  // Since 3.42 SQLite also reads JSON5, and since 3.45 a binary form, in which these are the types
+  // of arrays and objects. Other blobs would pass for it by chance.
+  const int type = bytes[0] & 0x0F;
+  const bool text = is_text(base::as_bytes(bytes));
+  if (text || type == 11 || type == 12) {
+    sqlite3_stmt* convert = TRY(functions_->builtin(text ? "json(CAST(? AS TEXT))" : "json(?)"));
+    bind_bytes(convert, 1, base::as_bytes(bytes));
+    const auto converted = functions_->text_of_builtin(convert).value_or(std::nullopt);
+    if (converted && walk_json(*converted)) return read(*converted);
+  }
+  functions_->culprit = bytes;
+  return fail(ErrorKind::kRecord, std::string(kMalformedJson));
+}
+
+void JsonFields::watch(std::string_view path) {
+  if (fields_.size() < kFieldsMax) fields_.emplace(path, Field{.path = JsonPath::parse(path)});
+}
+
+unsigned JsonFields::held_by(std::string_view path) const {
+  const auto field = fields_.find(path);
+  return field != fields_.end() ? field->second.held : 0;
+}
+
+void JsonFields::note(Field& field, std::string_view json) {
+  unsigned held = ++field.documents >= sought_after_ ? kSought : 0;
+  if (!json.empty()) held |= kPresent | kind_of_json(json);
+  if ((held & kNumericString) != 0) {
+    const std::size_t before = std::exchange(field.digits, json.size());
+    if (before != 0 && before != json.size()) held |= kUnevenStrings;
+  }
+  news_ = news_ || (held & ~field.held) != 0;
+  field.held |= held;
+}
+
+void JsonFields::note_decoded(std::string_view json) {
+  if (const auto field = fields_.find(kDecodedField); field != fields_.end()) {
+    note(field->second, json);
+  }
+}
+
+Result<std::string_view> JsonFields::find(const Document& document, std::string_view path) {
+  if (document.root.empty()) return std::string_view();
+  const auto watched = fields_.find(path);
+  Field once;
+  if (watched == fields_.end()) once.path = JsonPath::parse(path);
+  Field& field = watched != fields_.end() ? watched->second : once;
+  if (!field.path) {
+    return fail(ErrorKind::kQuery,
+                excerpt_of(path) + " is no path into JSON, as '$.legs[0].odds' and '$.\"a.b\"' " +
+                    "are; json_each(t.value, '$.legs') gives all elements of an array");
+  }
+  const JsonPath::Found found = field.path->find(document.root, document.members);
+  if (watched != fields_.end()) note(field, found.value);
+  if (found.repeated && !functions_->has_warned("repeated")) {
+    functions_->warn("repeated",
+                     "a record has the field " + excerpt_of(path) +
+                         " more than once, and the first counts; json_each() gives all");
+  }
+  return found.value;
+}
+
+Result<std::string_view> JsonFields::find(const Call& call) {
+  if (call.has_null()) return std::string_view();
+  const Document* document = TRY(read(call.text(0)));
+  if (call.arguments.size() == 1) return document->root;
+  return find(*document, call.text(1));
+}
+
+// --- Results ------------------------------------------------------------------------------------
+
+void JsonFields::give_json(sqlite3_context* result, std::string_view json) {
+  scratch_.clear();
+  append_plain_json(scratch_, json, Respell::kAll);
+  give_text(result, scratch_);
+}
+
+Result<void> JsonFields::give_number(sqlite3_context* result, std::string_view json) {
+  std::int64_t number = 0;
+  const char* end = json.data() + json.size();
+  const auto [next, error] = std::from_chars(json.data(), end, number);
+  if (next == end && error == std::errc()) {
+    sqlite3_result_int64(result, number);
+    return {};
+  }
+  if (next == end && !functions_->has_warned("rounded")) {
+    functions_->warn("rounded", "the number " + excerpt_of(json) +
+                                    " has more than 64 bits and is rounded; -> in place of ->> "
+                                    "gives its digits as text");
+  }
+  // SQLite rounds in a way of its own, and the field has to equal the same digits in the query.
+  sqlite3_stmt* convert = TRY(functions_->builtin("CAST(? AS REAL)"));
+  sqlite3_bind_text64(convert, 1, json.data(), json.size(), SQLITE_STATIC, SQLITE_UTF8);
+  TRY(functions_->give_builtin(convert, result));
   return {};
+}
+
+Result<void> JsonFields::give(sqlite3_context* result, std::string_view json, bool typed) {
+  if (json.empty() || json[0] == 'n') return {};
+  if (json[0] == '"') {
+    std::string_view text = json.substr(1, json.size() - 2);
+    if (text.contains('\\')) {
+      scratch_.clear();
+      base::append_json_unescaped(scratch_, text);
+      text = scratch_;
+    }
+    give_text(result, text);
+  } else if (json[0] == '{' || json[0] == '[') {
+    give_json(result, json);
+    if (typed) sqlite3_result_subtype(result, kJsonSubtype);
+  } else if (json[0] == 't' || json[0] == 'f') {
+    sqlite3_result_int(result, json[0] == 't' ? 1 : 0);
+  } else {
+    return give_number(result, json);
+  }
+  return {};
+}
+
+// --- The functions ------------------------------------------------------------------------------
+
+Result<void> JsonFields::extract(const Call& call) {
+  if (call.arguments.size() < 2 || call.has_null()) return {};
+  if (call.arguments.size() == 2) return give(call.result, TRY(find(call)), true);
+  const Document* document = TRY(read(call.text(0)));
+  if (document->root.empty()) return {};
+  std::string list;
+  for (std::size_t i = 1; i < call.arguments.size(); ++i) {
+    const std::string_view json = TRY(find(*document, call.text(i)));
+    list.append(i == 1 ? "[" : ",").append(json.empty() ? "null" : json);
+  }
+  return give(call.result, list + "]", true);
+}
+
+Result<void> JsonFields::bind_document(sqlite3_stmt* statement, int at, std::string_view bytes) {
+  const Document* document = TRY(read(bytes));
+  if (document->root.empty()) {
+    // NULL would be written as a tombstone.
+    functions_->culprit = bytes;
+    return fail(ErrorKind::kRecord, std::string(kMalformedJson));
+  }
+  std::string_view text = document->root;
+  if (text.contains('\\')) {
+    scratch_.clear();
+    append_plain_json(scratch_, text, Respell::kNames);
+    text = scratch_;
+  }
+  sqlite3_bind_text64(statement, at, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+  return {};
+}
+
+// SQLite's own function does the work, once the names in documents and paths have one spelling.
+Result<void> JsonFields::edit(std::string_view name, const Call& call) {
+  if (call.arguments.empty()) return {};
+  const bool patch = name == "json_patch";
+  const bool removes = name == "json_remove";
+  std::string expression = std::string(name) + "(?";
+  for (sqlite3_value* value : call.arguments.subspan(1)) {
+    // A parameter has no subtype.
+    expression += sqlite3_value_subtype(value) == kJsonSubtype ? ",json(?)" : ",?";
+  }
+  expression += ')';
+  // Reading a document may prepare another statement, and push this one out.
+  for (std::size_t i = 0; i < (patch ? 2U : 1U); ++i) {
+    if (sqlite3_value_type(call.arguments[i]) == SQLITE_NULL) return {};
+    TRY(read(call.text(i)));
+  }
+  sqlite3_stmt* statement = TRY(functions_->builtin(expression));
+  for (std::size_t i = 0; i < call.arguments.size(); ++i) {
+    const int at = static_cast<int>(i) + 1;
+    if (i == 0 || patch) {
+      TRY(bind_document(statement, at, call.text(i)));
+    } else if ((removes || i % 2 == 1) && call.text(i).contains('\\')) {
+      scratch_.clear();
+      append_respelled(scratch_, call.text(i));
+      sqlite3_bind_text(statement, at, scratch_.c_str(), -1, SQLITE_TRANSIENT);
+    } else {
+      sqlite3_bind_value(statement, at, call.arguments[i]);
+    }
+  }
+  if (TRY(functions_->give_builtin(statement, call.result))) {
+    sqlite3_result_subtype(call.result, kJsonSubtype);
+  }
+  return {};
+}
+
+Result<void> JsonFields::install_readers() {
+  for (const int count : {1, 2}) {
+    TRY(functions_->define("json_type", count, [this](const Call& call) -> Result<void> {
+      const std::string_view json = TRY(find(call));
+      if (!json.empty()) give_text(call.result, json_type_of(json));
+      return {};
+    }));
+    TRY(functions_->define("json_array_length", count, [this](const Call& call) -> Result<void> {
+      const std::string_view json = TRY(find(call));
+      JsonMembers elements;
+      if (walk_json(json, json.starts_with('[') ? &elements : nullptr)) {
+        sqlite3_result_int64(call.result, std::ssize(elements));
+      }
+      return {};
+    }));
+  }
+  TRY(functions_->define("json_valid", 1, [](const Call& call) -> Result<void> {
+    sqlite3_result_int(call.result, walk_json(json_text_in(call.text(0))) ? 1 : 0);
+    return {};
+  }));
+  TRY(functions_->define("json_extract", -1, [this](const Call& call) { return extract(call); }));
+  TRY(functions_->define("->>", 2, [this](const Call& call) -> Result<void> {
+    return give(call.result, TRY(find(call)), false);
+  }));
+  return functions_->define("->", 2, [this](const Call& call) -> Result<void> {
+    const std::string_view json = TRY(find(call));
+    if (json.empty()) return {};
+    give_json(call.result, json);
+    sqlite3_result_subtype(call.result, kJsonSubtype);
+    return {};
+  });
+}
+
+Result<void> JsonFields::install() {
+  const std::initializer_list<std::pair<const char*, int>> editors{
+      {"json", 1},         {"json_patch", 2},    {"json_set", -1},
+      {"json_insert", -1}, {"json_replace", -1}, {"json_remove", -1}};
+  for (const auto& [name, count] : editors) {
+    TRY(functions_->define(name, count, std::bind_front(&JsonFields::edit, this, name)));
+  }
+  TRY(install_readers());
+  return install_json_tables(*functions_, *this);
 }
 
 }  // namespace moldau::sql::internal

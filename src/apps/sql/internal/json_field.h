@@ -1,12 +1,102 @@
-// A short cut for the operator ->>, in which a scan spends most of its time: SQLite builds a tree
-// of each document, and this walks over the text. Whatever is not a plain path into well-formed
-// JSON goes to SQLite's own operator, so results and errors are the same.
+// The functions that read JSON, in place of SQLite's. Those build a tree of each document, compare
+// names as they are spelled, and differ from version to version. These walk over the text, go by
+// its meaning, and note what each field held, for the query's doubts (doubts.h).
 #pragma once
 
-#include "sql/internal/database.h"
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "sql/internal/functions.h"
+#include "sql/internal/json_walk.h"
 
 namespace moldau::sql::internal {
 
-[[nodiscard]] Result<void> install_json_field(sqlite3* database);
+inline constexpr std::string_view kMalformedJson = "malformed JSON";
+// Of the paths that a query remembers. Others are parsed for each record.
+inline constexpr std::size_t kFieldsMax = 2000;
+
+// What a field has held so far.
+enum Held : std::uint16_t {
+  kSought = 1 << 0,  // in enough documents to expect it
+  kPresent = 1 << 1,
+  kInteger = 1 << 2,
+  kReal = 1 << 3,
+  kBoolean = 1 << 4,
+  kNumericString = 1 << 5,
+  kOtherString = 1 << 6,
+  kWholeString = 1 << 7,
+  kUnevenStrings = 1 << 8,  // numeric ones of several lengths
+  kLikeSeconds = 1 << 9,
+  kLikeMilliseconds = 1 << 10,
+};
+
+// Stands in place of a path for what decode() gives.
+inline constexpr std::string_view kDecodedField = "$.[decoded";
+
+class JsonFields {
+ public:
+  struct Document {
+    std::string bytes;
+    std::string_view root;  // within them; empty for a value that is
+    JsonMembers members;
+  };
+
+  // A field counts as sought in so many documents.
+  JsonFields(Functions& functions, std::uint64_t sought_after)
+      : functions_(&functions), sought_after_(sought_after) {}
+
+  [[nodiscard]] Result<void> install();
+
+  // Valid until the next call.
+  [[nodiscard]] Result<const Document*> read(std::string_view bytes);
+  // The JSON at the path; empty if there is none.
+  [[nodiscard]] Result<std::string_view> find(const Document& document, std::string_view path);
+  // A string as its text, a number as such, an object or an array as JSON.
+  [[nodiscard]] Result<void> give(sqlite3_context* result, std::string_view json, bool typed);
+  void note_decoded(std::string_view json);
+
+  // From now on it notes what the field holds.
+  void watch(std::string_view path);
+  [[nodiscard]] unsigned held_by(std::string_view path) const;
+  // Whether held_by() has changed since the last call.
+  [[nodiscard]] bool take_news() { return std::exchange(news_, false); }
+
+ private:
+  struct Field {
+    std::optional<JsonPath> path;
+    std::uint64_t documents = 0;
+    unsigned held = 0;
+    std::size_t digits = 0;  // of the last numeric string
+  };
+
+  void note(Field& field, std::string_view json);
+  [[nodiscard]] Result<std::string_view> find(const Call& call);
+  void give_json(sqlite3_context* result, std::string_view json);
+  [[nodiscard]] Result<void> give_number(sqlite3_context* result, std::string_view json);
+  [[nodiscard]] Result<void> extract(const Call& call);
+  [[nodiscard]] Result<void> edit(std::string_view name, const Call& call);
+  [[nodiscard]] Result<void> bind_document(sqlite3_stmt* statement, int at, std::string_view bytes);
+  [[nodiscard]] Result<void> install_readers();
+
+  Functions* functions_;
+  std::uint64_t sought_after_;
+  // A row mostly takes several fields from each of a few documents.
+  std::array<Document, 4> documents_;
+  std::size_t next_ = 0;
+  std::map<std::string, Field, std::less<>> fields_;
+  bool news_ = false;
+  std::string scratch_;
+};
+
+// As json_type() names it.
+[[nodiscard]] const char* json_type_of(std::string_view json);
+
+// json_each and json_tree.
+[[nodiscard]] Result<void> install_json_tables(Functions& functions, JsonFields& fields);
+// The plan of a pass over one of them that has no document.
+inline constexpr std::string_view kNoDocumentPlan = "no document";
+[[nodiscard]] Error no_document_error();
 
 }  // namespace moldau::sql::internal

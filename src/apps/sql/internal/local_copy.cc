@@ -1,6 +1,8 @@
 // The table and the indexes of a local copy.
 #include "sql/internal/local_copy.h"
 
+#include <fmt/core.h>
+
 #include "base/result.h"
 
 namespace moldau::sql::internal {
@@ -35,19 +37,25 @@ class LocalCopy::CopiedRows final : public Rows {
   Row row_;
 };
 
-Result<std::unique_ptr<LocalCopy>> LocalCopy::create(bool latest) {
+Result<std::unique_ptr<LocalCopy>> LocalCopy::create(bool latest, std::size_t probes) {
   std::unique_ptr<LocalCopy> copy(new LocalCopy(TRY(open_database()), latest));
   sqlite3* database = copy->database_.get();
   // One transaction that never ends: nothing here has to outlast the process.
   TRY(execute(database, "BEGIN; CREATE TABLE r(p, o, t, k, v, header_count, headers)"));
   if (latest) TRY(execute(database, "CREATE UNIQUE INDEX by_key ON r(k, p)"));
-  copy->insert_ = TRY(prepare(database, "REPLACE INTO r VALUES (?, ?, ?, ?, ?, ?, ?)"));
+  std::string insert = "REPLACE INTO r VALUES (?, ?, ?, ?, ?, ?, ?";
+  for (std::size_t i = 0; i < probes; ++i) {
+    TRY(execute(database,
+                fmt::format("ALTER TABLE r ADD m{0}; CREATE INDEX by_m{0} ON r(m{0})", i)));
+    insert += ", ?";
+  }
+  copy->insert_ = TRY(prepare(database, insert + ")"));
   if (!latest)
     TRY(execute(database, "CREATE INDEX by_key ON r(k); CREATE INDEX by_place ON r(p, o)"));
   return copy;
 }
 
-Result<void> LocalCopy::add(const Row& row) {
+Result<void> LocalCopy::add(const Row& row, std::span<const std::optional<Mark>> marks) {
   const record::RecordView& record = row.record;
   if (latest_ && !record.key) return {};
   sqlite3_stmt* insert = insert_.get();
@@ -58,6 +66,9 @@ Result<void> LocalCopy::add(const Row& row) {
   bind_bytes(insert, 5, record.value);
   sqlite3_bind_int(insert, 6, record.header_count);
   bind_bytes(insert, 7, record.header_bytes);
+  for (int at = 8; const std::optional<Mark>& mark : marks) {
+    mark ? sqlite3_bind_int64(insert, at++, *mark) : sqlite3_bind_null(insert, at++);
+  }
   sqlite3_step(insert);
   if (sqlite3_reset(insert) != SQLITE_OK) return last_error(database_.get(), ErrorKind::kFailed);
   return {};
@@ -69,7 +80,7 @@ Result<void> LocalCopy::drop_below(std::size_t partition, base::Offset start) {
   return execute(database_.get(), sql);
 }
 
-Result<Statement> LocalCopy::statement_for(Access access) {
+Result<Statement> LocalCopy::statement_for(std::size_t access) {
   if (std::vector<Statement>& idle = idle_[access]; !idle.empty()) {
     Statement statement = std::move(idle.back());
     idle.pop_back();
@@ -77,6 +88,8 @@ Result<Statement> LocalCopy::statement_for(Access access) {
   }
   std::string sql = "SELECT * FROM r WHERE ";
   sql += access == kByKey ? "k = ?1" : access == kByPlace ? "p = ?1 AND o BETWEEN ?2 AND ?3" : "1";
+  if (access >= kByProbe)
+    sql += fmt::format(" AND m{} IN (?1, {})", access - kByProbe, kAlwaysGiven);
   if (latest_) {
     // Offsets do not compare between partitions. This is the rule of the brokers' key index.
     sql +=
@@ -88,11 +101,16 @@ Result<Statement> LocalCopy::statement_for(Access access) {
 
 Result<std::unique_ptr<Rows>> LocalCopy::open(const Filter& filter) {
   const bool by_place = !latest_ && filter.partition.low == filter.partition.high;
-  const Access access = filter.key ? kByKey : by_place ? kByPlace : kAll;
+  const std::size_t access = filter.key     ? kByKey
+                             : filter.probe ? kByProbe + *filter.probe
+                             : by_place     ? kByPlace
+                                            : kAll;
   Statement statement = TRY(statement_for(access));
   if (filter.key) {
     sqlite3_bind_blob64(statement.get(), 1, filter.key->data(), filter.key->size(),
                         SQLITE_TRANSIENT);
+  } else if (filter.probe) {
+    sqlite3_bind_int64(statement.get(), 1, filter.mark);
   } else if (by_place) {
     sqlite3_bind_int64(statement.get(), 1, filter.partition.low);
     sqlite3_bind_int64(statement.get(), 2, filter.offset.low);

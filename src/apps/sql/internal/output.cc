@@ -146,6 +146,11 @@ Result<void> Output::add_row(const Row& source) {
     return fail(ErrorKind::kRecord,
                 "a row has no key, which the compacted topic " + target_.topic.value() + " needs");
   }
+  if (!made.record.value && source.record.value && !std::exchange(told_of_tombstone_, true)) {
+    query_->warn("tombstone", "the column value is NULL for the record at " +
+                                  place_of(query_->stream(), source) +
+                                  ", which writes a tombstone; WHERE leaves a record out");
+  }
   records_.push_back(made);
   return {};
 }

@@ -68,6 +68,7 @@ class Output {
   std::deque<std::string> blocks_;
   std::deque<std::vector<record::NewHeader>> headers_;
   std::size_t bytes_ = 0;
+  bool told_of_tombstone_ = false;
 };
 
 }  // namespace moldau::sql::internal

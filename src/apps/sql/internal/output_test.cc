@@ -57,6 +57,17 @@ TEST(Output, TakesEachPartOfARecordFromItsColumn) {
   EXPECT_EQ(made_by("SELECT value FROM s WHERE key = 'other'"), "");
 }
 
+TEST(Output, WarnsOnceWhenItMakesATombstoneOfAValue) {
+  testing::MemorySource source = testing::with_values({std::nullopt, "{}", "{}"});
+  const auto query = Query::prepare(source, source, "SELECT value ->> 'a' AS value FROM t",
+                                    Query::Mode::kContinuous);
+  auto output = Output::create(**query, {});
+  const auto chunk = source.read(base::TopicName("t"), {{.end = base::Offset(3)}})->next();
+  for (const Row& row : chunk->rows) EXPECT_TRUE(output->add_rows_of(row));
+  ASSERT_EQ(source.notices.size(), 1U);
+  EXPECT_SAYS(source.notices[0], "offset 1, which writes a tombstone");
+}
+
 TEST(Output, RefusesOtherColumns) {
   EXPECT_TRUE(
       made_by("SELECT value, 1 AS stake FROM s").starts_with("the column stake is no part"));
@@ -72,7 +83,8 @@ TEST(Output, SetsAsideARecordWhoseRowsATopicWouldRefuse) {
   EXPECT_TRUE(made_by("SELECT zeroblob(1000) AS value FROM s").contains("max.message.bytes"));
   EXPECT_TRUE(made_by("SELECT value FROM s", true).contains("has no key"));
   EXPECT_TRUE(made_by("SELECT value, 'now' AS timestamp FROM s").contains("no whole number"));
-  EXPECT_TRUE(made_by("SELECT key ->> 'a' AS value FROM s").contains("malformed JSON, at topic s"));
+  EXPECT_TRUE(made_by("SELECT key ->> 'a' AS value FROM s")
+                  .contains("the key at topic s, partition 3, offset 0 is not JSON"));
   for (const char* headers :
        {"'oops'", "'[1]'", "'5'", R"('{"a":{"hex":"f"}}')", R"('{"a":{}}')"}) {
     EXPECT_TRUE(made_by(fmt::format("SELECT value, {} AS headers FROM s", headers))

@@ -5,11 +5,32 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sql/error.h"
 #include "sql/row.h"
 
 namespace moldau::sql::internal {
+
+enum Column : std::uint8_t { kPartition, kOffset, kTimestamp, kKey, kValue, kHeaders };
+
+// Of one of the first three.
+[[nodiscard]] inline std::int64_t integer_in(const Row& row, Column column) {
+  if (column == kPartition) return row.partition.value();
+  return column == kOffset ? row.record.offset.value() : row.record.timestamp.value();
+}
+
+// What a join compares, and the hash of its values: see probes.h.
+struct ProbePart {
+  std::size_t expression = 0;
+  Column column = kValue;
+
+  bool operator==(const ProbePart&) const = default;
+};
+using Probe = std::vector<ProbePart>;
+using Mark = std::int64_t;
+// Of a row for which the probe cannot be computed.
+inline constexpr Mark kAlwaysGiven = 0;
 
 // Both ends belong to it.
 struct Interval {
@@ -26,6 +47,8 @@ struct Filter {
   Interval offset;
   Interval timestamp;
   std::optional<std::string> key;
+  std::optional<std::size_t> probe;  // its number in the table
+  Mark mark = 0;
 };
 
 class Rows {

@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "base/result.h"
+#include "sql/internal/probes.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -140,6 +141,14 @@ Result<bool> Table::indexed() {
   return has_index;
 }
 
+std::optional<std::size_t> Table::add_probe(const Probe& probe) {
+  const auto known = std::ranges::find(probes_, probe);
+  if (known != probes_.end()) return known - probes_.begin();
+  if (probes_.size() == kProbesMax || copy_ != nullptr) return std::nullopt;
+  probes_.push_back(probe);
+  return probes_.size() - 1;
+}
+
 Result<std::unique_ptr<Rows>> Table::open(const Filter& filter) {
   if (kind_ == Kind::kStream) return std::make_unique<OneRow>(context_->stream_row);
   if (filter.partition.empty() || filter.offset.empty() || filter.timestamp.empty()) {
@@ -160,7 +169,9 @@ Result<std::unique_ptr<Rows>> Table::open(const Filter& filter) {
     if (kind_ == Kind::kRecords) return scan(filter);
   }
   TRY(update_copy());
-  if (!filter.key && filter.partition.low != filter.partition.high) warn_of_rescans();
+  if (!filter.key && !filter.probe && filter.partition.low != filter.partition.high) {
+    warn_of_rescans();
+  }
   return copy_->open(filter);
 }
 
@@ -174,8 +185,9 @@ void Table::warn_of_rescans() {
   const std::int64_t before = std::exchange(rescanned_, rescanned_ + size());
   const std::int64_t limit = std::max(kRescanWarningRows, 4 * size());
   if (before >= limit || rescanned_ < limit) return;
-  context_->observer->notice("the query reads all of " + topic_.value() +
-                             " again and again; a join on its column key would use an index");
+  context_->observer->notice(
+      "the query reads all of " + topic_.value() +
+      " again and again; a join by = on a column or a field would use an index");
 }
 
 Result<std::unique_ptr<Rows>> Table::scan(const Filter& filter) {
@@ -230,7 +242,7 @@ Result<void> Table::update_copy() {
 // After a failure it goes on where it was.
 Result<void> Table::copy_to_ends() {
   if (copy_ == nullptr) {
-    copy_ = TRY(LocalCopy::create(kind_ == Kind::kLatest));
+    copy_ = TRY(LocalCopy::create(kind_ == Kind::kLatest, probes_.size()));
     copied_to_ = starts_;
   }
   copied_to_.resize(ends_.size());
@@ -242,8 +254,13 @@ Result<void> Table::copy_to_ends() {
                       .end = ends_[i]});
   }
   Scan rows(*this, std::move(ranges), std::nullopt);
+  std::vector<std::optional<Mark>> marks;
   while (const Row* row = TRY(rows.next())) {
-    TRY(copy_->add(*row));
+    marks.clear();
+    for (const Probe& probe : probes_) {
+      marks.push_back(TRY(context_->probes->mark_of(topic_, *row, probe)));
+    }
+    TRY(copy_->add(*row, marks));
     copied_to_[index_of(row->partition)] = row->record.offset + 1;
   }
   for (std::size_t i = 0; i < ends_.size(); ++i) copied_to_[i] = std::max(copied_to_[i], ends_[i]);

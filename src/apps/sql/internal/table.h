@@ -17,11 +17,16 @@ namespace moldau::sql::internal {
 
 // Of the responses of the key index that a table remembers.
 inline constexpr std::size_t kKeyCacheBytesMax = std::size_t{16} << 20;
+// Of one table; each is an index of its copy.
+inline constexpr std::size_t kProbesMax = 16;
+
+class Probes;
 
 // What the tables of a query share.
 struct Context {
   Source* source = nullptr;
   Observer* observer = nullptr;
+  Probes* probes = nullptr;
   bool continuous = false;
   Progress progress;
   const Row* stream_row = nullptr;
@@ -51,6 +56,10 @@ class Table {
   [[nodiscard]] std::int64_t size() const;
   // Whether the brokers have an index of its keys. Asks them once.
   [[nodiscard]] Result<bool> indexed();
+
+  // Before the first pass. Yields its number, unless the table has too many.
+  [[nodiscard]] std::optional<std::size_t> add_probe(const Probe& probe);
+  void forget_probes() { probes_.clear(); }
 
   [[nodiscard]] Result<std::unique_ptr<Rows>> open(const Filter& filter);
   // The last pass again; null if there was none.
@@ -95,6 +104,7 @@ class Table {
   Offsets cached_at_;  // high watermarks from before all that the cache has
   std::set<std::string> noted_;
 
+  std::vector<Probe> probes_;
   std::unique_ptr<LocalCopy> copy_;
   Offsets copied_to_;
   bool copy_complete_ = false;

@@ -4,15 +4,17 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
+#include <set>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/internal/probes.h"
+#include "sql/internal/program.h"
 
 namespace moldau::sql::internal {
 namespace {
 
-enum Column : std::uint8_t { kPartition, kOffset, kTimestamp, kKey, kValue, kHeaders };
 constexpr const char* kTableSchema =
     R"(CREATE TABLE x("partition" INTEGER, "offset" INTEGER, timestamp INTEGER, "key" TEXT, )"
     R"(value TEXT, headers TEXT, PRIMARY KEY ("partition", "offset")) WITHOUT ROWID)";
@@ -25,19 +27,26 @@ struct TableHandle : sqlite3_vtab {
 struct PassHandle : sqlite3_vtab_cursor {
   std::unique_ptr<Rows> rows;
   const Row* row = nullptr;
+  Filter filter;
+  std::set<std::string> keys_left;  // of an IN list
 
   [[nodiscard]] TableHandle& owner() const { return *static_cast<TableHandle*>(pVtab); }
 };
 
 int report(TableHandle& handle, const Error& error) {
-  handle.all->failure = error;
-  sqlite3_free(handle.zErrMsg);
-  handle.zErrMsg = sqlite3_mprintf("%s", error.message.c_str());
-  return SQLITE_ERROR;
+  return handle.all->functions->report(handle, error);
 }
 
 // --- Plans --------------------------------------------------------------------------------------
 // A plan is two characters for each condition that it uses: the column's digit and the comparison.
+// Its number is that of its probe.
+
+constexpr char kByKeyList = ',';
+// A text is looked up as a key, and a number by the probe.
+constexpr char kByKeyOrNumber = '#';
+constexpr char kByProbePart = '~';
+// About what a key takes in a set beside its bytes.
+constexpr std::size_t kListedKeyOverhead = 80;
 
 char comparison_of(unsigned char operation) {
   switch (operation) {
@@ -56,57 +65,135 @@ char comparison_of(unsigned char operation) {
   }
 }
 
-Result<bool> narrows(Table& table, sqlite3_index_info* info, int index) {
-  const auto& condition = info->aConstraint[index];
-  const char comparison = comparison_of(condition.op);
-  const int column = condition.iColumn;
-  if (condition.usable == 0 || comparison == 0 || column < kPartition || column > kKey)
-    return false;
-  // SQLite makes a pass for each value of an IN list.
-  const bool list = sqlite3_vtab_in(info, index, -1) != 0;
-  // Nothing narrows a stream, but filter_of() looks at what its times are compared with.
-  if (table.kind() == Table::Kind::kStream && column != kTimestamp) return false;
-  if (column == kKey) {
-    if (comparison != '=' || sqlite3_stricmp(sqlite3_vtab_collation(info, index), "BINARY") != 0) {
+class Planner {
+ public:
+  Planner(const TableHandle& handle, sqlite3_index_info* info)
+      : all_(handle.all),
+        table_(handle.table),
+        info_(info),
+        // The floor keeps a lookup cheaper than a pass over a table that is still empty.
+        rows_(std::max(1000.0, static_cast<double>(table_->size()))) {}
+
+  Result<void> plan() {
+    const bool stream = table_->kind() == Table::Kind::kStream;
+    if (all_->narrowing.at_all) {
+      for (int i = 0; i < info_->nConstraint; ++i) use_bound(i);
+      if (!stream && !TRY(use_key())) use_probes();
+    }
+    info_->estimatedRows = stream ? 1 : static_cast<sqlite3_int64>(std::max(rows_, 1.0));
+    info_->estimatedCost = stream ? 1 : 10 + rows_ + copy_cost_;
+    text_ += stream ? kStreamPlan : indexed_ ? "" : kWholePlan;
+    info_->idxStr = sqlite3_mprintf("%s", text_.c_str());
+    info_->needToFreeIdxStr = 1;
+    if (info_->idxStr == nullptr) return fail(ErrorKind::kFailed, "out of memory");
+    return {};
+  }
+
+ private:
+  void use(int index, char comparison) {
+    text_ += {static_cast<char>('0' + info_->aConstraint[index].iColumn), comparison};
+    info_->aConstraintUsage[index].argvIndex = static_cast<int>(text_.size() / 2);
+  }
+
+  [[nodiscard]] bool is_list(int index) const { return sqlite3_vtab_in(info_, index, -1) != 0; }
+
+  void use_bound(int index) {
+    const auto& condition = info_->aConstraint[index];
+    const char comparison = comparison_of(condition.op);
+    const int column = condition.iColumn;
+    if (condition.usable == 0 || comparison == 0 || column < kPartition || column > kTimestamp) {
+      return;
+    }
+    // SQLite makes a pass for each value of an IN list. Which record of a key is the newest does
+    // not depend on the conditions. Nothing narrows a stream, but filter_of() looks at what its
+    // times are compared with.
+    if (column == kTimestamp ? is_list(index) : table_->kind() != Table::Kind::kRecords) return;
+    use(index, comparison);
+    const auto partitions = static_cast<double>(std::max<std::size_t>(table_->ends().size(), 2));
+    if (comparison != '=' || column == kTimestamp) {
+      rows_ *= 0.7;
+    } else {
+      rows_ = column == kOffset ? std::min(rows_, partitions) : rows_ / partitions;
+    }
+  }
+
+  [[nodiscard]] bool is_on_key(int index) const {
+    const auto& condition = info_->aConstraint[index];
+    return condition.usable != 0 && condition.iColumn == kKey &&
+           condition.op == SQLITE_INDEX_CONSTRAINT_EQ &&
+           sqlite3_stricmp(sqlite3_vtab_collation(info_, index), "BINARY") == 0;
+  }
+
+  Result<bool> use_key() {
+    const Narrowing& may = all_->narrowing;
+    std::optional<int> best;
+    for (int i = 0; may.by_key && i < info_->nConstraint; ++i) {
+      if (is_on_key(i) && (!best || is_list(*best))) best = i;
+    }
+    if (!best) return false;
+    if (is_list(*best)) {
+      if (!may.by_key_list || may.keys_as_numbers) return false;
+      if (table_->kind() != Table::Kind::kLatest && !TRY(table_->indexed())) return false;
+      // Given one by one, the values would be tested again without the list's affinity.
+      sqlite3_vtab_in(info_, *best, 1);
+      use(*best, kByKeyList);
+    } else if (!may.keys_as_numbers) {
+      use(*best, '=');
+    } else if (const auto number = table_->add_probe({{kBareColumn, kKey}})) {
+      info_->idxNum = static_cast<int>(*number);
+      use(*best, kByKeyOrNumber);
+    } else {
       return false;
     }
-    return !list || table.kind() == Table::Kind::kLatest || TRY(table.indexed());
+    rows_ = 1;
+    return indexed_ = true;
   }
-  if (column == kTimestamp) return !list;
-  // Which record of a key is the newest does not depend on the conditions.
-  return table.kind() == Table::Kind::kRecords;
-}
+
+  void use_probes() {
+    Probe probe;
+    std::vector<int> used;
+    for (int i = 0; i < info_->nConstraint; ++i) {
+      const auto& condition = info_->aConstraint[i];
+      if (condition.usable == 0 || condition.op < SQLITE_INDEX_CONSTRAINT_FUNCTION) continue;
+      probe.push_back({.expression = std::size_t{condition.op} - SQLITE_INDEX_CONSTRAINT_FUNCTION,
+                       .column = static_cast<Column>(condition.iColumn)});
+      used.push_back(i);
+    }
+    const auto number = probe.empty() ? std::nullopt : table_->add_probe(probe);
+    if (!number) return;
+    for (const int index : used) {
+      use(index, kByProbePart);
+      info_->aConstraintUsage[index].omit = 1;
+    }
+    info_->idxNum = static_cast<int>(*number);
+    // The largest table had better be read once than copied.
+    const auto is_larger = [&](const auto& other) { return other->size() > table_->size(); };
+    if (std::ranges::none_of(all_->tables, is_larger)) copy_cost_ = std::min(rows_ / 2, 1e6);
+    rows_ = std::min(rows_, 2.0);
+    indexed_ = true;
+  }
+
+  VirtualTables* all_;
+  Table* table_;
+  sqlite3_index_info* info_;
+  double rows_;
+  double copy_cost_ = 0;
+  bool indexed_ = false;
+  std::string text_;
+};
 
 int plan_pass(sqlite3_vtab* vtab, sqlite3_index_info* info) {
   auto& handle = *static_cast<TableHandle*>(vtab);
-  Table& table = *handle.table;
-  const bool stream = table.kind() == Table::Kind::kStream;
-  std::string plan;
-  // The floor keeps a lookup cheaper than a pass over a table that is still empty.
-  double rows = stream ? 1 : std::max(1000.0, static_cast<double>(table.size()));
-  for (int i = 0; i < info->nConstraint; ++i) {
-    const Result<bool> used = narrows(table, info, i);
-    if (!used) return report(handle, used.error());
-    if (!*used) continue;
-    const int column = info->aConstraint[i].iColumn;
-    const char comparison = comparison_of(info->aConstraint[i].op);
-    plan += {static_cast<char>('0' + column), comparison};
-    info->aConstraintUsage[i].argvIndex = static_cast<int>(plan.size() / 2);
-    const auto partitions = static_cast<double>(std::max<std::size_t>(table.ends().size(), 2));
-    if (column == kKey) {
-      rows = 1;
-    } else if (comparison == '=' && column != kTimestamp) {
-      rows = column == kOffset ? std::min(rows, partitions) : rows / partitions;
-    } else {
-      rows *= 0.7;
-    }
-  }
-  info->estimatedRows = static_cast<sqlite3_int64>(std::max(rows, 1.0));
-  info->estimatedCost = stream ? 1 : 10 + rows;
-  if (stream) plan += kStreamPlan;
-  info->idxStr = sqlite3_mprintf("%s", plan.c_str());
-  info->needToFreeIdxStr = 1;
-  return info->idxStr != nullptr ? SQLITE_OK : SQLITE_NOMEM;
+  const Result<void> planned = Planner(handle, info).plan();
+  return planned ? SQLITE_OK : report(handle, planned.error());
+}
+
+// Makes a call of a probe a condition that plan_pass() sees.
+int find_probe(sqlite3_vtab*, int, const char* name,
+               void (**function)(sqlite3_context*, int, sqlite3_value**), void**) {
+  if (!std::string_view(name).starts_with(kProbeFunction)) return 0;
+  *function = [](sqlite3_context* result, int, sqlite3_value**) { sqlite3_result_int(result, 1); };
+  return SQLITE_INDEX_CONSTRAINT_FUNCTION + std::atoi(name + kProbeFunction.size());
 }
 
 // False for a value that is no number.
@@ -130,18 +217,47 @@ bool narrow(Interval& interval, char comparison, sqlite3_value* value) {
   return true;
 }
 
-Result<Filter> filter_of(std::string_view plan, std::span<sqlite3_value*> values) {
+std::string key_in(sqlite3_value* value) {
+  return std::string(Call{.arguments = {&value, 1}}.text(0));
+}
+
+// Nothing if they are too many.
+Result<std::optional<std::set<std::string>>> keys_in(sqlite3_value* list) {
+  std::set<std::string> keys;
+  std::size_t bytes = 0;
+  sqlite3_value* value = nullptr;
+  int code = sqlite3_vtab_in_first(list, &value);
+  for (; code == SQLITE_OK && value != nullptr; code = sqlite3_vtab_in_next(list, &value)) {
+    if (sqlite3_value_type(value) == SQLITE_NULL) continue;
+    bytes += keys.insert(key_in(value)).first->size() + kListedKeyOverhead;
+    if (bytes > kListedKeyBytesMax) return std::nullopt;
+  }
+  if (code != SQLITE_OK && code != SQLITE_DONE)
+    return fail(ErrorKind::kFailed, sqlite3_errstr(code));
+  return keys;
+}
+
+Result<Filter> filter_of(std::string_view plan, std::size_t probe, std::span<sqlite3_value*> values,
+                         std::set<std::string>& listed) {
+  const Filter nothing{.partition = {.low = 1, .high = 0}};
   Filter filter;
   for (std::size_t i = 0; i < values.size(); ++i) {
     const int column = plan[2 * i] - '0';
     const char comparison = plan[2 * i + 1];
     sqlite3_value* value = values[i];
-    if (sqlite3_value_type(value) == SQLITE_NULL) return Filter{.partition = {.low = 1, .high = 0}};
-    if (column == kKey) {
-      const void* bytes = sqlite3_value_type(value) == SQLITE_BLOB ? sqlite3_value_blob(value)
-                                                                   : sqlite3_value_text(value);
-      filter.key = std::string_view(static_cast<const char*>(bytes),
-                                    static_cast<std::size_t>(sqlite3_value_bytes(value)));
+    const int type = sqlite3_value_type(value);
+    const bool number = type == SQLITE_INTEGER || type == SQLITE_FLOAT;
+    if (comparison == kByKeyList) {
+      std::optional<std::set<std::string>> keys = TRY(keys_in(value));
+      if (keys && keys->empty()) return nothing;
+      if (keys) listed = std::move(*keys);
+    } else if (type == SQLITE_NULL) {
+      return nothing;
+    } else if (comparison == kByProbePart || (comparison == kByKeyOrNumber && number)) {
+      filter.probe = probe;
+      filter.mark = with_value(filter.mark, value);
+    } else if (column == kKey) {
+      filter.key = key_in(value);
     } else if (column != kTimestamp) {
       narrow(column == kPartition ? filter.partition : filter.offset, comparison, value);
     } else if (!narrow(filter.timestamp, comparison, value)) {
@@ -156,24 +272,39 @@ Result<Filter> filter_of(std::string_view plan, std::span<sqlite3_value*> values
 
 // --- Passes -------------------------------------------------------------------------------------
 
-int next_row(sqlite3_vtab_cursor* cursor) {
-  auto& pass = *static_cast<PassHandle*>(cursor);
-  const Result<const Row*> row = pass.rows->next();
-  pass.row = row.value_or(nullptr);
-  return row ? SQLITE_OK : report(pass.owner(), row.error());
+Result<void> open_rows(PassHandle& pass) {
+  pass.rows.reset();
+  if (!pass.keys_left.empty()) {
+    pass.filter.key = std::move(pass.keys_left.extract(pass.keys_left.begin()).value());
+  }
+  pass.rows = TRY(pass.owner().table->open(pass.filter));
+  return {};
 }
 
-int begin_pass(sqlite3_vtab_cursor* cursor, int, const char* plan, int count,
+int next_row(sqlite3_vtab_cursor* cursor) {
+  auto& pass = *static_cast<PassHandle*>(cursor);
+  for (;;) {
+    const Result<const Row*> row = pass.rows->next();
+    pass.row = row.value_or(nullptr);
+    if (!row) return report(pass.owner(), row.error());
+    if (pass.row != nullptr || pass.keys_left.empty()) return SQLITE_OK;
+    if (const Result<void> opened = open_rows(pass); !opened) {
+      return report(pass.owner(), opened.error());
+    }
+  }
+}
+
+int begin_pass(sqlite3_vtab_cursor* cursor, int probe, const char* plan, int count,
                sqlite3_value** values) {
   auto& pass = *static_cast<PassHandle*>(cursor);
   pass.row = nullptr;
-  pass.rows.reset();
-  const Result<Filter> filter = filter_of(plan, {values, static_cast<std::size_t>(count)});
+  pass.keys_left.clear();
+  Result<Filter> filter = filter_of(plan, static_cast<std::size_t>(probe),
+                                    {values, static_cast<std::size_t>(count)}, pass.keys_left);
   if (!filter) return report(pass.owner(), filter.error());
-  Result<std::unique_ptr<Rows>> rows = pass.owner().table->open(*filter);
-  if (!rows) return report(pass.owner(), rows.error());
-  pass.rows = std::move(*rows);
-  return next_row(cursor);
+  pass.filter = std::move(*filter);
+  const Result<void> opened = open_rows(pass);
+  return opened ? next_row(cursor) : report(pass.owner(), opened.error());
 }
 
 int open_pass(sqlite3_vtab* vtab, sqlite3_vtab_cursor** cursor) {
@@ -191,37 +322,32 @@ int close_pass(sqlite3_vtab_cursor* cursor) {
 }
 
 // Always a copy: max() and others keep a value beyond its row.
-void give_bytes(const std::optional<base::Bytes>& bytes, std::string& scratch,
-                sqlite3_context* result) {
-  if (!bytes) return;
-  if (!is_text(*bytes)) {
+int give_bytes(TableHandle& owner, const Row& row, Column column, sqlite3_context* result) {
+  const std::optional<base::Bytes>& bytes = column == kKey ? row.record.key : row.record.value;
+  if (!bytes) return SQLITE_OK;
+  if (is_text(*bytes)) {
+    // With its zero at the end, or each function that reads it would allocate to add one.
+    owner.all->scratch.assign(base::as_text(*bytes));
+    sqlite3_result_text(result, owner.all->scratch.c_str(), -1, SQLITE_TRANSIENT);
+  } else {
     sqlite3_result_blob64(result, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
-    return;
   }
-  // With its zero at the end, or each function that reads it would allocate to add one.
-  scratch.assign(base::as_text(*bytes));
-  sqlite3_result_text(result, scratch.c_str(), -1, SQLITE_TRANSIENT);
+  const Result<unsigned> subtype = owner.all->decoding->note(owner.table->topic(), row, column);
+  if (!subtype) return report(owner, subtype.error());
+  if (*subtype != 0) sqlite3_result_subtype(result, *subtype);
+  return SQLITE_OK;
 }
 
-int give_column(sqlite3_vtab_cursor* cursor, sqlite3_context* result, int column) {
+int give_column(sqlite3_vtab_cursor* cursor, sqlite3_context* result, int number) {
   const auto& pass = *static_cast<PassHandle*>(cursor);
+  const auto column = static_cast<Column>(number);
   if (pass.row == nullptr) return SQLITE_OK;
-  const record::RecordView& record = pass.row->record;
-  switch (column) {
-    case kPartition:
-      sqlite3_result_int(result, pass.row->partition.value());
-      break;
-    case kOffset:
-      sqlite3_result_int64(result, record.offset.value());
-      break;
-    case kTimestamp:
-      sqlite3_result_int64(result, record.timestamp.value());
-      break;
-    case kHeaders:
-      sqlite3_result_text(result, headers_json(record).c_str(), -1, SQLITE_TRANSIENT);
-      break;
-    default:
-      give_bytes(column == kKey ? record.key : record.value, pass.owner().all->scratch, result);
+  if (column == kKey || column == kValue)
+    return give_bytes(pass.owner(), *pass.row, column, result);
+  if (column == kHeaders) {
+    sqlite3_result_text(result, headers_json(pass.row->record).c_str(), -1, SQLITE_TRANSIENT);
+  } else {
+    sqlite3_result_int64(result, integer_in(*pass.row, column));
   }
   return SQLITE_OK;
 }
@@ -265,6 +391,7 @@ constexpr sqlite3_module kTopicModule{
       return static_cast<PassHandle*>(cursor)->row == nullptr;
     },
     .xColumn = &give_column,
+    .xFindFunction = &find_probe,
 };
 
 }  // namespace

@@ -7,13 +7,21 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/internal/database.h"
+#include "sql/internal/decoding.h"
 #include "sql/internal/table.h"
 
 namespace moldau::sql::internal {
 
-// Ends the plan that a program of SQLite shows where it begins a pass over a stream.
-inline constexpr std::string_view kStreamPlan = "stream";
+// Of the keys in an IN list that a table looks up one by one. For more it is read whole.
+inline constexpr std::size_t kListedKeyBytesMax = std::size_t{16} << 20;
+
+// Which conditions may narrow a pass. SQLite does not tell a table how it compares.
+struct Narrowing {
+  bool at_all = false;
+  bool by_key = true;
+  bool by_key_list = true;
+  bool keys_as_numbers = false;  // '007' may equal 7
+};
 
 // It outlives the connection.
 struct VirtualTables {
@@ -28,11 +36,12 @@ struct VirtualTables {
   [[nodiscard]] Result<void> add(sqlite3* database, std::string_view schema,
                                  std::unique_ptr<Table> table);
 
+  Functions* functions = nullptr;
+  Decoding* decoding = nullptr;
+  Narrowing narrowing;
   std::vector<std::unique_ptr<Table>> tables;
   // SQLite closes all passes before it reports an error: these are the records that it was at.
   std::vector<Stopped> stopped;
-  // What a table has reported to SQLite, which keeps only the text.
-  std::optional<Error> failure;
   std::string scratch;
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "serde/framing.h"
 #include "sql/query.h"
 
 namespace moldau::sql::testing {
@@ -99,6 +100,17 @@ class MemorySource final : public Source, public Observer {
     }
     return all;
   }
+  // As {"schema":"id 7","text":"PAYLOAD"}. The payload "bad" fits no schema.
+  Result<bool> decode(base::Bytes bytes, std::optional<base::Bytes> header,
+                      std::string& out) override {
+    const std::optional<serde::Framed> framed = serde::unframe(bytes, header);
+    if (!framed) return false;
+    if (decode_failure) return std::unexpected(*decode_failure);
+    const std::string text(base::as_text(framed->payload));
+    if (text == "bad") return fail(ErrorKind::kRecord, "it does not fit");
+    out += R"({"schema":")" + serde::describe(framed->schema) + R"(","text":")" + text + "\"}";
+    return true;
+  }
 
   void notice(const std::string& text) override { notices.push_back(text); }
   bool carry_on(const Progress&) override { return checks_left-- > 0; }
@@ -106,6 +118,7 @@ class MemorySource final : public Source, public Observer {
   std::size_t fetched = 0;  // records
   std::size_t lookups = 0;  // requests
   std::optional<Error> read_failure;
+  std::optional<Error> decode_failure;
   std::function<void()> after_chunk;  // called once
   std::optional<Offsets> held_ends;   // by an open transaction
   std::int64_t checks_left = 1'000'000'000;
@@ -157,5 +170,27 @@ inline std::string rows_of(Query& query) {
     }
   }
 }
+
+inline std::string answer(MemorySource& source, const std::string& sql) {
+  source.fetched = 0;
+  source.lookups = 0;
+  source.notices.clear();
+  const auto query = Query::prepare(source, source, sql, Query::Mode::kOnce);
+  return query ? rows_of(**query) : "refused: " + query.error().message;
+}
+
+// The topic t, with these values and no keys.
+inline MemorySource with_values(const std::vector<MemorySource::MaybeText>& values) {
+  MemorySource source;
+  source.add_topic("t", 1);
+  for (const MemorySource::MaybeText& value : values) source.add("t", 0, std::nullopt, value);
+  return source;
+}
+
+#define EXPECT_SAYS(text, part)                             \
+  do {                                                      \
+    const std::string said = (text);                        \
+    EXPECT_TRUE(said.contains(part)) << "it says " << said; \
+  } while (false)
 
 }  // namespace moldau::sql::testing

@@ -1,0 +1,160 @@
+#include "sql/internal/decoding.h"
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "schema_client/decoder.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+constexpr unsigned kNoHeaderSubtype = 127;
+constexpr unsigned kFirstSlotSubtype = 128;
+
+std::optional<base::Bytes> schema_header_of(const Row& row, Column part) {
+  std::optional<base::Bytes> last;
+  if (row.record.header_count == 0) return last;
+  for (const record::HeaderView& header : row.record.headers()) {
+    const bool key = part == kKey;
+    if (header.key == (key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader)) {
+      last = header.value;
+    }
+  }
+  return last;
+}
+
+base::Bytes bytes_of(const Row& row, Column part) {
+  return (part == kKey ? row.record.key : row.record.value).value_or(base::Bytes());
+}
+
+std::int64_t hash_of_bytes(std::string_view bytes) {
+  return static_cast<std::int64_t>(std::hash<std::string_view>()(bytes));
+}
+
+}  // namespace
+
+std::optional<std::string> schema_to_decode(const Row& row, Column part) {
+  const schema_client::Encoded encoded{bytes_of(row, part), schema_header_of(row, part)};
+  const std::optional<serde::SchemaName> name = schema_client::schema_named_by(encoded);
+  if (!name || (part == kKey && schema_client::may_be_number(encoded))) {
+    return std::nullopt;
+  }
+  const std::string bytes(base::as_text(encoded.bytes));
+  return walk_json(json_text_in(bytes)) ? std::nullopt : std::optional(serde::describe(*name));
+}
+
+Result<void> Decoding::install() {
+  return functions_->define("decode", 1, [this](const Call& call) { return decode(call); });
+}
+
+Result<unsigned> Decoding::note(const base::TopicName& topic, const Row& row, Column part) {
+  const std::string_view bytes = base::as_text(bytes_of(row, part));
+  if (!used_) {
+    const char* name = part == kKey ? "key" : "value";
+    const bool plain =
+        bytes.starts_with('{') || (!bytes.starts_with('\0') && row.record.header_count == 0);
+    if (plain || functions_->has_warned(name)) return 0;
+    if (const std::optional<std::string> schema = schema_to_decode(row, part)) {
+      functions_->warn(name, fmt::format("the {0} at {1} seems to name the schema with the {2}; "
+                                         "decode({0}) gives it as JSON",
+                                         name, place_of(topic, row), *schema));
+    }
+    return 0;
+  }
+  const std::optional<base::Bytes> header = schema_header_of(row, part);
+  if (!header || header->empty()) return kNoHeaderSubtype;
+  TRY(remember(bytes, *header));
+  const std::size_t at = next_++ % slots_.size();
+  slots_[at].bytes = bytes;
+  slots_[at].header = base::as_text(*header);
+  return kFirstSlotSubtype + static_cast<unsigned>(at);
+}
+
+Result<void> Decoding::remember(std::string_view bytes, base::Bytes header) {
+  if (headers_ == nullptr) {
+    headers_ = TRY(open_database());
+    TRY(execute(headers_.get(),
+                "BEGIN; CREATE TABLE h(hash, header, PRIMARY KEY (hash, header)) WITHOUT ROWID"));
+    insert_ = TRY(prepare(headers_.get(), "INSERT OR IGNORE INTO h VALUES (?, ?)"));
+    select_ = TRY(prepare(headers_.get(), "SELECT header FROM h WHERE hash = ?"));
+  }
+  sqlite3_bind_int64(insert_.get(), 1, hash_of_bytes(bytes));
+  bind_bytes(insert_.get(), 2, header);
+  sqlite3_step(insert_.get());
+  if (sqlite3_reset(insert_.get()) == SQLITE_OK) return {};
+  return last_error(headers_.get(), ErrorKind::kFailed);
+}
+
+Result<void> Decoding::forget() {
+  return headers_ != nullptr ? execute(headers_.get(), "DELETE FROM h") : Result<void>();
+}
+
+// At least one; the empty one stands for none.
+Result<std::vector<std::string>> Decoding::headers_of(std::string_view bytes, unsigned subtype) {
+  std::vector<std::string> headers;
+  const std::size_t at = subtype - kFirstSlotSubtype;
+  if (at < slots_.size() && slots_[at].bytes == bytes) {
+    headers.push_back(slots_[at].header);
+  } else if (subtype != kNoHeaderSubtype && headers_ != nullptr) {
+    sqlite3_stmt* select = select_.get();
+    sqlite3_bind_int64(select, 1, hash_of_bytes(bytes));
+    while (sqlite3_step(select) == SQLITE_ROW) headers.emplace_back(column_text(select, 0));
+    if (sqlite3_reset(select) != SQLITE_OK) return last_error(headers_.get(), ErrorKind::kFailed);
+  }
+  if (headers.empty()) headers.emplace_back();
+  return headers;
+}
+
+// Into json_. False for bytes that name no schema.
+Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
+  const std::vector<std::string> headers = TRY(headers_of(bytes, subtype));
+  if (headers.size() == 1 && decoded_ && decoded_->bytes == bytes &&
+      decoded_->header == headers.front()) {
+    return true;
+  }
+  decoded_.reset();
+  std::string other;
+  for (const std::string& header : headers) {
+    const bool first = &header == headers.data();
+    std::string& json = first ? json_ : other;
+    json.clear();
+    const auto named = header.empty() ? std::nullopt : std::optional(base::as_bytes(header));
+    if (!TRY(source_->decode(base::as_bytes(bytes), named, json))) return false;
+    if (first || other == json_) continue;
+    return fail(ErrorKind::kFailed,
+                "records with the same bytes name different schemas in their headers, and behind a "
+                "sort decode() cannot tell them apart; decode them first: WITH d AS MATERIALIZED "
+                "(SELECT key, decode(value) AS value FROM ...)");
+  }
+  decoded_ = {.bytes = std::string(bytes), .header = headers.front()};
+  return true;
+}
+
+Result<void> Decoding::decode(const Call& call) {
+  sqlite3_value* argument = call.arguments[0];
+  const int type = sqlite3_value_type(argument);
+  const unsigned subtype = sqlite3_value_subtype(argument);
+  std::string_view bytes;
+  if (type == SQLITE_TEXT) bytes = call.text(0);
+  if (type == SQLITE_BLOB) {
+    // Not as text, which would change its type.
+    const auto* data = static_cast<const char*>(sqlite3_value_blob(argument));
+    bytes = {data, static_cast<std::size_t>(sqlite3_value_bytes(argument))};
+  }
+  const Result<bool> framed =
+      type == SQLITE_TEXT || type == SQLITE_BLOB ? to_json(bytes, subtype) : false;
+  if (!framed) {
+    functions_->culprit = bytes;
+    return std::unexpected(framed.error());
+  }
+  if (!*framed) {
+    sqlite3_result_value(call.result, argument);
+    return {};
+  }
+  fields_->note_decoded(json_);
+  give_text(call.result, json_);
+  sqlite3_result_subtype(call.result, kJsonSubtype);
+  return {};
+}
+
+}  // namespace moldau::sql::internal

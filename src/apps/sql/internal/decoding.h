@@ -1,0 +1,60 @@
+// decode(), and the hint for bytes that need it.
+//
+// A header may name the schema, and a function sees only bytes. So each key or value that a table
+// gives SQLite carries the number of a slot with its header, as its subtype. A sort drops subtypes:
+// behind one, the header is found by the bytes' hash in a temporary file.
+#pragma once
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "sql/internal/functions.h"
+#include "sql/internal/json_field.h"
+#include "sql/internal/rows.h"
+
+namespace moldau::sql::internal {
+
+// "id 7", if the key or value names a schema and is not JSON by itself.
+[[nodiscard]] std::optional<std::string> schema_to_decode(const Row& row, Column part);
+
+class Decoding {
+ public:
+  Decoding(Functions& functions, JsonFields& fields, Source& source)
+      : functions_(&functions), fields_(&fields), source_(&source) {}
+
+  [[nodiscard]] Result<void> install();
+  // The query calls decode().
+  void use() { used_ = true; }
+  // To be called for each key or value that SQLite gets. Yields the subtype that it should carry.
+  [[nodiscard]] Result<unsigned> note(const base::TopicName& topic, const Row& row, Column part);
+  // While SQLite holds no key or value.
+  [[nodiscard]] Result<void> forget();
+
+ private:
+  struct Slot {
+    std::string bytes;
+    std::string header;
+  };
+
+  [[nodiscard]] Result<void> remember(std::string_view bytes, base::Bytes header);
+  [[nodiscard]] Result<std::vector<std::string>> headers_of(std::string_view bytes,
+                                                            unsigned subtype);
+  [[nodiscard]] Result<bool> to_json(std::string_view bytes, unsigned subtype);
+  [[nodiscard]] Result<void> decode(const Call& call);
+
+  Functions* functions_;
+  JsonFields* fields_;
+  Source* source_;
+  bool used_ = false;
+  std::array<Slot, 32> slots_;
+  std::size_t next_ = 0;
+  Database headers_;
+  Statement insert_;
+  Statement select_;
+  // A row mostly takes several fields from one value.
+  std::optional<Slot> decoded_;
+  std::string json_;
+};
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,41 @@
+// Where a query that SQLite runs without complaint may not mean what its author thinks. The program
+// shows what is compared with what, and the records show whether that matters.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sql/internal/json_field.h"
+#include "sql/internal/program.h"
+
+namespace moldau::sql::internal {
+
+// The field has held one of `any`, and nothing of `none`.
+struct Sign {
+  std::string path;
+  unsigned any = 0;
+  unsigned none = 0;
+};
+
+struct Doubt {
+  std::string warning;
+  std::vector<Sign> signs;  // it is given once all of them show
+
+  [[nodiscard]] bool confirmed_by(const JsonFields& fields) const;
+};
+
+struct Review {
+  std::vector<Doubt> doubts;
+  std::vector<std::string> paths;  // that the query spells out
+  // Some key is compared with a number as a number, so that '007' equals 7.
+  bool keys_as_numbers = false;
+  bool decodes = false;
+};
+
+// No condition of the program may have gone into a table's plan.
+[[nodiscard]] Review review_of(const Program& program);
+
+// Of what only the text shows: `sql` has been prepared on this connection.
+[[nodiscard]] std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql);
+
+}  // namespace moldau::sql::internal

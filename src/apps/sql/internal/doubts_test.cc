@@ -1,0 +1,114 @@
+// Queries that run and mislead get a warning, and their right forms get none.
+#include <gtest/gtest.h>
+
+#include "sql/testing/memory_source.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+std::string warnings_of(const std::string& sql) {
+  testing::MemorySource source;
+  source.add_topic("t", 1);
+  source.add("t", 0, "a",
+             R"({"n":5,"r":2.5,"s":"9","mixed":7,"name":"ann","ok":true,"ms":1769860801500,)"
+             R"("sec":1769860801,"zip":"11000","big":18446744073709551615,"twice":1,"twice":2})",
+             1769860801500);
+  source.add("t", 0, "b", R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200"})",
+             1769860802500);
+  const std::string rows = testing::answer(source, sql);
+  std::string all = rows.contains("error: ") || rows.starts_with("refused") ? rows : "";
+  for (const std::string& notice : source.notices) all += notice + "\n";
+  return all;
+}
+
+TEST(Doubts, AreRaisedForWhatMisleads) {
+  const std::initializer_list<std::pair<const char*, const char*>> cases{
+      {R"(SELECT sum("amount") FROM t)", R"("amount" is no column)"},
+      {"SELECT value ->> 'nmae' FROM t", "has the field 'nmae'"},
+      {"SELECT value ->> 'twice' FROM t", "more than once"},
+      {"SELECT value ->> 'big' FROM t", "more than 64 bits"},
+      {"SELECT 1 FROM t WHERE timestamp > unixepoch() - 3600", "looks like seconds"},
+      {"SELECT 1 FROM t WHERE timestamp BETWEEN 1769860000 AND 1769869999", "looks like seconds"},
+      {"SELECT 1 FROM t WHERE timestamp > strftime('%s', 'now') - 60", "looks like seconds"},
+      {"SELECT 1 FROM t WHERE timestamp < 1769860801500000", "microseconds"},
+      {"SELECT unixepoch() - max(timestamp) FROM t", "looks like seconds"},
+      {"SELECT sum(timestamp > '2026-01-31') FROM t", "held against text"},
+      {"SELECT iif(timestamp < date('now'), 1, 2) FROM t GROUP BY key", "held against text"},
+      {"SELECT timestamp - value ->> 'sec' FROM t", "'sec' looks like seconds"},
+      {"SELECT 1 FROM t WHERE value ->> 'ms' > unixepoch()", "'ms' looks like milliseconds"},
+      {"SELECT date('now') - date(timestamp) FROM t", "arithmetic on a date"},
+      {"SELECT 1 FROM t WHERE value > 9", "CAST(value AS REAL)"},
+      {"SELECT 1 FROM t WHERE key = x'61'", "equals no blob"},
+      {"SELECT 1 FROM t WHERE value ->> 's' > 100", "'s' holds text"},
+      {"SELECT 1 FROM t WHERE json_extract(value, '$.s') IN (9, 10, 11)", "'$.s' holds text"},
+      {"SELECT 1 FROM t WHERE coalesce(value ->> 's', 0) = 9", "'s' holds text"},
+      {"SELECT 1 FROM t WHERE value ->> 'n' = '5'", "'n' holds numbers"},
+      {"SELECT 1 FROM t WHERE value ->> 'ms' > '2026-01-01'", "'ms' holds numbers"},
+      {"SELECT 1 FROM t WHERE value ->> 'ok' = 'true'", "leave out the quotes"},
+      {"SELECT 1 FROM t WHERE value -> 'name' = 'ann'", "->> gives the string"},
+      {"SELECT 1 FROM t WHERE value -> 'n' > 6", "->> gives the string"},
+      {"SELECT 1 FROM t a JOIN t b ON a.value ->> 'n' = b.value ->> 's'", "with numbers in 'n'"},
+      {"SELECT max(value ->> 's') FROM t GROUP BY partition + 1", "'10' comes before '9'"},
+      {"SELECT key FROM t ORDER BY value ->> 's'", "'10' comes before '9'"},
+      {"SELECT key FROM t ORDER BY value ->> 's' DESC LIMIT 1", "'10' comes before '9'"},
+      {"SELECT count(*) FROM t GROUP BY value ->> 'mixed'", "with and without quotes"},
+      {"WITH m AS MATERIALIZED (SELECT value ->> 's' AS s FROM t) SELECT s < 5 FROM m",
+       "holds text"},
+      {"SELECT avg(value ->> 'name') FROM t", "text that is no number"},
+      {"SELECT sum(value ->> 'n') / count(*) FROM t", "drops the fraction"},
+      {"SELECT value ->> 's' / 2 FROM t", "drops the fraction"},
+      {"SELECT 100 * sum(CASE WHEN key = 'a' THEN 1 ELSE 0 END) / count(*) FROM t", "fraction"},
+      {"SELECT count(*) FILTER (WHERE key = 'a') / count(*) FROM t GROUP BY value", "fraction"},
+      {"SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY key", "the table's column"},
+  };
+  for (const auto& [sql, part] : cases) {
+    const std::string said = warnings_of(sql);
+    EXPECT_TRUE(said.starts_with("warning: ") && said.contains(part)) << sql << ": " << said;
+  }
+}
+
+TEST(Doubts, AreNotRaisedForWhatIsRight) {
+  for (const char* sql : {
+           R"(SELECT "key", value ->> 'ok', json_type(value, '$.none') FROM "t")",
+           "SELECT value -> 'big', value -> 'name' = '\"ann\"' FROM t",
+           "SELECT 1 FROM t WHERE timestamp > (unixepoch() - 3600) * 1000",
+           "SELECT 1 FROM t WHERE timestamp / 1000 > unixepoch() - 3600 AND timestamp > 0",
+           "SELECT 1 FROM t WHERE timestamp > unixepoch() * 1000 - 604800000",
+           "SELECT timestamp - 604800000, timestamp - value ->> 'ms', timestamp / 60000 FROM t",
+           "SELECT (max(timestamp) - min(timestamp)) / 1000 FROM t",
+           "SELECT date(timestamp / 1000, 'unixepoch'), date(value ->> 'ms' / 1000, 'unixepoch') "
+           "FROM t",
+           "SELECT 1 FROM t WHERE CAST(value ->> 's' AS REAL) > 9 AND value ->> 'n' > 4",
+           "SELECT 1 FROM t WHERE value ->> 's' = '9' OR value ->> 'name' > 'b' OR key = 7",
+           "SELECT 1 FROM t WHERE key = x'00ff' OR key = value ->> 'n' OR value ->> 'ok' = true",
+           "SELECT sum(value ->> 's'), max(value ->> 'zip') FROM t GROUP BY value ->> 's'",
+           "SELECT sum(value ->> 'r') / count(*), 1.0 * sum(value ->> 'n') / count(*) FROM t",
+           "SELECT sum(CASE WHEN key = 'a' THEN 1.0 ELSE 0 END) / count(*) FROM t",
+           "SELECT value ->> 'n' / 5 * 5, CAST(value ->> 'n' / 2 AS INTEGER), offset / 10 FROM t",
+           "SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY 1 ORDER BY key",
+           "SELECT n AS key FROM (SELECT value ->> 'n' AS n FROM t) GROUP BY key",
+           "EXPLAIN QUERY PLAN SELECT key AS key FROM t GROUP BY key",
+       }) {
+    EXPECT_EQ(warnings_of(sql), "") << sql;
+  }
+}
+
+TEST(Doubts, AreRaisedOnceWhileAContinuousQueryRuns) {
+  testing::MemorySource source = testing::with_values({});
+  const auto query =
+      Query::prepare(source, source, "SELECT value ->> 'none' FROM t WHERE value ->> 'n' > 1",
+                     Query::Mode::kContinuous);
+  const auto warnings_after = [&](int count, const char* value) {
+    for (int i = 0; i < count; ++i) {
+      (*query)->begin(source.add("t", 0, "k", value));
+      testing::rows_of(**query);
+    }
+    return source.notices.size();
+  };
+  EXPECT_EQ(warnings_after(5, R"({"n":2})"), 0U);
+  EXPECT_EQ(warnings_after(5, R"({"n":"0"})"), 1U);
+  EXPECT_EQ(warnings_after(1000, R"({"n":2})"), 2U);
+}
+
+}  // namespace
+}  // namespace moldau::sql::internal

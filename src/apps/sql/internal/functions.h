@@ -1,0 +1,89 @@
+// What the functions that we add to one connection of SQLite share: how they are defined, warn and
+// fail, and how they call the function of SQLite that they replace. One thread.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "sql/internal/database.h"
+#include "sql/source.h"
+
+namespace moldau::sql::internal {
+
+// The subtype by which SQLite's functions know JSON from text.
+inline constexpr unsigned kJsonSubtype = 'J';
+// Of one query.
+inline constexpr std::size_t kWarningsMax = 20;
+// Of a text that one of our functions makes.
+inline constexpr std::size_t kMadeTextBytesMax = std::size_t{256} << 20;
+
+struct Call {
+  sqlite3_context* result = nullptr;
+  std::span<sqlite3_value*> arguments;
+
+  [[nodiscard]] bool has_null() const;
+  // A number as its digits. A zero byte follows it.
+  [[nodiscard]] std::string_view text(std::size_t argument) const;
+};
+
+void give_text(sqlite3_context* result, std::string_view text);
+// The start of a user's text, for a message.
+[[nodiscard]] std::string excerpt_of(std::string_view text);
+// A text that is a number and nothing else.
+[[nodiscard]] bool is_numeric(std::string_view text);
+
+// It outlives the connection.
+class Functions {
+ public:
+  using Body = std::function<Result<void>(const Call&)>;
+
+  explicit Functions(Observer& observer) : observer_(&observer) {}
+
+  [[nodiscard]] Result<void> open(sqlite3* database);
+  [[nodiscard]] sqlite3* database() const { return database_; }
+  // `count` is that of the arguments, or -1 for any.
+  [[nodiscard]] Result<void> define(const char* name, int count, Body body);
+
+  // Once for each subject.
+  void warn(std::string_view subject, const std::string& text);
+  [[nodiscard]] bool has_warned(std::string_view subject) const { return said_.contains(subject); }
+  void report(sqlite3_context* result, const Error& error);
+  [[nodiscard]] int report(sqlite3_vtab& table, const Error& error);
+
+  // "SELECT expression" on a connection where no function is replaced; to be bound and run.
+  [[nodiscard]] Result<sqlite3_stmt*> builtin(std::string_view expression);
+  // Runs it. True unless the result is NULL.
+  [[nodiscard]] Result<bool> give_builtin(sqlite3_stmt* statement, sqlite3_context* result);
+  [[nodiscard]] Result<std::optional<std::string>> text_of_builtin(sqlite3_stmt* statement);
+
+  // What was reported to SQLite, which keeps only the text, unless it is a record's fault.
+  std::optional<Error> failure;
+  // The bytes for which a function failed last. They tell the record, also behind a sort.
+  std::optional<std::string> culprit;
+
+ private:
+  struct Defined {
+    Functions* all;
+    Body body;
+  };
+
+  Observer* observer_;
+  sqlite3* database_ = nullptr;
+  std::deque<Defined> defined_;
+  std::set<std::string, std::less<>> said_;
+  Database plain_;
+  std::map<std::string, Statement, std::less<>> builtins_;
+};
+
+// LIKE, GLOB, REGEXP and their kin, lower, upper and concat.
+[[nodiscard]] Result<void> install_text_functions(Functions& functions);
+// SQLite's functions of dates, for milliseconds too, and time_bucket.
+[[nodiscard]] Result<void> install_time_functions(Functions& functions);
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,30 @@
+// The words of a query that SQLite has accepted. Pure.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <string_view>
+#include <vector>
+
+namespace moldau::sql::internal {
+
+struct Token {
+  enum class Kind : std::uint8_t { kWord, kQuotedName, kLiteral, kSymbol, kEnd };
+
+  Kind kind = Kind::kEnd;
+  std::string_view text;  // within the query
+  int depth = 0;          // in brackets; a bracket itself stands outside
+
+  // For words and symbols, in any case.
+  [[nodiscard]] bool is(std::string_view word) const;
+  [[nodiscard]] bool is_one_of(std::initializer_list<std::string_view> words) const;
+  // In quotes or not.
+  [[nodiscard]] bool has_name_of(const Token& other) const;
+  // Whether it is the name of a topic's column.
+  [[nodiscard]] bool names_column() const;
+};
+
+// Without comments. The first and the last are of the kind kEnd.
+[[nodiscard]] std::vector<Token> tokens_of(std::string_view sql);
+
+}  // namespace moldau::sql::internal
