@@ -138,6 +138,12 @@ def change_access(cluster):
         yield "ExpireDelegationToken", f"removed the delegation token {token}"
 
 
+def change_schemas(cluster):
+    (cluster.folder / "a.avsc").write_text('"long"')
+    cluster.run("schema", "add", "a-value", cluster.folder / "a.avsc")
+    yield "ChangeSchemas", "registered version 1 of subject a-value with id 1"
+
+
 def change_nodes(cluster):
     cluster.run("cluster", "features", "upgrade", "moldau.version=2")
     yield "UpdateFeatures", "set feature moldau.version to level 2"
@@ -224,10 +230,11 @@ def test_every_api_is_accounted_for(folder):
     node, cluster.users = cluster[1], f"127.0.0.1:{free_ports(1)[0]}"
     node.folders = [node.data / "one", node.data / "two"]
     node.settings["log.dirs"] = ",".join(map(str, node.folders))
+    node.settings["moldau.registry.listener"] = f"127.0.0.1:{free_ports(1)[0]}"
     node.settings["listeners"] += f",USERS://{cluster.users}"
     with cluster:
         caused = [entry for part in (change_topics, change_groups, change_access, change_nodes,
-                                     change_links) for entry in part(cluster)]
+                                     change_links, change_schemas) for entry in part(cluster)]
         for api, detail in caused:
             wait_for_entry(cluster, detail, request=api)
         declared = {api for api, _ in caused} | set(" ".join(NO_ADMIN_CHANGE.values()).split())

@@ -1,0 +1,134 @@
+"""No id is given twice: not after a kill, an unclean election, a failover or a restore."""
+
+import shutil
+import sys
+
+from harness import ROOT, Cluster, expect, thorough
+from registries import call, expect_equal, expect_in, ok, register, registry_cluster, with_registry
+
+sys.path.append(str(ROOT / "tests" / "links"))
+from regions import Region  # noqa: E402
+
+SKIPPED_MIN = 100_000
+
+
+def add(node, number):
+    return register(node, f"s{number}", {"type": "fixed", "name": "F", "size": number})
+
+
+def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
+    with registry_cluster(folder) as cluster:
+        node = cluster[1]
+        expect_equal(call(node, "GET", "/schemas/ids/1")[0], 404)
+        expect("_schemas" not in cluster.run("topic", "list").stdout, "a read has made the topic")
+        expect_equal([add(node, 1), add(node, 2)], [1, 2])
+        ok(node, "DELETE", "/subjects/s2")
+        ok(node, "DELETE", "/subjects/s2?permanent=true")
+        expect_equal(call(node, "GET", "/schemas/ids/2")[0], 404)
+        node.kill()
+        shutil.copytree(node.data, folder / "backup")
+        cluster.start()
+        expect_equal([add(node, 1), add(node, 3)], [1, 3])
+
+        node.stop()
+        node.erase()
+        shutil.move(folder / "backup", node.data)
+        cluster.start()
+        highest = ok(node, "POST", "/moldau/skip-ids")["maxId"]
+        expect(add(node, 4) == highest + 1 > SKIPPED_MIN, highest)
+
+
+def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
+    with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
+        add(eu[1], 1)
+        expect_equal(ok(us[1], "GET", "/subjects"), [])
+        us.link_from(eu, "_schemas")
+        us.wait_for_state("eu", "_schemas", "mirroring")
+        add(eu[1], 2)
+        us.wait("it follows", lambda: ok(us[1], "GET", "/subjects") == ["s1", "s2"])
+        expect_equal(add(us[1], 2), 2)
+        status, error = call(us[1], "POST", "/subjects/new/versions", {"schema": '"int"'})
+        expect(status == 422 and "read-only" in error["message"], error)
+
+        us.run("link", "pause", "eu")
+        us.wait_for_state("eu", "_schemas", "paused")
+        lost = add(eu[1], 3)
+        eu[1].kill()
+        us.run("link", "failover", "eu")
+        us.wait("it is writable", lambda: ok(us[1], "GET", "/mode") == {"mode": "READWRITE"})
+        new = add(us[1], 4)
+        expect(new > SKIPPED_MIN, new)
+        expect_in("promoted from a mirror", us[1].log.read_text())
+        us[1].stop()
+        us.start()
+        expect_equal(add(us[1], 5), new + 1)
+
+        eu.start()
+        ok(eu[1], "GET", f"/schemas/ids/{lost}")
+        eu.link_from(us, "_schemas")
+        eu.wait("the old writer has the new history",
+                lambda: call(eu[1], "GET", "/subjects")[1] == ["s1", "s2", "s4", "s5"])
+        expect_equal(call(eu[1], "GET", f"/schemas/ids/{lost}")[0], 404)
+
+
+@thorough
+def test_the_topic_is_not_merged(folder):
+    with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
+        add(eu[1], 1)
+        add(us[1], 2)
+        us.link_from(eu, "_schemas", mode="merge")
+        us.wait("the link says why not", lambda: "cannot be merged" in str(us.link("eu")))
+        expect_equal(ok(us[1], "GET", "/subjects"), ["s2"])
+        expect_equal(add(eu[1], 3), 2)
+
+
+@thorough
+def test_an_unclean_election_skips_ids(folder):
+    roles = ["controller", "broker", "broker"]
+    with with_registry(Cluster(folder, roles, {"min.insync.replicas": 1})) as cluster:
+        add(cluster[2], 1)
+        cluster.wait_for_full_isr("_schemas")
+        leader = cluster.leader("_schemas")
+        (other,) = {cluster[2], cluster[3]} - {leader}
+        other.stop()
+        expect_equal(add(leader, 2), 2)
+        leader.kill()
+        cluster.start(other)
+        cluster.wait("nobody leads", lambda: cluster.partitions("_schemas")[0]["leader"] == -1)
+        cluster.run("config", "set", "topic", "_schemas", "unclean.leader.election.enable=true")
+        cluster.leader("_schemas")
+        new = add(other, 3)
+        expect(new > SKIPPED_MIN, new)
+        expect_in("had an unclean election", other.log.read_text())
+        cluster.start(leader)
+        cluster.wait_for_full_isr("_schemas")
+        other.stop()
+        expect_equal(call(leader, "GET", "/schemas/ids/2")[0], 404)
+        expect_equal(add(leader, 4), new + 1)
+
+
+@thorough
+def test_a_frozen_leader_gives_no_old_response_and_a_copy_outlasts_an_outage(folder):
+    roles = ["controller", "broker", "broker"]
+    with with_registry(Cluster(folder, roles, {"min.insync.replicas": 1})) as cluster:
+        add(cluster[2], 1)
+        cluster.wait_for_full_isr("_schemas")
+        old = cluster.leader("_schemas")
+        (new,) = {cluster[2], cluster[3]} - {old}
+        old.pause()
+        cluster.wait("the other leads",
+                     lambda: cluster.partitions("_schemas", new)[0]["leader"] == new.id)
+        expect_equal(add(new, 2), 2)
+        old.resume()
+        expect_equal(ok(old, "GET", "/subjects"), ["s1", "s2"])
+        expect_equal(add(old, 3), 3)
+
+        third = cluster.add_node("broker")
+        with_registry([third])
+        third.format()
+        cluster.start(third)
+        known = ok(third, "GET", "/schemas/ids/2")
+        old.kill()
+        new.kill()
+        expect_equal(ok(third, "GET", "/schemas/ids/2"), known)
+        expect_equal(call(third, "GET", "/schemas/ids/3")[0], 503)
