@@ -81,7 +81,8 @@ def test_rights_are_those_of_the_subjects_topic_on_every_broker(folder):
     for node in cluster:
         node.is_ready = lambda node=node: "clients connect to" in node.log.read_text()
     with cluster:
-        admin, ann = (client_context(cluster.authority, cluster.authority.issue(file, f"/CN={name}"))
+        issuer = cluster.authority
+        admin, ann = (client_context(issuer, issuer.issue(file, f"/CN={name}"))
                       for file, name in (("admin", "node"), ("ann", "ann")))
         secret = ok(cluster[1], "POST", "/subjects/pay-value/versions",
                     {"schema": json.dumps(fixed(1))}, tls=admin)

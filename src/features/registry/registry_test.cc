@@ -162,6 +162,7 @@ TEST_F(RegistryTest, EachLevelComparesItsDirectionsAndVersions) {
     got += fits("grown", record_with(""));
     EXPECT_EQ(got, expected) << name;
   }
+  level("FULL_TRANSITIVE");
   EXPECT_EQ(add("grown", kRequired), "409");
   EXPECT_TRUE(message_of(last_.response).contains("cannot read version 1"));
   EXPECT_EQ(call("POST /compatibility/subjects/grown/versions/2?verbose=True", body(kRequired)),
@@ -251,7 +252,8 @@ TEST_F(RegistryTest, WhatIsReadOnlyOrFullStillKnowsItsSchemas) {
 
 TEST_F(RegistryTest, MetadataAndRulesAreMergedAndInherited) {
   call("PUT /config/a", R"({"defaultMetadata":{"properties":{"owner":"all","major":"1"}},
-      "overrideRuleSet":{"domainRules":[{"name":"r","expr":"new"}]},"compatibilityGroup":"major"})");
+      "overrideRuleSet":{"domainRules":[{"name":"r","expr":"new"}]},
+      "compatibilityGroup":"major"})");
   const std::string own = R"("metadata":{"properties":{"owner":"ann"},"tags":null},
       "ruleSet":{"domainRules":[{"name":"r","expr":"old"},{"name":"s","disabled":false}]})";
   EXPECT_EQ(add("a", kOne, own), "1");
