@@ -107,7 +107,8 @@ def test_node_and_the_commands_read_each_other(folder):
 
     def client(task, urls, given=None):
         return json.loads(output_of("node", CLIENTS / "node/serializers.js", task, urls,
-                                    input=json.dumps(given), env=os.environ | {"NODE_PATH": modules}))
+                                    input=json.dumps(given),
+                                    env=os.environ | {"NODE_PATH": modules}))
 
     with registry_cluster(folder, 3) as cluster:
         bet = {"who": "ann", "stake": 5}
