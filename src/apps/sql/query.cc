@@ -70,7 +70,7 @@ bool closes_row(const Token* close) {
 internal::Narrowing narrowing_for(std::string_view sql, const internal::Review& review) {
   internal::Narrowing may{.at_all = true, .keys_as_numbers = review.keys_as_numbers};
   for (const Token& token : internal::tokens_of(sql)) {
-    if (token.is("COLLATE")) may.by_key_list = false;
+    if (token.is("COLLATE")) may.collates = true;
     if (token.is(")") && (&token + 1)->is("IN") && closes_row(&token)) may.by_key = false;
   }
   return may;
@@ -298,7 +298,11 @@ Result<void> Query::State::review(std::string_view body) {
       return std::unexpected(internal::no_document_error());
   }
   internal::Review found = internal::review_of(program);
-  for (const std::string& path : found.paths) fields.watch(path);
+  for (const std::string& path : found.paths) {
+    fields.watch(path);
+    if (path == internal::kKeyField) tables.noting_keys = &fields;
+    if (path == internal::kValueField) tables.noting_values = &fields;
+  }
   if (found.decodes) decoding.use();
   std::ranges::move(internal::doubts_about_names(database.get(), body), std::back_inserter(doubts));
   std::ranges::move(found.doubts, std::back_inserter(doubts));
@@ -321,7 +325,8 @@ Result<std::string> Query::State::with_indexes(std::string_view body) {
     best = probed;
     plan = *other;
   }
-  if (repeats(plan) == 0 || context.continuous) return best;
+  // The automatic indexes of SQLite 3.40 lose rows under COLLATE RTRIM.
+  if (repeats(plan) == 0 || context.continuous || tables.narrowing.collates) return best;
   sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kFlattener);
   const auto other = internal::plan_of(database.get(), best);
   if (!other || other->automatic_indexes <= plan.automatic_indexes) {
@@ -409,6 +414,9 @@ Error Query::State::explain_failure() {
   std::string schema;
   const std::string culprit = functions.culprit ? search_for_culprit(schema).value_or("") : "";
   if (culprit.empty()) {
+    if (functions.culprit && error.message == internal::kMalformedJson) {
+      error.message += " in " + internal::excerpt_of(*functions.culprit);
+    }
     for (const char* word = ", at ";
          const internal::VirtualTables::Stopped& pass : tables.stopped) {
       error.message += std::exchange(word, " with ") + place_of(pass.table->topic(), *pass.row);

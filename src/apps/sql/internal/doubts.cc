@@ -105,6 +105,12 @@ class Reviewer {
     doubt("the field " + excerpt_of(field.text) + " " + std::string(rest), {{field.text, any}});
   }
 
+  // `rest` has {0} for the column's name.
+  void doubt_bytes(const Origin& column, Sign sign, const char* rest) {
+    sign.path = review_.paths.emplace_back(column.text == "key" ? kKeyField : kValueField);
+    doubt("the column " + column.text + " " + fmt::format(fmt::runtime(rest), column.text), {sign});
+  }
+
   void put(int place, Origin origin) {
     registers_[place] = std::move(origin);
     written_ = place;
@@ -147,6 +153,10 @@ class Reviewer {
   void follow_tables(const Instruction& one) {
     const std::string& code = one.opcode;
     if (one.begins(kWholePlan) || one.begins(kStreamPlan)) topics_.insert(one.p1);
+    // json_each() with a path: the count of its arguments, and they.
+    if (code == "VFilter" && !topics_.contains(one.p1) && registers_[one.p3 + 1].number == 2) {
+      field(registers_[one.p3 + 3], false);
+    }
     if (code == "VColumn") put(one.p3, topics_.contains(one.p1) ? topic_column(one.p2) : Origin());
     if (code == "Column") put(one.p3, stored(one.p1, one.p2));
     if (code == "MakeRecord") {
@@ -195,7 +205,7 @@ class Reviewer {
     } else if (among(code, {"Add", "Subtract", "Multiply", "Divide", "Remainder"})) {
       put(one.p3, computed(code[0], registers_[one.p2], registers_[one.p1]));
     } else if (among(code, {"Function", "PureFunc", "AggStep"})) {
-      put(one.p3, called(one.p4.substr(0, one.p4.find('(')), one.p2));
+      put(one.p3, called(one.p4, one.p2));
     } else if (code == "AggValue") {
       put(one.p3, registers_[one.p1]);
     } else if (code == "Cast") {
@@ -305,6 +315,12 @@ class Reviewer {
   }
 
   void order(const Origin& origin, unsigned any = kUnevenStrings) {
+    // Keys are names, whose order mostly only has to be the same each time.
+    if (origin.sort == Sort::kBytes && origin.text == "value") {
+      doubt_bytes(origin, {.any = any, .none = kOtherString},
+                  "is ordered as text, where '10' comes before '9'; CAST({0} AS REAL) orders "
+                  "numbers by size");
+    }
     if (origin.sort != Sort::kField) return;
     doubt_field(origin, any,
                 "holds numbers as text, where '10' comes before '9'; "
@@ -337,6 +353,11 @@ class Reviewer {
       doubt(
           "arithmetic on a date's text sees only its first number; subtract the unixepoch() of "
           "two dates, or give date() a modifier such as '-1 day'");
+    }
+    if (origin.sort == Sort::kBytes) {
+      doubt_bytes(origin, {.any = kOtherString},
+                  "holds text that is no number, which counts as 0 or as the digits at its start; "
+                  "a field of JSON is {0} ->> 'name'");
     }
     if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
     doubt_field(origin, kOtherString,
@@ -407,7 +428,8 @@ class Reviewer {
 
   // --- Functions ---
 
-  Origin called(const std::string& name, int first) {
+  Origin called(const std::string& whole_name, int first) {
+    const std::string name = whole_name.substr(0, whole_name.find('('));
     const Origin a = registers_[first];
     const Origin b = registers_[first + 1];
     if (among(name, {"->>", "->", "json_extract"})) return field(b, name == "->");
@@ -416,6 +438,7 @@ class Reviewer {
       review_.paths.emplace_back(kDecodedField);
       return {.sort = Sort::kJson, .text = std::string(kDecodedField)};
     }
+    if (name == "json_array_length" && whole_name.ends_with("(2)")) field(b, false);
     if (among(name, {"count", "length", "instr", "json_array_length"}))
       return {.sort = Sort::kWhole};
     if (name == "sum")

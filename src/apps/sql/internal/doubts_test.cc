@@ -9,12 +9,14 @@ namespace {
 std::string warnings_of(const std::string& sql) {
   testing::MemorySource source;
   source.add_topic("t", 1);
-  source.add("t", 0, "a",
+  source.add("t", 0, "9",
              R"({"n":5,"r":2.5,"s":"9","mixed":7,"name":"ann","ok":true,"ms":1769860801500,)"
              R"("sec":1769860801,"zip":"11000","big":18446744073709551615,"twice":1,"twice":2})",
              1769860801500);
-  source.add("t", 0, "b", R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200"})",
+  source.add("t", 0, "10", R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200"})",
              1769860802500);
+  source.add_topic("bare", 1);
+  for (const char* value : {"9", "10"}) source.add("bare", 0, "k", value);
   const std::string rows = testing::answer(source, sql);
   std::string all = rows.contains("error: ") || rows.starts_with("refused") ? rows : "";
   for (const std::string& notice : source.notices) all += notice + "\n";
@@ -37,6 +39,10 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT timestamp - value ->> 'sec' FROM t", "'sec' looks like seconds"},
       {"SELECT 1 FROM t WHERE value ->> 'ms' > unixepoch()", "'ms' looks like milliseconds"},
       {"SELECT date('now') - date(timestamp) FROM t", "arithmetic on a date"},
+      {"SELECT sum(value) FROM t", "value ->> 'name'"},
+      {"SELECT max(value) FROM bare", "the column value is ordered as text"},
+      {"SELECT 1 FROM t, json_each(t.value, '$.legs')", "has the field '$.legs'"},
+      {"SELECT json_array_length(value, '$.legs') FROM t", "has the field '$.legs'"},
       {"SELECT 1 FROM t WHERE value > 9", "CAST(value AS REAL)"},
       {"SELECT 1 FROM t WHERE key = x'61'", "equals no blob"},
       {"SELECT 1 FROM t WHERE value ->> 's' > 100", "'s' holds text"},
@@ -86,6 +92,7 @@ TEST(Doubts, AreNotRaisedForWhatIsRight) {
            "SELECT sum(CASE WHEN key = 'a' THEN 1.0 ELSE 0 END) / count(*) FROM t",
            "SELECT value ->> 'n' / 5 * 5, CAST(value ->> 'n' / 2 AS INTEGER), offset / 10 FROM t",
            "SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY 1 ORDER BY key",
+           "SELECT sum(key), max(value), max(CAST(key AS INTEGER)) FROM t",
            "SELECT n AS key FROM (SELECT value ->> 'n' AS n FROM t) GROUP BY key",
            "EXPLAIN QUERY PLAN SELECT key AS key FROM t GROUP BY key",
        }) {

@@ -23,12 +23,13 @@ unsigned likeness_to_time(std::string_view digits) {
   return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
 }
 
+unsigned kind_of_text(std::string_view text) {
+  if (!is_numeric(text)) return kOtherString;
+  return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
+}
+
 unsigned kind_of_json(std::string_view json) {
-  if (json[0] == '"') {
-    const std::string_view text = json.substr(1, json.size() - 2);
-    if (!is_numeric(text)) return kOtherString;
-    return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
-  }
+  if (json[0] == '"') return kind_of_text(json.substr(1, json.size() - 2));
   if (json[0] == 't' || json[0] == 'f') return kBoolean;
   if (json[0] > '9') return 0;
   return is_json_integer(json) ? kInteger | likeness_to_time(json) : unsigned{kReal};
@@ -89,12 +90,11 @@ unsigned JsonFields::held_by(std::string_view path) const {
   return field != fields_.end() ? field->second.held : 0;
 }
 
-void JsonFields::note(Field& field, std::string_view json) {
-  unsigned held = ++field.documents >= sought_after_ ? kSought : 0;
-  if (!json.empty()) held |= kPresent | kind_of_json(json);
+void JsonFields::note(Field& field, unsigned held, std::size_t size) {
+  if (++field.documents >= sought_after_) held |= kSought;
   if ((held & kNumericString) != 0) {
-    const std::size_t before = std::exchange(field.digits, json.size());
-    if (before != 0 && before != json.size()) held |= kUnevenStrings;
+    const std::size_t before = std::exchange(field.digits, size);
+    if (before != 0 && before != size) held |= kUnevenStrings;
   }
   news_ = news_ || (held & ~field.held) != 0;
   field.held |= held;
@@ -102,7 +102,13 @@ void JsonFields::note(Field& field, std::string_view json) {
 
 void JsonFields::note_decoded(std::string_view json) {
   if (const auto field = fields_.find(kDecodedField); field != fields_.end()) {
-    note(field->second, json);
+    note(field->second, kind_of_json(json), json.size());
+  }
+}
+
+void JsonFields::note_text(std::string_view name, std::string_view text) {
+  if (const auto field = fields_.find(name); field != fields_.end()) {
+    note(field->second, kind_of_text(text), text.size());
   }
 }
 
@@ -118,7 +124,9 @@ Result<std::string_view> JsonFields::find(const Document& document, std::string_
                     "are; json_each(t.value, '$.legs') gives all elements of an array");
   }
   const JsonPath::Found found = field.path->find(document.root, document.members);
-  if (watched != fields_.end()) note(field, found.value);
+  if (watched != fields_.end()) {
+    note(field, found.value.empty() ? 0 : kPresent | kind_of_json(found.value), found.value.size());
+  }
   if (found.repeated && !functions_->has_warned("repeated")) {
     functions_->warn("repeated",
                      "a record has the field " + excerpt_of(path) +

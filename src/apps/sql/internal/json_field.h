@@ -32,8 +32,10 @@ enum Held : std::uint16_t {
   kLikeMilliseconds = 1 << 10,
 };
 
-// Stands in place of a path for what decode() gives.
+// These stand in place of a path: for what decode() gives, and for whole keys and values.
 inline constexpr std::string_view kDecodedField = "$.[decoded";
+inline constexpr std::string_view kKeyField = "$.[key";
+inline constexpr std::string_view kValueField = "$.[value";
 
 class JsonFields {
  public:
@@ -56,6 +58,7 @@ class JsonFields {
   // A string as its text, a number as such, an object or an array as JSON.
   [[nodiscard]] Result<void> give(sqlite3_context* result, std::string_view json, bool typed);
   void note_decoded(std::string_view json);
+  void note_text(std::string_view name, std::string_view text);
 
   // From now on it notes what the field holds.
   void watch(std::string_view path);
@@ -71,7 +74,7 @@ class JsonFields {
     std::size_t digits = 0;  // of the last numeric string
   };
 
-  void note(Field& field, std::string_view json);
+  void note(Field& field, unsigned held, std::size_t size);
   [[nodiscard]] Result<std::string_view> find(const Call& call);
   void give_json(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> give_number(sqlite3_context* result, std::string_view json);

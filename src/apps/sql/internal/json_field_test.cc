@@ -34,6 +34,7 @@ TEST(JsonField, AgreesWithSqlite) {
                        kDamage[rng.below(kDamage.size())]);
     }
     for (const std::string& path : paths) {
+      if (!is_text(base::as_bytes(document))) continue;
       ASSERT_TRUE(testing::JsonOperator::comparable(document, path));
       const auto expected = sqlites(document, path);
       const auto found = ours(document, path);

@@ -6,7 +6,9 @@
 
 #include <fmt/core.h>
 
+#include "base/json_escapes.h"
 #include "base/result.h"
+#include "sql/internal/json_walk.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -26,6 +28,24 @@ std::optional<std::string> from_hex(std::string_view digits) {
     bytes += static_cast<char>(byte);
   }
   return bytes;
+}
+
+// Nothing for null, and for an object that has no hex digits.
+std::optional<std::string> header_value_of(std::string_view json) {
+  if (json == "null") return std::nullopt;
+  std::string value;
+  if (json[0] == '"') {
+    base::append_json_unescaped(value, json.substr(1, json.size() - 2));
+  } else if (JsonMembers members; json[0] == '{' && walk_json(json, &members)) {
+    const std::optional<JsonPath> hex = JsonPath::parse("hex");
+    const std::string_view digits = hex ? hex->find(json, members).value : "";
+    if (digits.empty() || digits[0] == '{') return std::nullopt;
+    const std::optional<std::string> text = header_value_of(digits);
+    return text ? from_hex(*text) : std::nullopt;
+  } else {
+    append_plain_json(value, json, Respell::kNames);
+  }
+  return value;
 }
 
 }  // namespace
@@ -56,13 +76,6 @@ Result<Output> Output::create(Query& query, Target target) {
   }
   if (!columns.value)
     return fail(ErrorKind::kQuery, "--into needs a column named value: ... AS value");
-  if (!columns.headers) return output;
-  output.json_ = TRY(open_database());
-  output.members_ =
-      TRY(prepare(output.json_.get(),
-                  "SELECT key, type, CASE WHEN type = 'object' THEN value ->> '$.hex' "
-                  "WHEN type IN ('true', 'false') THEN type ELSE value END "
-                  "FROM json_each(CAST(? AS TEXT))"));
   return output;
 }
 
@@ -94,28 +107,21 @@ Result<std::optional<std::int64_t>> Output::number_in(std::optional<std::size_t>
 }
 
 Result<void> Output::read_headers(base::Bytes json, std::vector<record::NewHeader>& into) {
-  sqlite3_stmt* members = members_.get();
-  bind_bytes(members, 1, json);
-  bool valid = true;
-  while (valid && sqlite3_step(members) == SQLITE_ROW) {
-    valid = sqlite3_column_type(members, 0) == SQLITE_TEXT;
-    const base::Bytes name = keep(column_bytes(members, 0).value_or(base::Bytes()));
-    std::optional<base::Bytes> value = column_bytes(members, 2);
-    std::optional<std::string> decoded;
-    if (column_text(members, 1) == "object") {
-      decoded = value ? from_hex(base::as_text(*value)) : std::nullopt;
-      valid = valid && decoded.has_value();
-      if (decoded) value = base::as_bytes(*decoded);
-    }
-    into.push_back(
-        {.key = base::as_text(name), .value = value ? std::optional(keep(*value)) : std::nullopt});
+  const std::string text(base::as_text(json));
+  const std::string_view root = json_text_in(text);
+  JsonMembers members;
+  bool valid = walk_json(root, &members) && (root[0] == '{' || (root[0] == '[' && members.empty()));
+  for (const JsonMember& member : members) {
+    const std::optional<std::string> value = header_value_of(member.value);
+    valid = valid && (value || member.value == "null");
+    if (!valid) break;
+    std::string name;
+    base::append_json_unescaped(name, member.name);
+    into.push_back({.key = base::as_text(keep(base::as_bytes(name))),
+                    .value = value ? std::optional(keep(base::as_bytes(*value))) : std::nullopt});
     bytes_ += kHeaderFramingBytes;
   }
-  if (const int code = sqlite3_reset(members); code != SQLITE_OK && code != SQLITE_ERROR) {
-    return last_error(json_.get(), ErrorKind::kFailed);
-  } else if (valid && code == SQLITE_OK) {
-    return {};
-  }
+  if (valid) return {};
   return fail(ErrorKind::kRecord,
               R"(the column headers is no JSON object like {"a":"text","b":{"hex":"00ff"}})");
 }

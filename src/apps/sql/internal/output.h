@@ -61,8 +61,6 @@ class Output {
   Query* query_;
   Target target_;
   Columns columns_;
-  Database json_;  // reads headers
-  Statement members_;
   std::vector<OutputRecord> records_;
   // What the records point to.
   std::deque<std::string> blocks_;

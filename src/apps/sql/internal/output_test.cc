@@ -53,6 +53,9 @@ TEST(Output, TakesEachPartOfARecordFromItsColumn) {
   EXPECT_EQ(made_by("SELECT 7 AS KEY, NULL AS value, 0 AS partition, 9 AS timestamp, "
                     "json_object('n', 1.5, 't', json('true')) AS headers FROM s"),
             "[0 9 7 NULL n=1.5 t=true]");
+  EXPECT_EQ(
+      made_by(R"(SELECT value, '{"\u00e9":"\ud83d","b":{"h\u0065x":"41"}}' AS headers FROM s)"),
+      "[1 50 NULL [1,2] é=\uFFFD b=A]");
   EXPECT_EQ(made_by("SELECT j.value FROM s, json_each(s.value) j"), "[1 50 NULL 1][1 50 NULL 2]");
   EXPECT_EQ(made_by("SELECT value FROM s WHERE key = 'other'"), "");
 }

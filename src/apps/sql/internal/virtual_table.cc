@@ -132,7 +132,7 @@ class Planner {
     }
     if (!best) return false;
     if (is_list(*best)) {
-      if (!may.by_key_list || may.keys_as_numbers) return false;
+      if (may.collates || may.keys_as_numbers) return false;
       if (table_->kind() != Table::Kind::kLatest && !TRY(table_->indexed())) return false;
       // Given one by one, the values would be tested again without the list's affinity.
       sqlite3_vtab_in(info_, *best, 1);
@@ -331,6 +331,9 @@ int give_bytes(TableHandle& owner, const Row& row, Column column, sqlite3_contex
     sqlite3_result_text(result, owner.all->scratch.c_str(), -1, SQLITE_TRANSIENT);
   } else {
     sqlite3_result_blob64(result, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
+  }
+  if (JsonFields* fields = column == kKey ? owner.all->noting_keys : owner.all->noting_values) {
+    fields->note_text(column == kKey ? kKeyField : kValueField, base::as_text(*bytes));
   }
   const Result<unsigned> subtype = owner.all->decoding->note(owner.table->topic(), row, column);
   if (!subtype) return report(owner, subtype.error());

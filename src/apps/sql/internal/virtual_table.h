@@ -19,7 +19,7 @@ inline constexpr std::size_t kListedKeyBytesMax = std::size_t{16} << 20;
 struct Narrowing {
   bool at_all = false;
   bool by_key = true;
-  bool by_key_list = true;
+  bool collates = false;         // somewhere in the query
   bool keys_as_numbers = false;  // '007' may equal 7
 };
 
@@ -39,6 +39,9 @@ struct VirtualTables {
   Functions* functions = nullptr;
   Decoding* decoding = nullptr;
   Narrowing narrowing;
+  // Where a doubt depends on what they hold.
+  JsonFields* noting_keys = nullptr;
+  JsonFields* noting_values = nullptr;
   std::vector<std::unique_ptr<Table>> tables;
   // SQLite closes all passes before it reports an error: these are the records that it was at.
   std::vector<Stopped> stopped;

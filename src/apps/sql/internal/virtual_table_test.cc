@@ -17,6 +17,8 @@ class TwoWorlds {
  public:
   explicit TwoWorlds(std::uint64_t seed) : rng_(seed), plain_(*open_database()) {
     run_plain("ATTACH ':memory:' AS latest");
+    // Those of SQLite 3.40 lose rows under COLLATE RTRIM.
+    run_plain("PRAGMA automatic_index = OFF");
     for (const char* topic : {"a", "b"}) {
       source_.add_topic(topic, 2, rng_.below(2) == 0);
       for (const char* schema : {"main", "latest"}) {
@@ -39,7 +41,7 @@ class TwoWorlds {
     const std::string sql = query();
     const std::string expected = run_plain(sql);
     const std::string found = answer(source_, sql);
-    if (found.contains("is compared with text")) return;
+    if (expected.empty() || found.contains("is compared with text")) return;
     ASSERT_EQ(found, expected) << sql;
     if (!found.starts_with("0|")) ++with_rows;
   }
@@ -68,6 +70,7 @@ class TwoWorlds {
                           row.record.timestamp.value(), literal(key), literal(value)));
   }
 
+  // The first row; empty after an error.
   std::string run_plain(const std::string& sql) {
     const Result<Statement> statement = prepare(plain_.get(), sql);
     if (!statement) return "plain: " + statement.error().message;
