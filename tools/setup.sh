@@ -17,6 +17,7 @@
 #   browser   Chromium, and Playwright to drive it
 #   service   systemd and what watches the packaged service
 #   lint      clang-tidy, ruff, mypy and shellcheck
+#   duckdb    DuckDB for Python, to compare `moldau sql` with
 #   serde     json-schema-test-suite, and the Avro and JSON Schema libraries of Python
 #   schemas   the schemas of compose and Kubernetes files; helm, if micromamba is there
 #
@@ -82,6 +83,7 @@ LINT_PACKAGES=(
 SCHEMA_PACKAGES=(
   check-jsonschema==0.40.0 kubernetes-validate==1.37.0 jsonschema==4.26.0 PyYAML==6.0.5
 )
+DUCKDB_PACKAGE=duckdb==2.0.1
 SERDE_PACKAGES=(avro==1.12.2 fastavro==1.14.0 jsonschema==4.26.0)
 BROWSER_PACKAGES=(playwright==1.66.1 jsonschema==4.26.0)
 AXE_PACKAGE=axe-core@4.14.1
@@ -217,6 +219,12 @@ use_schemas() {
   [ ! -f "$home/complete" ] || export MOLDAU_HELM=$home/bin/helm
 }
 
+use_duckdb() {
+  local home
+  home=$(pinned_venv duckdb "$DUCKDB_PACKAGE") || return
+  export MOLDAU_DUCKDB_PYTHON=$home/bin/python
+}
+
 use_serde() {
   local home
   home=$(pinned_venv serde "${SERDE_PACKAGES[@]}") || return
@@ -331,6 +339,7 @@ missing_of() {
       ;;
     suites) missing_packages g++ make ccache rapidjson-dev ;;
     service) missing_commands systemd-analyze=systemd strace=strace pkill=procps groff=groff-base ;;
+    duckdb) missing_packages python3-venv ca-certificates ;;
     serde) missing_packages python3-venv ca-certificates json-schema-test-suite ;;
     schemas) missing_packages python3-venv ca-certificates ;;
     lint) missing_packages clang-tidy-19 python3-venv ca-certificates ;;
@@ -352,6 +361,7 @@ need() {
       go) use_go ;;
       lint) use_linters ;;
       schemas) use_schemas ;;
+      duckdb) use_duckdb ;;
       serde) use_serde ;;
       browser) use_browser ;;
       network) use_network ;;

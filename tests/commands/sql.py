@@ -4,6 +4,7 @@
 usage: tests/commands/sql.py LOG_FOLDER [NAME...]     with NAMEs, only the checks that contain one
 """
 
+import base64
 import codecs
 import collections
 import contextlib
@@ -19,12 +20,14 @@ import subprocess
 import sys
 import time
 import urllib.request
+import uuid
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
 
 import acls  # noqa: E402
+import ports  # noqa: E402
 from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks  # noqa: E402
 from node import Node  # noqa: E402
 from polling import wait_for  # noqa: E402
@@ -400,11 +403,55 @@ def sql_obeys_acls(commands):
     node.stop()
 
 
+def sql_decodes(client):
+    """The records are on the node of all checks, which has no registry; another node has one."""
+    url = f"http://127.0.0.1:{ports.free_ports(4)[3]}"
+    folder = client.folder / "registry"
+    node = Node(folder, "server", [f"moldau.registry.listener={url.removeprefix('http://')}",
+                                   "group.initial.rebalance.delay.ms=0"])
+    node.start()
+    own = Client(folder, node.bootstrap)
+    schema = folder / "bet.avsc"
+    schema.write_text(json.dumps({"type": "record", "name": "Bet", "fields": [
+        {"name": "who", "type": "string"}, {"name": "stake", "type": "int"}]}))
+    own.run("schema", "add", "avro-value", str(schema))
+    with urllib.request.urlopen(f"{url}/subjects/avro-value/versions/1") as response:
+        stored = json.load(response)
+    frame = b"\0" + stored["id"].to_bytes(4, "big")
+    guid = {"name": "__value_schema_id",
+            "value_base64": base64.b64encode(b"\1" + uuid.UUID(stored["guid"]).bytes).decode()}
+    values = ((frame + b"\6ann\12", []), (b"\6bob\16", [guid]), (b"\6ann\2", [guid]),
+              (b'{"who":"eve","stake":9}', []), (frame + b"\6a", []), (b"\0\0\0\1\0\2", []))
+    decoded = "SELECT decode(value) ->> 'who' AS who, sum(decode(value) ->> 'stake') FROM avro "
+    for reader, options in ((own, ()), (client, ("--registry", url))):
+        reader.run("topic", "create", "avro", "-p", "1")
+        put(reader, "avro", ({"value_base64": base64.b64encode(value).decode(), "headers": headers}
+                             for value, headers in values))
+        found = reader.output("sql", "--csv", *options, decoded + "WHERE offset < 4 GROUP BY who")
+        expect(found.splitlines()[1:] == [b"ann,6", b"bob,7", b"eve,9"], f"{options}: {found}")
+        said = reader.run("sql", *options, decoded + "GROUP BY key", status=1).stderr
+        expect(b"offset 4: the bytes do not fit" in said, f"{said}")
+    said = client.run("sql", "SELECT value ->> 'who' FROM avro", status=1).stderr
+    expect(b"decode(value) gives it as JSON" in said, f"{said}")
+    into = ("sql", "--into", "plain", "-g", "plain", "--dead-letter", "unfit",
+            "SELECT decode(value) AS value FROM avro")
+    client.run(*into, status=1)
+    expect(committed(client, "unfit") == [], "a missing registry is taken for the record's fault")
+    client.run(*into, "--registry", url)
+    until_count(client, "plain", 4)
+    found = [json.loads(record["value"])["stake"] for record in committed(client, "plain")]
+    expect(found == [5, 7, 1, 9], f"{found}")
+    until_count(client, "unfit", 2)
+    found = rows(client, "SELECT headers ->> 'moldau.offset' FROM unfit")
+    expect(found == [("4",), ("5",)], f"{found}")
+    node.stop()
+
+
 KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches)
 CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
           sql_follows_partitions_that_are_added, sql_enriches_by_the_index,
           sql_begins_where_it_is_told, sql_gets_past_a_dead_letter_that_is_too_large,
-          sql_exactly_once, sql_obeys_acls)
+          sql_exactly_once, sql_obeys_acls, sql_decodes)
 
 
 def main():
