@@ -1,12 +1,18 @@
 """Topics that demand schemas: moldau.schema.value, key and subject."""
 
 import random
+import sys
+import time
+import types
 import uuid
 
 from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
                      varint)
-from harness import expect, thorough
-from registries import framed, ok, register, registry_cluster
+from harness import ROOT, expect, thorough
+from registries import call, framed, ok, register, registry_cluster
+
+sys.path.insert(0, str(ROOT / "tests" / "balancers"))
+from balancers import add_listener
 
 BET = """syntax = "proto3"; package bets;
          message Bet { repeated Leg legs = 1; } message Leg { double odds = 1; bytes note = 2; }"""
@@ -66,6 +72,9 @@ def check_bytes(cluster, node):
     for options in ((), ("--transactional-id", "t")):
         error = cluster.run("produce", "bets", *options, text="plain\n", status=1).stderr
         expect("names no schema" in error, error)
+    status, body = call(types.SimpleNamespace(registry=node.http), "POST",
+                        "/v1/topics/bets/records", "{}", {"Content-Type": "application/x-ndjson"})
+    expect(status == 400 and "names no schema" in str(body), f"{status} {body}")
     cluster.run("config", "set", "topic", "bets", "moldau.schema.value=none")
     cluster.wait("the demand ends", lambda: produce(node, "bets", b"plain").error == 0)
 
@@ -102,6 +111,7 @@ def test_a_deleted_subject_stops_counting(folder):
 @thorough
 def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
     cluster = registry_cluster(folder, ["controller", "broker", "broker"])
+    routed = add_listener(cluster, "ROUTED", settings={"moldau.routing": "any"})
     with cluster:
         registry, broker = cluster[2], cluster[3]
         # The topic and _schemas each lie on the one broker that is up.
@@ -117,6 +127,8 @@ def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
         # Only the first batch has to wait for the registry.
         outcomes = produce_all(broker, "t", [batch(first), batch(None), batch(None)])
         expect([each.offset for each in outcomes] == [0, 1, 2], f"{outcomes}")
+        relay = types.SimpleNamespace(port=routed[registry.id])
+        expect_refused(produce(relay, "t", first, framed(999, b"")), 1, "id 999")
 
         registry.stop()
         batches = [batch(second, producer=(7, 0, 0)), batch(None, producer=(7, 0, 1))]
@@ -124,7 +136,9 @@ def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
         expect([each.error for each in outcomes] == [NOT_ENOUGH_REPLICAS] * 2, f"{outcomes}")
         expect("registry" in outcomes[0].message, outcomes[0].message)
         expect_stored(produce(broker, "t", None, producer=(8, 0, 0)), 3)
+        time.sleep(6)  # The broker now wants to confirm the first schema, and cannot.
+        expect_stored(produce(broker, "t", first), 4)
         cluster.start(registry)
         cluster.wait("the first batch is taken",
                      lambda: produce_all(broker, "t", batches[:1])[0].error == 0)
-        expect_stored(produce_all(broker, "t", batches[1:])[0], 5)
+        expect_stored(produce_all(broker, "t", batches[1:])[0], 6)
