@@ -13,6 +13,7 @@ from registries import (call, client_python, consume, decoded, expect_equal, ok,
                         registry_cluster, url_of)
 
 CLIENTS = ROOT / "tests/registry/clients"
+KEY = "a long key"
 BET = {"who": "Žofie", "stake": {"cents": 250}, "tags": {"sport": "ice hockey"}}
 
 
@@ -46,7 +47,7 @@ def test_python_and_the_commands_read_each_other(folder):
         for topic in topics:
             records = decoded(cluster, topic)
             expect_equal([(each["key"], {name: each["value"][name] for name in BET})
-                          for each in records], [("k", BET)] * 2)
+                          for each in records], [(KEY, BET)] * 2)
             expect_equal([type(each["value_schema"]) for each in records], [int, str])
             expect_equal(decoded(cluster, topic, "--registry", urls), records)
             # What was framed by headers is framed anew, and loses those.
@@ -55,7 +56,7 @@ def test_python_and_the_commands_read_each_other(folder):
                         f"{topic}-key", *(["--message", "shop.Bet"] if topic == "protobuf" else []),
                         text=line)
         expect_equal(json.loads(client("read", urls, 3)),
-                     {topic: [["k", BET], ["k", BET], ["k", ours]] for topic in topics})
+                     {topic: [[KEY, BET], [KEY, BET], [KEY, ours]] for topic in topics})
 
 
 def test_no_acknowledged_id_is_lost_or_given_twice(folder):

@@ -142,8 +142,12 @@ rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
   auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
   if (!content) co_return client::fail(ClientErrorKind::kUsage, content.error());
-  if (plan_.value_encoding) content = base::decode_text_file(*content);
-  if (!content) co_return client::fail(ClientErrorKind::kUsage, path + " " + content.error());
+  std::expected<std::string, std::string> json;
+  if (plan_.value_encoding) {
+    json = base::decode_text_file(*content);
+    if (!json) co_return client::fail(ClientErrorKind::kUsage, path + " " + json.error());
+    content = std::string_view(*json);
+  }
   const std::string name = std::filesystem::path(path).filename();
   InputRecord record{.record = {.timestamp = now_, .value = base::as_bytes(*content)},
                      .partition = plan_.partition};

@@ -60,8 +60,9 @@ def write(bootstrap, registry, bet_type):
                 ("json", JSONSerializer(plain, registry, conf=dict(settings)), BET),
                 ("protobuf", ProtobufSerializer(bet_type, registry, dict(settings)),
                  json_format.ParseDict(BET, bet_type()))):
+            # Its deserializers refuse fewer than six bytes, also behind a header.
             headers = []
-            key = keys("k", SerializationContext(topic, MessageField.KEY, headers))
+            key = keys("a long key", SerializationContext(topic, MessageField.KEY, headers))
             value = serializer(bet, SerializationContext(topic, MessageField.VALUE, headers))
             assert bool(headers) == bool(settings), headers
             producer.produce(topic, value, key, headers=headers,
