@@ -50,10 +50,10 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
         status, error = call(us[1], "POST", "/subjects/new/versions", {"schema": '"int"'})
         expect(status == 422 and "read-only" in error["message"], error)
 
-        us.run("link", "pause", "eu")
-        us.wait_for_state("eu", "_schemas", "paused")
+        us[1].stop()
         lost = add(eu[1], 3)
         eu[1].kill()
+        us.start()
         us.run("link", "failover", "eu")
         us.wait("it is writable", lambda: ok(us[1], "GET", "/mode") == {"mode": "READWRITE"})
         new = add(us[1], 4)
