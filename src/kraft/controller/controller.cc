@@ -352,11 +352,8 @@ Upkeep Controller::tick(const Context& context) {
   for (const auto& [id, broker] : state_->image.brokers()) {
     if (broker.fenced || sessions_.valid(id, broker.epoch, context.now)) continue;
     // One at a time, so that the next decision sees what this one did.
-    if (context.defers_fencing) {
-      upkeep.to_fence = id;
-    } else {
-      upkeep.records = fence(id);
-    }
+    if (context.defers_fencing) upkeep.to_fence = id;
+    if (!upkeep.to_fence) upkeep.records = fence(id);
     const Sessions::Session* session = sessions_.find(id);
     upkeep.note =
         "fences broker " + std::to_string(id.value()) + " at epoch " +
