@@ -29,21 +29,6 @@ rt::Task<bool> apply_verdict_on(ReplicaManager* replicas, replica::ReachabilityV
   co_return replicas->partitions().apply_reachability(verdict);
 }
 
-void add_to_round(const metadata::BrokerRegistration& self, const metadata::Partition& partition,
-                  replica::ReachabilityRound& round) {
-  if (!partition.replicas.contains(self.id)) return;
-  // A replica that has handed over is offline, and has to learn when it is reached again.
-  if (partition.leader == self.id || !self.has_online_dir(partition.directory_of(self.id))) {
-    for (const base::BrokerId id : partition.replicas) {
-      if (round.brokers.contains(id)) round.followers.insert(id);
-    }
-  } else if (partition.isr.size() > 1 && !partition.isr.contains(self.id) &&
-             !partition.adding_replicas.contains(self.id)) {
-    ++round.isrs_without_self;
-    if (partition.leader < self.id) ++round.dropped_by[partition.leader];
-  }
-}
-
 }  // namespace
 
 FollowerMonitor::FollowerMonitor(std::vector<ReplicaManager*> managers,
@@ -93,25 +78,23 @@ rt::Task<> FollowerMonitor::run_round() {
 }
 
 void FollowerMonitor::read_metadata() {
-  const ImagePtr before = std::exchange(image_, managers_.front()->image());
-  const metadata::BrokerRegistration* self = image_->broker(managers_.front()->node_id());
-  replica::BrokerSet brokers;
-  for (const auto& [id, broker] : image_->brokers()) {
+  const ImagePtr image = managers_.front()->image();
+  const metadata::BrokerRegistration* self = image->broker(managers_.front()->node_id());
+  round_.brokers.clear();
+  for (const auto& [id, broker] : image->brokers()) {
     // No broker calls a fenced one back.
-    if (self != nullptr && self->active() && id != self->id && broker.active()) brokers.insert(id);
+    if (self != nullptr && self->active() && id != self->id && broker.active()) {
+      round_.brokers.insert(id);
+    }
   }
-  if (before != nullptr && image_->topics().same_as(before->topics()) && brokers == round_.brokers)
-    return;
-  round_.brokers = std::move(brokers);
-  round_.followers.clear();
-  round_.isrs_without_self = 0;
-  round_.dropped_by.clear();
-  if (self == nullptr) return;
-  for (const auto& [id, topic] : image_->topics()) {
-    for (const auto& [index, partition] : topic->partitions) add_to_round(*self, partition, round_);
+  if (self == nullptr) {
+    tally_ = {};
+  } else {
+    tally_.follow(*image, *self);
   }
+  tally_.fill(round_);
   // Without transactions, both ends of a cut link can lead.
-  if (image_->topic(kTransactionsTopic) == nullptr) round_.dropped_by.clear();
+  if (image->topic(kTransactionsTopic) == nullptr) round_.dropped_by.clear();
 }
 
 void FollowerMonitor::send(base::BrokerId to, bool probe) {

@@ -11,6 +11,7 @@
 
 #include "peers/peer_channel.h"
 #include "replica/reachability.h"
+#include "replication/follower_tally.h"
 #include "replication/replication_services.h"
 #include "rt/scope.h"
 
@@ -45,7 +46,7 @@ class FollowerMonitor {
   std::function<base::Duration()> session_timeout_;
   replica::Reachability core_;
   replica::ReachabilityRound round_;
-  ImagePtr image_;  // that round_ was read from
+  FollowerTally tally_;
   replica::ReachabilityVerdict applied_;
   base::Instant applied_at_;
   bool has_handed_over_ = false;
