@@ -40,6 +40,13 @@ bool assigns_directories(const metadata::Image& image) {
   return version && version->directory_assignment();
 }
 
+// Each update may queue jobs, behind which a heartbeat would wait. A timer alone passes that queue,
+// so a call goes through it first.
+rt::Task<> let_others_run(rt::Loop& loop) {
+  co_await rt::Call<void>(loop, loop, [] -> rt::Task<> { co_return; }());
+  co_await rt::sleep_for(loop, {});
+}
+
 class ImageSnapshot final : public SnapshotContent {
  public:
   explicit ImageSnapshot(metadata::Image image) : writer_(std::move(image)) {}
@@ -107,7 +114,7 @@ struct MetadataPublisher::ShardWork {
     std::size_t updated = 0;
     for (const auto& update : work.updates) {
       host.update(*update.topic, update.partition, update.config, work.at_start);
-      if (++updated % kUpdatesInTurn == 0) co_await rt::sleep_for(shard.replicas->loop(), {});
+      if (++updated % kUpdatesInTurn == 0) co_await let_others_run(shard.replicas->loop());
     }
     if (work.brokers_changed) host.brokers_changed();
     if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
