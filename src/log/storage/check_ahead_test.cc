@@ -86,8 +86,11 @@ TEST_F(CheckAhead, DamageIsLeftToTheReadThatMeetsIt) {
   world->simulation.run_for(1s);
   EXPECT_EQ(stats().bytes_checked, 4 * batch_bytes);
   const auto values = read_on(Offset(0));
-  EXPECT_EQ(values.size(), 11U);
-  EXPECT_FALSE(values.contains(Offset(4)));
+  EXPECT_EQ(values.size(), 12U);
+  for (const auto& [offset, value] : values) {
+    const bool is_placeholder = offset == Offset(4);
+    EXPECT_EQ(value == std::string(kLarge, 'v'), !is_placeholder) << offset.value();
+  }
   EXPECT_EQ(stats().lost_offsets, 1U);
 }
 

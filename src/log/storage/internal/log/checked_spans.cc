@@ -39,7 +39,7 @@ std::optional<CheckedSpan> CheckedSpans::first_from(const Segment& segment,
 
 CheckedSpan CheckedSpans::extended(const Segment& segment, CheckedSpan first, base::Offset upto,
                                    std::size_t bytes_max) const {
-  for (auto at = spans_.upper_bound({segment.checked_as, first.from}); at != spans_.end(); ++at) {
+  for (auto at = spans_.lower_bound({segment.checked_as, first.upto}); at != spans_.end(); ++at) {
     const auto& [key, next] = *at;
     const bool follows =
         key.first == segment.checked_as && next.position == first.position + first.bytes;
