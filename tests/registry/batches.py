@@ -74,7 +74,8 @@ def read_outcome(stream):
 
 def produce_all(node, topic, batches):
     """To partition 0, each batch in a request that does not wait for the one before."""
-    with socket.create_connection(("127.0.0.1", node.port), WAIT_SECONDS_MAX) as connection:
+    host, port = node.bootstrap.split(":")
+    with socket.create_connection((host, int(port)), WAIT_SECONDS_MAX) as connection:
         connection.sendall(b"".join(request(topic, each) for each in batches))
         stream = connection.makefile("rb")
         return [read_outcome(stream) for _ in batches]

@@ -8,8 +8,8 @@ import uuid
 
 from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
                      varint)
-from harness import ROOT, expect, thorough
-from registries import call, framed, ok, register, registry_cluster
+from harness import ROOT, Cluster, expect, thorough
+from registries import call, framed, ok, register, registry_cluster, with_registry
 
 sys.path.insert(0, str(ROOT / "tests" / "balancers"))
 from balancers import add_listener
@@ -110,24 +110,25 @@ def test_a_deleted_subject_stops_counting(folder):
 
 @thorough
 def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
-    cluster = registry_cluster(folder, ["controller", "broker", "broker"])
-    routed = add_listener(cluster, "ROUTED", settings={"moldau.routing": "any"})
+    cluster = with_registry(Cluster(folder, ["controller", "broker", "broker"], start=False))
+    routed = add_listener([cluster[2], cluster[3]], "ROUTED", settings={"moldau.routing": "any"})
     with cluster:
         registry, broker = cluster[2], cluster[3]
         # The topic and _schemas each lie on the one broker that is up.
-        registry.stop()
-        cluster.create_topic("t", 1, "-r", 1, "--config", "moldau.schema.value=id")
-        cluster.start(registry)
-        broker.stop()
+        cluster.format()
+        cluster.start(cluster[1], registry)
         ok(registry, "PUT", "/config", {"compatibility": "NONE"})
         first, second = (framed(register(registry, "t-value", text), b"")
                          for text in ('"null"', '"long"'))
         cluster.start(broker)
-        cluster.wait_for_full_isr("t")
+        registry.stop()
+        cluster.create_topic("t", 1, "-r", 1, "--config", "moldau.schema.value=id")
+        cluster.start(registry)
+        cluster.wait_for_full_isr("t", "_schemas")
         # Only the first batch has to wait for the registry.
         outcomes = produce_all(broker, "t", [batch(first), batch(None), batch(None)])
         expect([each.offset for each in outcomes] == [0, 1, 2], f"{outcomes}")
-        relay = types.SimpleNamespace(port=routed[registry.id])
+        relay = types.SimpleNamespace(bootstrap=f"127.0.0.1:{routed[registry.id]}")
         expect_refused(produce(relay, "t", first, framed(999, b"")), 1, "id 999")
 
         registry.stop()
