@@ -76,6 +76,7 @@ def walk_logs(tab, cluster, pictures):
     stack = page.get_by_role("group", name="Stack trace")
     see(stack).to_contain_text("step199")
     expect(stack.text_content() == TRACE, "the stack trace is not shown as lines")
+    see(page.get_by_role("group", name="Value")).to_contain_text('"stack_trace": shown above')
     tab.inspect("stack-trace", pictures)
     page.get_by_label("Severity").select_option("warning")
     tab.shows("Done: 2 matches")

@@ -11,7 +11,7 @@ function doneUnless(warnings, text) {
 }
 
 export const SetUser = ({ user }) => html`
-  <${Change} label=${user ? "Set password" : "Add user"} verb=${user ? "Set" : "Add"} name=${user && `Set the password of ${format.name(user)}`}
+  <${Change} label=${user ? "Set password" : "Add user"} verb=${user ? "Set" : "Add"} name=${user && `Set password of ${format.name(user)}`}
     kind=${user ? "small" : "primary"} initial=${{ name: user }}
     fields=${(values, bind) => html`
       ${user ? html`<p>The old password stops working, and the user's sessions in the console end.</p>`

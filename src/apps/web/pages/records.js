@@ -65,7 +65,7 @@ function withNewRecords(old, page) {
     undecoded: page.undecoded ?? old.undecoded };
 }
 
-function Field({ label, field: stored, absent, breaksLines }) {
+function Field({ label, field: stored, absent, above }) {
   const field = readable(stored);
   const { schema } = stored ?? {};
   const kind = field && (stored.decoded ? `${format.schemaKind(schema.format)} by ${schemaName(schema)}` : kindOf(field));
@@ -77,7 +77,7 @@ function Field({ label, field: stored, absent, breaksLines }) {
         ${field?.bytes > 0 && html`<${Copy} text=${field.text ?? field.base64} label=${field.text == null ? "Copy as base64" : "Copy"} />`}
       </p>
       ${schema?.problem && html`<${Notice}>These bytes name ${schemaName(schema)}, but <${Prose} text=${schema.problem.replace(/\.?$/, ".")} /><//>`}
-      ${field?.bytes > 0 && html`<${Whole} field=${field} label=${label} breaksLines=${breaksLines} />`}
+      ${field?.bytes > 0 && html`<${Whole} field=${field} label=${label} above=${above} />`}
     </div>`;
 }
 
@@ -100,7 +100,7 @@ function Detail({ topic, record }) {
       <div>
         ${longMessage && html`<${Lines} label="Message" text=${log.message} />`}
         ${log?.stack && html`<${Lines} label="Stack trace" text=${log.stack} />`}
-        <${Field} label="Value" field=${(whole ?? record).value} absent="null: a tombstone" breaksLines=${!longMessage && !log?.stack} />
+        <${Field} label="Value" field=${(whole ?? record).value} absent="null: a tombstone" above=${[longMessage && log.message, log?.stack].filter(Boolean)} />
       </div>
       <div>
         <${Field} label="Key" field=${record.key} absent="none" />

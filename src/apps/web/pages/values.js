@@ -40,10 +40,12 @@ function laidOut(text, show) {
 
 export const jsonLines = (text) => laidOut(text, (token) => token).join("").split("\n");
 
-function coloured(text, breaksLines) {
+// The strings of `above` stand above it already, and would push the other members out of sight.
+function coloured(text, above) {
   const plain = text.length > COLOURED_LENGTH_MAX;
   const parts = laidOut(text, (token, kind, indent) => {
-    const shown = format.visible(breaksLines && /^(?:[^\\]|\\[^n])*\\n./.test(token.slice(0, 2000)) ? withLines(token, indent) : token);
+    if (kind === "string" && !plain && above.length > 0 && above.includes(JSON.parse(token))) return html`<span class="absent">shown above</span>`;
+    const shown = format.visible(token.slice(1, -3).includes("\\n") ? withLines(token, indent) : token);
     return plain ? shown : html`<span class="json-${kind}">${shown}</span>`;
   });
   return plain ? parts.join("") : parts;
@@ -81,9 +83,9 @@ export function Preview({ field, search, absent = "null" }) {
 
 export const kindOf = (field) => (field.text == null ? "binary" : parsed(field) ? "JSON" : "text");
 
-export function Whole({ field, label, breaksLines = true }) {
+export function Whole({ field, label, above = [] }) {
   const kind = kindOf(field);
   return html`
     <pre class="value ${kind}" tabindex="0" role="group" aria-label=${label}>${
-      kind === "binary" ? dump(atob(field.base64)) : kind === "JSON" ? coloured(field.text, breaksLines) : format.visible(field.text)}</pre>`;
+      kind === "binary" ? dump(atob(field.base64)) : kind === "JSON" ? coloured(field.text, above) : format.visible(field.text)}</pre>`;
 }
