@@ -4,6 +4,7 @@ import contextlib
 import gzip
 import json
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -86,7 +87,9 @@ def started(folder, ready, *options):
             expect_in(ready, log.read_text())
             yield log.read_text()
         finally:
+            # At the second signal a cluster's nodes stop waiting for each other.
             process.terminate()
+            process.send_signal(signal.SIGINT)
 
 
 def test_a_taken_port_stops_only_a_start_that_names_it(folder):

@@ -79,8 +79,9 @@ def read(bootstrap, registry, bet_type, count):
                          "enable.auto.commit": False, "fetch.wait.max.ms": 10})
     consumer.assign([TopicPartition(topic, 0, 0) for topic in readers])
     found = {topic: [] for topic in readers}
-    for record in consumer.consume(count * len(readers), 120):
-        assert record.error() is None, record.error()
+    for _ in range(count * len(readers)):
+        record = consumer.poll(120)
+        assert record is not None and record.error() is None, (found, record and record.error())
         topic, headers = record.topic(), record.headers()
         found[topic].append([
             keys(record.key(), SerializationContext(topic, MessageField.KEY, headers)),
@@ -92,7 +93,7 @@ def read(bootstrap, registry, bet_type, count):
 
 def main():
     task, bootstrap, urls, folder, *rest = sys.argv[1:]
-    registry = SchemaRegistryClient({"url": urls, "max.retries": 10, "retries.wait.ms": 100})
+    registry = SchemaRegistryClient({"url": urls, "retries.wait.ms": 10})
     {"write": write, "read": read}[task](bootstrap, registry, compiled_bet(folder), *map(int, rest))
 
 

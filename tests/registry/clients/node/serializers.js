@@ -7,7 +7,7 @@ const { create, createMutableRegistry } = require("@bufbuild/protobuf");
 const sr = require("@confluentinc/schemaregistry");
 
 const [task, urls] = process.argv.slice(2);
-const client = new sr.SchemaRegistryClient({ baseURLs: urls.split(","), maxRetries: 20 });
+const client = new sr.SchemaRegistryClient({ baseURLs: urls.split(","), retriesWaitMs: 50 });
 const VALUE = sr.SerdeType.VALUE;
 
 async function write() {
