@@ -9,7 +9,7 @@ import socket
 import subprocess
 import sys
 
-from harness import MOLDAU, ROOT, expect
+from harness import MOLDAU, ROOT, expect, thorough
 import polling
 import ports
 from registries import (CONTENT_TYPE, call, exchange, expect_equal, expect_in, ok, register,
@@ -112,6 +112,7 @@ def test_a_taken_port_stops_only_a_start_that_names_it(folder):
         expect_in("set moldau.registry.listener to another address", said)
 
 
+@thorough
 def test_a_secured_local_cluster_takes_passwords(folder):
     options = ["--cluster", 2, "--secure", "--port", ports.free_ports(10)[0], "--data-dir", folder]
     secrets = folder / "security"
