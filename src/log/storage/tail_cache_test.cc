@@ -89,9 +89,10 @@ TEST(TailCache, CopiesFromALargeFrameOnlyWhatMayStayLong) {
     cache.add(owner, std::move(batch), 0);
     return owner.tail().back().body.block() != frame.block();
   };
+  cache.note_read(base::Instant());
   EXPECT_TRUE(is_copied());
   owner.all_durable();
-  cache.trim(base::Instant());
+  cache.trim(base::Instant() + 2 * internal::TailCache::kUnreadAfter);
   EXPECT_FALSE(is_copied()) << "nobody reads";
 }
 

@@ -13,6 +13,7 @@ namespace {
 // Frames may pin this much more than four times the cached bytes before slices are copied.
 constexpr std::size_t kPinnedSlackBytes = std::size_t{4} << 20;
 constexpr std::size_t kPinnedFactor = 4;
+constexpr std::size_t kPassingBytesMin = std::size_t{128} << 10;
 // Runs of batches of one log that are remembered; beyond it the oldest go although there is room.
 constexpr std::size_t kArrivalsMax = std::size_t{1} << 20;
 
@@ -32,8 +33,9 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
                   .body = std::move(batch.body)};
   if (entry.body.block() != last_block_) {
     const std::size_t pinned = entry.body.pinned();
-    // While nobody reads, a batch goes with the rest of its frame, and a copy would free nothing.
-    const std::size_t held = std::max(bytes_ + cost(entry), unread_ ? pending_bytes_max_ : 0);
+    // Without readers large batches go soon, with the rest of their frame: a copy frees nothing.
+    const bool passes = !has_readers() && entry.size() >= kPassingBytesMin;
+    const std::size_t held = std::max(bytes_ + cost(entry), passes ? pending_bytes_max_ : 0);
     if (pinned_bytes_ + pinned > kPinnedFactor * held + kPinnedSlackBytes) {
       entry.body = entry.body.compacted();
     }
@@ -128,11 +130,6 @@ void TailCache::reader_left(base::Instant now) {
   note_read(now);
 }
 
-bool TailCache::is_unread(base::Instant now) const {
-  if (readers_ > 0 || added_since_read_ <= bytes_max_) return false;
-  return !last_read_ || now - *last_read_ > kUnreadAfter;
-}
-
 // A follower that misses the cache reads from the disk, and sends the log's next writes through the
 // page cache. acks=all keeps these bytes in the budget of requests anyway.
 bool TailCache::keeps_for_followers(const TailOwner& owner) const {
@@ -149,8 +146,8 @@ void TailCache::reconsider(TailOwner& owner) {
 }
 
 void TailCache::trim(base::Instant now) {
-  unread_ = is_unread(now);
-  const std::size_t budget = unread_ ? 0 : bytes_max_;
+  if (last_read_ && now - *last_read_ > kUnreadAfter) last_read_.reset();
+  const std::size_t budget = !has_readers() && added_since_read_ > bytes_max_ ? 0 : bytes_max_;
   const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
   while (full() && !arrivals_.empty()) {
     Arrival& oldest = arrivals_.front();

@@ -103,7 +103,7 @@ class TailCache {
 
   static constexpr std::size_t kHeadersPerBlock = 16;
 
-  [[nodiscard]] bool is_unread(base::Instant now) const;
+  [[nodiscard]] bool has_readers() const { return readers_ > 0 || last_read_.has_value(); }
   [[nodiscard]] bool keeps_for_followers(const TailOwner& owner) const;
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
@@ -112,12 +112,11 @@ class TailCache {
 
   std::size_t bytes_max_;
   std::size_t pending_bytes_max_;
-  bool unread_ = false;  // as of the last trim()
   std::size_t bytes_ = 0;
   std::size_t pinned_bytes_ = 0;
   std::size_t readers_ = 0;
   std::uint64_t added_since_read_ = 0;
-  std::optional<base::Instant> last_read_;
+  std::optional<base::Instant> last_read_;  // trim() forgets it after kUnreadAfter
   const void* last_block_ = nullptr;
   base::ByteArena headers_{kHeadersPerBlock * record::kBatchHeaderBytes};
   std::deque<Arrival> arrivals_;
