@@ -18,10 +18,13 @@ namespace {
 // attributes.
 std::string log_json(const logformat::LogLine& line, logformat::LogEntry entry) {
   boost::json::error_code error;
-  const boost::json::value document = boost::json::parse(
-      logformat::mended_json(with_valid_utf8(logformat::json_object_in(line.source)),
-                             boost::json::parse_options().max_depth),
-      error);
+  const std::string_view object = logformat::json_object_in(line.source);
+  boost::json::value document = boost::json::parse(object, error);
+  if (error) {
+    const std::size_t depth_max = boost::json::parse_options().max_depth;
+    document =
+        boost::json::parse(logformat::mended_json(with_valid_utf8(object), depth_max), error);
+  }
   if (document.is_object() && line.has_message_member) return json_text(document);
   const bool has_members = document.is_object() && line.message;
   if (!has_members) entry.message = line.source;
