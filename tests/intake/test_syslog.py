@@ -147,22 +147,9 @@ def test_search(folder):
         since = (now - datetime.timedelta(hours=1)).strftime("%Y-%m-%dT%H:%M:%SZ")
         expect(numbers("--since", since, "--severity", "warn", "-i", "-g", r"line \d\d") ==
                [n for n in oldest_first if 10 <= n < 60 and n % 8 <= 4], "other lines")
-        expect(
-            numbers(
-                "--since",
-                "4h",
-                "--until",
-                since,
-                "--host",
-                "*-3",
-                "--host",
-                "web-4",
-                "--app",
-                "app-1",
-            )
-            == [n for n in oldest_first if n >= 60 and n % 7 in (3, 4) and n % 2],
-            "other lines",
-        )
+        expect(numbers("--since", "4h", "--until", since, "--host", "*-3", "--host", "web-4",
+                       "--app", "app-1") ==
+               [n for n in oldest_first if n >= 60 and n % 7 in (3, 4) and n % 2], "other lines")
         shown = cluster.run("logs", "logs").stdout.splitlines()
         expect(shown[0].endswith(r"Z web-6 app-0 warning \x1b[2Ja\tb") and
                shown[-1].endswith("Z - - - just text"), [shown[0], shown[-1]])

@@ -11,7 +11,8 @@ using namespace std::string_literals;
 TEST(TextSearchTest, FindsJsonByItsMeaning) {
   const std::vector<std::string> spellings{
       R"({"name":"Müller <a/b> 😀","say":"\"hi\"","n":[1,2]})",
-      R"({"n\u0061me": "M\u00fcller \u003ca\/b\u003E \ud83d\ude00", "say": "\"hi\"", "n": [1, 2]})",
+      R"({"n\u0061me": "M\u00fcller \u003ca\/b\u003E \ud83d\ude00",
+          "say": "\"hi\"", "n": [1, 2]})",
       "{\n  \"name\" : \"Müller <a/b> 😀\",\n  \"say\" : \"\\u0022hi\\\"\",\n  \"n\" : [ 1, 2 ]\n}",
       R"({"message":"{\"name\": \"M\\u00fcller <a\\/b> 😀\",\"say\":\"\\\"hi\\\"\",\"n\": [1, 2]}"})",
       "\0\0\0\0\""s + R"({"name": "M\u00fcller <a\/b> 😀","say":"\"hi\"","n":[1, 2]})"};
