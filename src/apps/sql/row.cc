@@ -72,6 +72,14 @@ bool is_text(base::Bytes bytes) {
   constexpr std::uint64_t kOnes = 0x0101010101010101;
   constexpr std::uint64_t kHighBits = 0x8080808080808080;
   std::string_view text = base::as_text(bytes);
+  // Most are ASCII. The last eight bytes may overlap those before them.
+  std::uint64_t odd = text.size() < sizeof odd ? kHighBits : 0;
+  for (std::size_t at = 0; text.size() >= sizeof odd && at < text.size(); at += sizeof odd) {
+    std::uint64_t eight = 0;
+    std::memcpy(&eight, text.data() + std::min(at, text.size() - sizeof eight), sizeof eight);
+    odd |= eight | (eight - kOnes);
+  }
+  if ((odd & kHighBits) == 0) return true;
   while (!text.empty()) {
     std::uint64_t eight = 0;
     if (text.size() >= sizeof eight) std::memcpy(&eight, text.data(), sizeof eight);

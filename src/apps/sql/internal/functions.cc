@@ -15,18 +15,6 @@ constexpr std::size_t kExcerptBytesMax = 60;
 
 }  // namespace
 
-bool Call::has_null() const {
-  return std::ranges::any_of(
-      arguments, [](sqlite3_value* value) { return sqlite3_value_type(value) == SQLITE_NULL; });
-}
-
-std::string_view Call::text(std::size_t argument) const {
-  sqlite3_value* value = arguments[argument];
-  const auto* letters = reinterpret_cast<const char*>(sqlite3_value_text(value));
-  if (letters == nullptr) return "";
-  return {letters, static_cast<std::size_t>(sqlite3_value_bytes(value))};
-}
-
 void give_text(sqlite3_context* result, std::string_view text) {
   sqlite3_result_text64(result, text.empty() ? "" : text.data(), text.size(), SQLITE_TRANSIENT,
                         SQLITE_UTF8);

@@ -2,6 +2,7 @@
 // fail, and how they call the function of SQLite that they replace. One thread.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -27,9 +28,17 @@ struct Call {
   sqlite3_context* result = nullptr;
   std::span<sqlite3_value*> arguments;
 
-  [[nodiscard]] bool has_null() const;
+  [[nodiscard]] bool has_null() const {
+    return std::ranges::any_of(
+        arguments, [](sqlite3_value* value) { return sqlite3_value_type(value) == SQLITE_NULL; });
+  }
   // A number as its digits. A zero byte follows it.
-  [[nodiscard]] std::string_view text(std::size_t argument) const;
+  [[nodiscard]] std::string_view text(std::size_t argument) const {
+    sqlite3_value* value = arguments[argument];
+    const auto* letters = reinterpret_cast<const char*>(sqlite3_value_text(value));
+    if (letters == nullptr) return "";
+    return {letters, static_cast<std::size_t>(sqlite3_value_bytes(value))};
+  }
 };
 
 void give_text(sqlite3_context* result, std::string_view text);

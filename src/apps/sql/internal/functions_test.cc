@@ -80,6 +80,16 @@ TEST(Functions, TakeMillisecondsForDates) {
   });
 }
 
+TEST(Functions, WriteDatesAsSqliteDoes) {
+  // A modifier that changes nothing leads to SQLite's own function.
+  EXPECT_EQ(selected("sum(datetime(s, 'unixepoch') = datetime(s, 'unixepoch', '+0 days') AND "
+                     "strftime('%H.%M %Y%m%d', s * 1000 + 999) = strftime('%H.%M %Y%m%d', s, "
+                     "'unixepoch', '+0 days') AND date(s, 'unixepoch') || ' ' || time(s, "
+                     "'unixepoch') = datetime(s * 1000)) FROM (WITH RECURSIVE n(s) AS (SELECT "
+                     "300000000 UNION ALL SELECT s + 9876543 FROM n LIMIT 2000) SELECT s FROM n)"),
+            "2000");
+}
+
 TEST(Functions, ComputeStatistics) {
   expect_results({
       {"median(value), percentile(value, 100), percentile_cont(value, 0.25) FROM t",

@@ -35,6 +35,11 @@ unsigned kind_of_json(std::string_view json) {
   return is_json_integer(json) ? kInteger | likeness_to_time(json) : unsigned{kReal};
 }
 
+// SQLite makes of these bytes what we would.
+bool needs_no_reading(std::string_view bytes) {
+  return bytes.starts_with('{') && !bytes.contains('\\') && !bytes.contains('\0');
+}
+
 }  // namespace
 
 const char* json_type_of(std::string_view json) {
@@ -58,7 +63,7 @@ const char* json_type_of(std::string_view json) {
 
 // --- Documents and fields -----------------------------------------------------------------------
 
-Result<const JsonFields::Document*> JsonFields::read(std::string_view bytes) {
+const JsonFields::Document* JsonFields::walked(std::string_view bytes) {
   for (const Document& known : documents_) {
     if (known.bytes == bytes) return &known;
   }
@@ -66,7 +71,13 @@ Result<const JsonFields::Document*> JsonFields::read(std::string_view bytes) {
   document.bytes = bytes;
   document.root = json_text_in(document.bytes);
   if (document.root.empty() || walk_json(document.root, &document.members)) return &document;
-  document = {};
+  document.bytes.clear();
+  document.root = {};
+  return nullptr;
+}
+
+Result<const JsonFields::Document*> JsonFields::read(std::string_view bytes) {
+  if (const Document* document = walked(bytes)) return document;
   // Since 3.42 SQLite also reads JSON5, and since 3.45 a binary form, in which these are the types
   // of arrays and objects. Other blobs would pass for it by chance.
   const int type = bytes[0] & 0x0F;
@@ -136,10 +147,11 @@ Result<std::string_view> JsonFields::find(const Document& document, std::string_
 }
 
 Result<std::string_view> JsonFields::find(const Call& call) {
-  if (call.has_null()) return std::string_view();
   const Document* document = TRY(read(call.text(0)));
   if (call.arguments.size() == 1) return document->root;
-  return find(*document, call.text(1));
+  const std::string_view path = call.text(1);
+  if (path.empty() && call.has_null()) return std::string_view();
+  return find(*document, path);
 }
 
 // --- Results ------------------------------------------------------------------------------------
@@ -207,6 +219,10 @@ Result<void> JsonFields::extract(const Call& call) {
 }
 
 Result<void> JsonFields::bind_document(sqlite3_stmt* statement, int at, std::string_view bytes) {
+  if (needs_no_reading(bytes)) {
+    sqlite3_bind_text(statement, at, bytes.data(), -1, SQLITE_STATIC);
+    return {};
+  }
   const Document* document = TRY(read(bytes));
   if (document->root.empty()) {
     // NULL would be written as a tombstone.
@@ -228,7 +244,7 @@ Result<void> JsonFields::edit(std::string_view name, const Call& call) {
   if (call.arguments.empty()) return {};
   const bool patch = name == "json_patch";
   const bool removes = name == "json_remove";
-  std::string expression = std::string(name) + "(?";
+  std::string& expression = expression_.assign(name).append("(?");
   for (sqlite3_value* value : call.arguments.subspan(1)) {
     // A parameter has no subtype.
     expression += sqlite3_value_subtype(value) == kJsonSubtype ? ",json(?)" : ",?";
@@ -237,7 +253,7 @@ Result<void> JsonFields::edit(std::string_view name, const Call& call) {
   // Reading a document may prepare another statement, and push this one out.
   for (std::size_t i = 0; i < (patch ? 2U : 1U); ++i) {
     if (sqlite3_value_type(call.arguments[i]) == SQLITE_NULL) return {};
-    TRY(read(call.text(i)));
+    if (!needs_no_reading(call.text(i))) TRY(read(call.text(i)));
   }
   sqlite3_stmt* statement = TRY(functions_->builtin(expression));
   for (std::size_t i = 0; i < call.arguments.size(); ++i) {
@@ -252,9 +268,10 @@ Result<void> JsonFields::edit(std::string_view name, const Call& call) {
       sqlite3_bind_value(statement, at, call.arguments[i]);
     }
   }
-  if (TRY(functions_->give_builtin(statement, call.result))) {
-    sqlite3_result_subtype(call.result, kJsonSubtype);
-  }
+  const Result<bool> given = functions_->give_builtin(statement, call.result);
+  // To learn which document is at fault, if any.
+  for (std::size_t i = 0; !given && i < (patch ? 2U : 1U); ++i) TRY(read(call.text(i)));
+  if (TRY(given)) sqlite3_result_subtype(call.result, kJsonSubtype);
   return {};
 }
 
@@ -274,8 +291,9 @@ Result<void> JsonFields::install_readers() {
       return {};
     }));
   }
-  TRY(functions_->define("json_valid", 1, [](const Call& call) -> Result<void> {
-    sqlite3_result_int(call.result, walk_json(json_text_in(call.text(0))) ? 1 : 0);
+  TRY(functions_->define("json_valid", 1, [this](const Call& call) -> Result<void> {
+    const Document* document = walked(call.text(0));
+    sqlite3_result_int(call.result, document != nullptr && !document->root.empty() ? 1 : 0);
     return {};
   }));
   TRY(functions_->define("json_extract", -1, [this](const Call& call) { return extract(call); }));

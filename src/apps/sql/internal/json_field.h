@@ -74,6 +74,8 @@ class JsonFields {
     std::size_t digits = 0;  // of the last numeric string
   };
 
+  // Null if they are no JSON.
+  [[nodiscard]] const Document* walked(std::string_view bytes);
   void note(Field& field, unsigned held, std::size_t size);
   [[nodiscard]] Result<std::string_view> find(const Call& call);
   void give_json(sqlite3_context* result, std::string_view json);
@@ -91,6 +93,7 @@ class JsonFields {
   std::map<std::string, Field, std::less<>> fields_;
   bool news_ = false;
   std::string scratch_;
+  std::string expression_;
 };
 
 // As json_type() names it.

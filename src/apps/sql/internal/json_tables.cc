@@ -45,12 +45,28 @@ class JsonPass : public sqlite3_vtab_cursor {
     if (call.arguments.empty()) return std::unexpected(no_document_error());
     if (call.has_null()) return {};
     const JsonFields::Document* document = TRY(table().fields->read(call.text(0)));
-    root_ = call.arguments.size() > 1 ? call.text(1) : "$";
-    const std::string_view found = TRY(table().fields->find(*document, root_));
+    const bool whole = call.arguments.size() == 1;
+    root_ = whole ? "$" : call.text(1);
+    const std::string_view found =
+        whole ? document->root : TRY(table().fields->find(*document, root_));
     if (found.empty()) return {};
     bytes_ = document->bytes;
-    current_ = {bytes_.data() + (found.data() - document->bytes.data()), found.size()};
-    if (!table().descends && is_container(current_)) descend();
+    const auto copy_of = [&](std::string_view part) {
+      return std::string_view(bytes_.data() + (part.data() - document->bytes.data()), part.size());
+    };
+    current_ = copy_of(found);
+    if (table().descends || !is_container(current_)) return {};
+    if (found.size() < document->root.size()) {
+      descend();
+      return {};
+    }
+    // The top level has been walked.
+    for (JsonMember& member :
+         levels_.emplace_back(current_, std::move(spare_ = document->members)).members) {
+      if (!member.name.empty()) member.name = copy_of(member.name);
+      member.value = copy_of(member.value);
+    }
+    settle();
     return {};
   }
 
@@ -86,7 +102,7 @@ class JsonPass : public sqlite3_vtab_cursor {
   };
 
   void descend() {
-    Level& level = levels_.emplace_back(current_);
+    Level& level = levels_.emplace_back(current_, std::move(spare_));
     std::ignore = walk_json(current_, &level.members);
     settle();
   }
@@ -94,6 +110,7 @@ class JsonPass : public sqlite3_vtab_cursor {
   // Leaves the containers that are at their end.
   void settle() {
     while (!levels_.empty() && levels_.back().at == levels_.back().members.size()) {
+      spare_ = std::move(levels_.back().members);
       levels_.pop_back();
       if (!levels_.empty()) ++levels_.back().at;
     }
@@ -104,8 +121,10 @@ class JsonPass : public sqlite3_vtab_cursor {
     if (level.container[0] == '[') {
       return sqlite3_result_int64(result, static_cast<std::int64_t>(level.at));
     }
+    const JsonMember& member = level.members[level.at];
+    if (!member.escaped) return give_text(result, member.name);
     std::string name;
-    base::append_json_unescaped(name, level.members[level.at].name);
+    base::append_json_unescaped(name, member.name);
     give_text(result, name);
   }
 
@@ -129,6 +148,7 @@ class JsonPass : public sqlite3_vtab_cursor {
   std::string bytes_;
   std::string root_;
   std::vector<Level> levels_;
+  JsonMembers spare_;  // kept for its memory
   std::string_view current_;
   std::int64_t count_ = 0;
 };

@@ -2,6 +2,7 @@
 #include "sql/internal/json_walk.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstring>
 
@@ -17,23 +18,32 @@ constexpr std::string_view kJsonSpace = " \n\t\r";
 bool is_digit(char letter) { return letter >= '0' && letter <= '9'; }
 
 const char* after_space(const char* at) {
-  while (*at == ' ' || *at == '\n' || *at == '\t' || *at == '\r') ++at;
+  while (*at <= ' ' && (*at == ' ' || *at == '\n' || *at == '\t' || *at == '\r')) ++at;
   return at;
 }
 
-const char* after_string(const char* at, bool& escaped) {
-  if (*at != '"') return nullptr;
-  for (++at; *at != '"'; ++at) {
-    if (static_cast<unsigned char>(*at) < ' ') return nullptr;
-    if (*at != '\\') continue;
+// The bytes that stand for themselves in a string.
+constexpr auto kPlainInString = [] {
+  std::array<bool, 256> plain{};
+  for (std::size_t byte = ' '; byte < plain.size(); ++byte)
+    plain[byte] = byte != '"' && byte != '\\';
+  return plain;
+}();
+
+[[gnu::noinline]] const char* after_escape(const char* at) {
+  if (*at++ != '\\') return nullptr;
+  if (*at == 'u') return std::strspn(at + 1, "0123456789abcdefABCDEF") < 4 ? nullptr : at + 5;
+  return std::string_view("\"\\/bfnrt").contains(*at) ? at + 1 : nullptr;
+}
+
+[[gnu::always_inline]] inline const char* after_string(const char* at, bool& escaped) {
+  if (*at++ != '"') return nullptr;
+  for (;;) {
+    while (kPlainInString[static_cast<unsigned char>(*at)]) ++at;
+    if (*at == '"') return at + 1;
     escaped = true;
-    if (*++at == 'u') {
-      if (std::strspn(at + 1, "0123456789abcdefABCDEF") < 4) return nullptr;
-    } else if (!std::string_view("\"\\/bfnrt").contains(*at)) {
-      return nullptr;
-    }
+    if ((at = after_escape(at)) == nullptr) return nullptr;
   }
-  return at + 1;
 }
 
 const char* after_digits(const char* at) {
@@ -59,7 +69,9 @@ const char* after_word(const char* at, std::string_view word) {
 
 const char* after_container(const char* at, int depth, JsonMembers* members);
 
-const char* after_value(const char* at, int depth, JsonMembers* members) {
+// A scan spends most of its time here, and a call for each member would be a third of that.
+[[gnu::always_inline]] inline const char* after_value(const char* at, int depth,
+                                                      JsonMembers* members) {
   if (bool escaped = false; *at == '"') return after_string(at, escaped);
   if (*at == 't') return after_word(at, "true");
   if (*at == 'f') return after_word(at, "false");
@@ -73,18 +85,18 @@ const char* after_container(const char* at, int depth, JsonMembers* members) {
   at = after_space(at + 1);
   if (*at == close) return at + 1;
   for (;;) {
-    JsonMember member;
+    std::string_view name;
+    bool escaped = false;
     if (close == '}') {
-      const char* end = after_string(at, member.escaped);
+      const char* end = after_string(at, escaped);
       if (end == nullptr) return nullptr;
-      member.name = {at + 1, end - 1};
+      name = {at + 1, end - 1};
       if (*(at = after_space(end)) != ':') return nullptr;
       at = after_space(at + 1);
     }
     const char* end = after_value(at, depth + 1, nullptr);
     if (end == nullptr) return nullptr;
-    member.value = {at, end};
-    if (members != nullptr) members->push_back(member);
+    if (members != nullptr) members->emplace_back(name, std::string_view(at, end), escaped);
     at = after_space(end);
     if (*at != ',') return *at == close ? at + 1 : nullptr;
     at = after_space(at + 1);
@@ -118,6 +130,7 @@ std::size_t respell_code_point(std::string& out, std::string_view text) {
 }  // namespace
 
 std::string_view json_text_in(std::string_view bytes) {
+  if (bytes.starts_with('{') && bytes.ends_with('}')) return bytes;
   if (bytes.starts_with('\0')) {
     const auto framed = serde::unframe(base::as_bytes(bytes), std::nullopt);
     // Not a number: one byte of Avro would often pass for one.

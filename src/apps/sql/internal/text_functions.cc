@@ -50,6 +50,7 @@ bool any_reading(const Call& call, std::size_t argument, const Matches& matches)
   const std::string_view bytes = call.text(argument);
   if (!blob && !bytes.contains('\0')) {
     if (matches(bytes)) return true;
+    if (!bytes.contains('\\')) return false;
   } else if (matches(as_searchable(bytes.starts_with('\0') ? json_text_in(bytes) : bytes))) {
     return true;
   }

@@ -31,13 +31,50 @@ std::optional<double> number_in(const Call& call, std::size_t argument) {
   return number ? std::optional(sqlite3_value_double(call.arguments[argument])) : std::nullopt;
 }
 
+std::int64_t rounded_down(std::int64_t number, std::int64_t step) {
+  return number - (number % step + step) % step;
+}
+
+std::chrono::year_month_day day_of(std::int64_t ms) {
+  return std::chrono::sys_days(std::chrono::days(rounded_down(ms, kDayMs) / kDayMs));
+}
+
+// False if the format has more than %Y, %m, %d, %H, %M and %S. The time is not before 1970.
+bool append_time(std::string& out, std::string_view format, std::int64_t seconds) {
+  const std::chrono::year_month_day day = day_of(seconds * 1000);
+  const std::array<std::int64_t, 6> parts{int{day.year()},     unsigned{day.month()},
+                                          unsigned{day.day()}, seconds / 3600 % 24,
+                                          seconds / 60 % 60,   seconds % 60};
+  const auto append_two = [&](std::int64_t number) {
+    out += static_cast<char>('0' + number / 10);
+    out += static_cast<char>('0' + number % 10);
+  };
+  for (std::size_t at = 0; at < format.size(); ++at) {
+    if (format[at] != '%') {
+      out += format[at];
+      continue;
+    }
+    const std::size_t part = ++at < format.size() ? std::string_view("YmdHMS").find(format[at]) : 6;
+    if (part >= parts.size()) return false;
+    if (part == 0) append_two(parts[0] / 100);
+    append_two(parts[part] % 100);
+  }
+  return true;
+}
+
 class DateFunction {
  public:
   DateFunction(Functions& functions, std::string name)
-      : functions_(&functions), name_(std::move(name)), time_at_(name_ == "strftime" ? 1 : 0) {}
+      : functions_(&functions),
+        name_(std::move(name)),
+        time_at_(name_ == "strftime" ? 1 : 0),
+        format_(name_ == "date"       ? "%Y-%m-%d"
+                : name_ == "time"     ? "%H:%M:%S"
+                : name_ == "datetime" ? "%Y-%m-%d %H:%M:%S"
+                                      : "") {}
 
   Result<void> operator()(const Call& call) {
-    if (call.has_null()) return {};
+    if (give_plain(call) || call.has_null()) return {};
     if (std::exchange(count_, call.arguments.size()) != count_ || expression_.empty()) {
       expression_ = name_ + "(";
       for (std::size_t i = 0; i < count_; ++i) expression_ += i == 0 ? "?" : ",?";
@@ -59,6 +96,27 @@ class DateFunction {
   }
 
  private:
+  // What a scan mostly asks for, without the way through another statement.
+  bool give_plain(const Call& call) {
+    const std::size_t count = call.arguments.size();
+    if (count <= time_at_ || count > time_at_ + 2 ||
+        sqlite3_value_type(call.arguments[time_at_]) != SQLITE_INTEGER) {
+      return false;
+    }
+    const bool modified = count == time_at_ + 2;
+    if (modified && call.text(count - 1) != "unixepoch") return false;
+    constexpr auto kEnd = static_cast<std::int64_t>(kSecondsEnd);
+    const std::int64_t number = sqlite3_value_int64(call.arguments[time_at_]);
+    if (number < (modified ? 0 : kEnd) || number >= kEnd * 1000) return false;
+    const std::string_view format = time_at_ > 0 ? call.text(0) : format_;
+    text_.clear();
+    if (format.empty() || !append_time(text_, format, number < kEnd ? number : number / 1000)) {
+      return false;
+    }
+    give_text(call.result, text_);
+    return true;
+  }
+
   void warn_of_null(const Call& call, double number) {
     if (functions_->has_warned(name_)) return;
     std::string list;
@@ -73,6 +131,8 @@ class DateFunction {
   Functions* functions_;
   std::string name_;
   std::size_t time_at_;
+  std::string_view format_;  // if it has one of its own
+  std::string text_;
   std::size_t count_ = 0;
   std::string expression_;
 };
@@ -108,14 +168,6 @@ std::optional<BucketWidth> bucket_width_of(std::string_view text) {
     return BucketWidth{.ms = count * unit.width.ms, .months = count * unit.width.months};
   }
   return std::nullopt;
-}
-
-std::int64_t rounded_down(std::int64_t number, std::int64_t step) {
-  return number - (number % step + step) % step;
-}
-
-std::chrono::year_month_day day_of(std::int64_t ms) {
-  return std::chrono::sys_days(std::chrono::days(rounded_down(ms, kDayMs) / kDayMs));
 }
 
 std::string bucket_text(std::int64_t ms, BucketWidth width) {
