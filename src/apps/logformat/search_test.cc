@@ -14,7 +14,8 @@ TEST(TextSearchTest, FindsJsonByItsMeaning) {
       R"({"n\u0061me": "M\u00fcller \u003ca\/b\u003E \ud83d\ude00",
           "say": "\"hi\"", "n": [1, 2]})",
       "{\n  \"name\" : \"Müller <a/b> 😀\",\n  \"say\" : \"\\u0022hi\\\"\",\n  \"n\" : [ 1, 2 ]\n}",
-      R"({"message":"{\"name\": \"M\\u00fcller <a\\/b> 😀\",\"say\":\"\\\"hi\\\"\",\"n\": [1, 2]}"})",
+      R"({"message":"{\"name\": \"M\\u00fcller <a\\/b> 😀\",)"
+      R"(\"say\":\"\\\"hi\\\"\",\"n\": [1, 2]}"})",
       "\0\0\0\0\""s + R"({"name": "M\u00fcller <a\/b> 😀","say":"\"hi\"","n":[1, 2]})"};
   for (const std::string& json : spellings) {
     for (const char* wanted : {"müller", R"(M\u00FCller)", "<A/b> 😀", R"("name":"Müller <)",
