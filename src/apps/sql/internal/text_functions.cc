@@ -48,10 +48,11 @@ template <class Matches>
 bool any_reading(const Call& call, std::size_t argument, const Matches& matches) {
   const bool blob = sqlite3_value_type(call.arguments[argument]) == SQLITE_BLOB;
   const std::string_view bytes = call.text(argument);
-  if (!blob && !bytes.contains('\0')) {
-    if (matches(bytes)) return true;
-    if (!bytes.contains('\\')) return false;
-  } else if (matches(as_searchable(bytes.starts_with('\0') ? json_text_in(bytes) : bytes))) {
+  if (!blob && matches(bytes)) return true;
+  // One look for a zero byte and a backslash.
+  if (!blob && ::strchrnul(bytes.data(), '\\') == bytes.data() + bytes.size()) return false;
+  if ((blob || bytes.contains('\0')) &&
+      matches(as_searchable(bytes.starts_with('\0') ? json_text_in(bytes) : bytes))) {
     return true;
   }
   const std::optional<std::string> meaning = meaning_of(bytes);
