@@ -53,7 +53,9 @@ class SchemaBatchCheck final : public BatchCheck {
       : leader_(&leader), judge_(demands, leader.lookup(), leader.now()) {}
 
   std::string_view objection(const record::CheckedRecord& record) override {
-    return judge_.objection(record);
+    const std::string_view why = judge_.objection(record);
+    judge_.note_passing(*this);
+    return why;
   }
   [[nodiscard]] bool undecided() const override { return !judge_.doubts().empty(); }
 
@@ -74,6 +76,7 @@ class SchemaBatchCheck final : public BatchCheck {
       if (*known == nullptr) break;
     }
     judge_.close_doubts();
+    judge_.note_passing(*this);
     co_return std::expected<void, std::string>();
   }
 

@@ -1,6 +1,7 @@
 #include "registry_host/produce_judge.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -21,6 +22,26 @@ SchemaJudge::SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, bas
       now_(now),
       key_{.demand = demands.key, .word = "key", .header = serde::kKeySchemaHeader},
       value_{.demand = demands.value, .word = "value", .header = serde::kValueSchemaHeader} {}
+
+std::string_view SchemaJudge::objection(const record::CheckedRecord& record) {
+  const auto passes = [&](Side& side, const std::optional<base::Bytes>& bytes) {
+    return side.demand == config::SchemaDemand::kNone || !bytes || judge(side, *bytes, record);
+  };
+  if (passes(key_, record.key) && passes(value_, record.value)) return {};
+  return objection_;
+}
+
+void SchemaJudge::note_passing(record::RecordCheck& check) const {
+  const auto note = [](const Side& side, record::Passing& passing) {
+    passing = {.all = side.demand == config::SchemaDemand::kNone};
+    if (!side.passing_id) return;
+    base::store_be(
+        &passing.opening.emplace(std::array<std::byte, serde::kIdFrameBytes>{serde::kIdMagic})[1],
+        *side.passing_id);
+  };
+  note(key_, check.keys);
+  note(value_, check.values);
+}
 
 void SchemaJudge::learn(const serde::SchemaName& name, KnownSchemaPtr known) {
   Named& named = *std::ranges::find(named_, name, &Named::name);

@@ -32,12 +32,9 @@ class SchemaJudge {
   SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now);
 
   // As record::RecordCheck. A record in doubt passes.
-  [[nodiscard, gnu::always_inline]] std::string_view objection(
-      const record::CheckedRecord& record) {
-    const bool passes =
-        side_passes(key_, record.key, record) && side_passes(value_, record.value, record);
-    return passes ? std::string_view() : objection_;
-  }
+  [[nodiscard]] std::string_view objection(const record::CheckedRecord& record);
+  // Tells `check` which records pass by their id alone.
+  void note_passing(record::RecordCheck& check) const;
 
   struct Doubt {
     serde::SchemaName name;
@@ -71,14 +68,6 @@ class SchemaJudge {
     std::string_view granted_type;
   };
 
-  [[nodiscard, gnu::always_inline]] bool side_passes(Side& side, std::optional<base::Bytes> bytes,
-                                                     const record::CheckedRecord& record) {
-    if (side.demand == config::SchemaDemand::kNone || !bytes) return true;
-    if (side.passing_id && record.header_count == 0 && serde::id_in(*bytes) == side.passing_id) {
-      return true;
-    }
-    return judge(side, *bytes, record);
-  }
   [[nodiscard]] bool judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record);
   [[nodiscard]] bool judge_named(Side& side, Named& named, const serde::Framed& framed);
   // Null when the batch names too many schemas.

@@ -136,16 +136,7 @@ class RecordChecker {
     } else if (came_with_append_time_) [[unlikely]] {
       refuse(true, "producers must not set the timestamp type to LogAppendTime");
     }
-    if constexpr (kReadsContent) {
-      const std::string_view objection =
-          content_->objection({.key = fields.key_bytes(),
-                               .value = fields.value_bytes(),
-                               .header_count = fields.header_count,
-                               .encoded_headers = fields.header_bytes()});
-      if (!objection.empty()) [[unlikely]] {
-        refuse_content(objection);
-      }
-    }
+    if constexpr (kReadsContent) check_content(fields);
     headers_most_ = std::max(headers_most_, fields.header_count);
     has_gaps_ |= fields.offset_delta != index_;
     max_timestamp_ = std::max(max_timestamp_, timestamp);
@@ -178,6 +169,18 @@ class RecordChecker {
     refuse(true, "timestamp " + number(timestamp) + " is out of range, allowed is [" +
                      number(wrapping_difference(now_, before_max_ms_)) + ", " +
                      number(wrapping_sum(now_, after_max_ms_)) + "]");
+  }
+  [[gnu::always_inline]] void check_content(const RecordFields& fields) {
+    if (fields.header_count == 0 && content_->keys.includes(fields.key_bytes()) &&
+        content_->values.includes(fields.value_bytes())) {
+      return;
+    }
+    const std::string_view objection =
+        content_->objection({.key = fields.key_bytes(),
+                             .value = fields.value_bytes(),
+                             .header_count = fields.header_count,
+                             .encoded_headers = fields.header_bytes()});
+    if (!objection.empty()) refuse_content(objection);
   }
   // The text names the record too, since few clients show the index.
   [[gnu::noinline]] void refuse_content(std::string_view objection) {
