@@ -1,5 +1,6 @@
 """Warms Apache Kafka with a row's load until Java's compilers have nothing more to gain."""
 
+import collections
 import contextlib
 import pathlib
 import time
@@ -19,14 +20,15 @@ def has_settled(costs, compiling):
     return bool(earlier) and min(last) > min(earlier) * (1 - GAIN) and compiling < COMPILING_MAX
 
 
-def compiler_seconds(pid):
-    ticks = 0
-    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+def compiler_seconds(pids):
+    """By thread: Java ends idle compilers, and a sum would fall by all that these have used."""
+    seconds = collections.Counter()
+    for thread in (each for pid in pids for each in pathlib.Path(f"/proc/{pid}/task").iterdir()):
         with contextlib.suppress(OSError):  # It has ended meanwhile.
             text = (thread / "stat").read_text("utf-8", errors="replace")
             if "CompilerThre" in text:
-                ticks += sum(map(int, machine.process_fields(text)[11:13]))
-    return ticks / machine.TICKS
+                seconds[thread] = sum(map(int, machine.process_fields(text)[11:13])) / machine.TICKS
+    return seconds
 
 
 def warm(step, pids, seconds_max, say):
@@ -34,9 +36,9 @@ def warm(step, pids, seconds_max, say):
     result is the time that it took."""
     began, costs = time.monotonic(), []
     while time.monotonic() - began < seconds_max:
-        compiled = sum(map(compiler_seconds, pids))
+        compiled = compiler_seconds(pids)
         cpu, records = step(min(STEP_SECONDS, seconds_max))
-        compiling = (sum(map(compiler_seconds, pids)) - compiled) / max(cpu, 0.01)
+        compiling = (compiler_seconds(pids) - compiled).total() / max(cpu, 0.01)
         costs.append(cpu / records)
         say(f"    warming: {costs[-1] * 1e6:.3g} us a record, {compiling:.0%} of it compiling")
         if has_settled(costs, compiling):
