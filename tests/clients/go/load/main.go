@@ -33,6 +33,7 @@ const (
 type settings struct {
 	brokers, topic                                 string
 	size, records, rate, batchBytes, linger, count int
+	requestBytes                                   int
 	seconds                                        float64
 	keyed                                          bool
 }
@@ -60,6 +61,7 @@ func main() {
 	flags.IntVar(&s.records, "records", 0, "so many in place of a time, or in each transaction")
 	flags.IntVar(&s.rate, "rate", 20000, "records a second, for latency")
 	flags.IntVar(&s.batchBytes, "batch-bytes", 1000000, "the largest batch")
+	flags.IntVar(&s.requestBytes, "request-bytes", 100<<20, "the largest request")
 	flags.IntVar(&s.linger, "linger", 5, "in milliseconds")
 	flags.IntVar(&s.count, "producers", 1, "for transactions")
 	flags.BoolVar(&s.keyed, "keyed", false, "each record has a key of its own")
@@ -92,6 +94,7 @@ func (s settings) duration() time.Duration { return time.Duration(s.seconds * fl
 func (s settings) producer(more ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(more, kgo.SeedBrokers(s.brokers), kgo.DefaultProduceTopic(s.topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.BrokerMaxWriteBytes(int32(s.requestBytes)),
 		kgo.ProducerBatchMaxBytes(int32(s.batchBytes)), kgo.MaxBufferedRecords(bufferedRecords),
 		kgo.ProducerLinger(time.Duration(s.linger)*time.Millisecond))...)
 }
