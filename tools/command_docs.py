@@ -22,7 +22,7 @@ from written_page import cell  # noqa: E402
 PAGE = "docs/reference/commands.md"
 # The commands in the order of the page.
 SECTIONS = [
-    ("Records", ["produce", "consume", "get", "logs", "sql"]),
+    ("Records", ["produce", "consume", "get", "schema", "logs", "sql"]),
     ("Topics and groups", ["topic", "group", "txn"]),
     ("Other clusters and regions", ["link", "residency"]),
     ("Security", ["security", "user", "acl"]),
