@@ -42,6 +42,7 @@ Result<json::object> respond(const json::value& request) {
     references.push_back({item.key(), std::move(schema)});
   }
   const SchemaPtr schema = TRY(parse(format, request.at("schema").as_string(), references));
+  if (!schema->missing().empty()) return failure({.message = "A $ref leads to no reference."});
   json::array differences;
   if (const json::string& text = request.at("writer").as_string(); !text.empty()) {
     const SchemaPtr writer = TRY(parse(format, text, references));

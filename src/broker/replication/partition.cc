@@ -18,6 +18,12 @@ constexpr std::size_t kInlineUnpackedBytesMax = std::size_t{1} << 20;
 // In place of that, when a topic's rules read every byte.
 constexpr std::size_t kInlineCheckedBytesMax = std::size_t{64} << 10;
 
+// Whether a validation on the loop has met the limits that hold there.
+bool is_for_worker(const Validation& validation, const BatchCheck* check) {
+  return (!validation && validation.error().code == record::Error::kMessageTooLarge) ||
+         (check != nullptr && check->needs_worker());
+}
+
 std::optional<record::Compression> compression_of(const config::TopicConfig& config) {
   using config::CompressionType;
   switch (config.compression_type) {
@@ -427,11 +433,12 @@ rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms
   if (!validates_off_loop(records)) {
     const std::size_t bytes_max = options.decompressed_bytes_max;
     options.decompressed_bytes_max = std::min(bytes_max, inline_unpacked_bytes_max());
+    if (check != nullptr) check->begin(true);
     auto validated = validate_here(records, options);
-    const bool again = !validated && validated.error().code == record::Error::kMessageTooLarge;
-    if (!again) co_return validated;
+    if (!is_for_worker(validated, check)) co_return validated;
     options.decompressed_bytes_max = bytes_max;
   }
+  if (check != nullptr) check->begin(false);
   struct Job {
     record::CodecContexts contexts;
     Validation validation;
@@ -490,9 +497,9 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
         std::min(options.decompressed_bytes_max, inline_unpacked_bytes_max());
     const std::unique_ptr<BatchCheck> check = new_check();
     options.check = check.get();
+    if (check) check->begin(true);
     Validation validation = validate_here(records, options);
-    if (!validation && validation.error().code == record::Error::kMessageTooLarge) return false;
-    if (check && check->undecided()) return false;
+    if (is_for_worker(validation, check.get()) || (check && check->undecided())) return false;
     note_judgement(records, false);
     append(std::move(validation), terms, parked);
   }

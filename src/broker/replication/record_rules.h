@@ -21,6 +21,10 @@ namespace moldau::broker {
 // For one batch. It owns all that objection() reads, since that may run on a worker.
 class BatchCheck : public record::RecordCheck {
  public:
+  // Before each validation. On a loop the check stops early if it is costly.
+  virtual void begin(bool on_loop) = 0;
+  // Whether it has stopped so. That validation does not count, and a worker has to repeat it.
+  [[nodiscard]] virtual bool needs_worker() const = 0;
   // Whether objection() has met a record that it could not judge. The outcome of that validation
   // does not count.
   [[nodiscard]] virtual bool undecided() const = 0;

@@ -57,6 +57,8 @@ class SchemaBatchCheck final : public BatchCheck {
     judge_.note_passing(*this);
     return why;
   }
+  void begin(bool on_loop) override { judge_.begin(on_loop); }
+  [[nodiscard]] bool needs_worker() const override { return judge_.needs_worker(); }
   [[nodiscard]] bool undecided() const override { return !judge_.doubts().empty(); }
 
   rt::Task<std::expected<void, std::string>> fetch_missing(base::Instant deadline) override {

@@ -23,7 +23,13 @@ SchemaJudge::SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, bas
       key_{.demand = demands.key, .word = "key", .header = serde::kKeySchemaHeader},
       value_{.demand = demands.value, .word = "value", .header = serde::kValueSchemaHeader} {}
 
+void SchemaJudge::begin(bool on_loop) {
+  on_loop_ = on_loop;
+  steps_ = on_loop ? kCheckStepsOnLoop : kCheckStepsPerBatch;
+}
+
 std::string_view SchemaJudge::objection(const record::CheckedRecord& record) {
+  if (steps_ < 0) return {};  // The batch is refused, or goes to a worker.
   const auto passes = [&](Side& side, const std::optional<base::Bytes>& bytes) {
     return side.demand == config::SchemaDemand::kNone || !bytes || judge(side, *bytes, record);
   };
@@ -95,10 +101,6 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
   const KnownSchema& known = *named.known;
   const bool by_type = naming_ != config::SubjectNaming::kTopic;
   const bool full = side.demand == config::SchemaDemand::kFull;
-  const auto misfit = [&](const serde::Error& error) {
-    return refuse(fmt::format("The {} does not fit the schema with {}: {}", side.word,
-                              serde::describe(named.name), error.text()));
-  };
   if ((by_type || full) && !known.schema) {
     return refuse(fmt::format("The {} names the schema with {}, which is not valid: {}", side.word,
                               serde::describe(named.name), known.schema.error().text()));
@@ -107,7 +109,7 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
   std::string_view type;
   if (by_type) {
     const auto record_name = (*known.schema)->record_name(payload);
-    if (!record_name) return misfit(record_name.error());
+    if (!record_name) return misfit(side, named, record_name.error());
     type = *record_name;
     if (type.empty()) {
       return refuse(
@@ -131,13 +133,25 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
     side.granted = &known;
     side.granted_type = type;
   }
-  if (full) {
-    const auto valid = (*known.schema)->validate(payload);
-    return valid || misfit(valid.error());
-  }
+  if (full) return judge_bytes(side, named, payload);
   const auto* id = std::get_if<std::int32_t>(&named.name);
   if (id != nullptr && !by_type) side.passing_id = *id;
   return true;
+}
+
+bool SchemaJudge::judge_bytes(const Side& side, const Named& named, base::Bytes payload) {
+  if (!on_loop_) steps_ += kCheckStepsPerByte * std::ssize(payload);
+  const auto valid = (*named.known->schema)->validate(payload, steps_);
+  if (steps_ >= 0) return valid || misfit(side, named, valid.error());
+  return refuse(
+      fmt::format("Checking the batch up to here takes more than the limit of {} steps and {} for "
+                  "each byte. Send smaller batches, or simplify the schema with {}.",
+                  kCheckStepsPerBatch, kCheckStepsPerByte, serde::describe(named.name)));
+}
+
+bool SchemaJudge::misfit(const Side& side, const Named& named, const serde::Error& error) {
+  return refuse(fmt::format("The {} does not fit the schema with {}: {}", side.word,
+                            serde::describe(named.name), error.text()));
 }
 
 SchemaJudge::Named* SchemaJudge::find_named(const serde::SchemaName& name) {

@@ -19,6 +19,10 @@
 namespace moldau::broker {
 
 inline constexpr std::size_t kSchemasInBatchMax = 256;
+// A few milliseconds.
+inline constexpr serde::Steps kCheckStepsOnLoop = 100'000;
+inline constexpr serde::Steps kCheckStepsPerBatch = 32'000'000;
+inline constexpr serde::Steps kCheckStepsPerByte = 32;
 
 struct SchemaDemands {
   std::string_view topic;  // outlives the judge
@@ -30,6 +34,10 @@ struct SchemaDemands {
 class SchemaJudge {
  public:
   SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now);
+
+  // As BatchCheck.
+  void begin(bool on_loop);
+  [[nodiscard]] bool needs_worker() const { return on_loop_ && steps_ < 0; }
 
   // As record::RecordCheck. A record in doubt passes.
   [[nodiscard]] std::string_view objection(const record::CheckedRecord& record);
@@ -70,6 +78,8 @@ class SchemaJudge {
 
   [[nodiscard]] bool judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record);
   [[nodiscard]] bool judge_named(Side& side, Named& named, const serde::Framed& framed);
+  [[nodiscard]] bool judge_bytes(const Side& side, const Named& named, base::Bytes payload);
+  [[nodiscard]] bool misfit(const Side& side, const Named& named, const serde::Error& error);
   // Null when the batch names too many schemas.
   [[nodiscard]] Named* find_named(const serde::SchemaName& name);
   [[nodiscard]] std::string subject_of(const Side& side, std::string_view type) const;
@@ -80,6 +90,8 @@ class SchemaJudge {
   config::SubjectNaming naming_;
   SchemaLookup* lookup_;
   base::Instant now_;
+  bool on_loop_ = false;
+  serde::Steps steps_ = kCheckStepsPerBatch;
   Side key_;
   Side value_;
   std::vector<Named> named_;

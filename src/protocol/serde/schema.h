@@ -44,6 +44,10 @@ enum class TextForm : std::uint8_t {
   kSerialized,  // Protobuf's descriptor in base64; for the other formats as kCanonical
 };
 
+// What is left to a series of validations or comparisons, each of which also has a limit of its
+// own and takes off what it has spent. Once it is negative, the last result does not count.
+using Steps = std::int64_t;
+
 // A payload is what follows the id in a key or value: for Protobuf it begins with message indexes.
 class Schema {
  public:
@@ -58,13 +62,24 @@ class Schema {
   [[nodiscard]] virtual std::size_t heap_bytes() const = 0;
 
   // Why this schema cannot read what `writer` wrote, which has the same format. Empty if it can.
-  [[nodiscard]] virtual std::vector<Error> cannot_read(const Schema& writer) const = 0;
+  [[nodiscard]] virtual std::vector<Error> cannot_read(const Schema& writer, Steps& left) const = 0;
+  [[nodiscard]] std::vector<Error> cannot_read(const Schema& writer) const {
+    Steps left = INT64_MAX;
+    return cannot_read(writer, left);
+  }
+  // The documents that a $ref names and that are not among the references. Other registries fetch
+  // them, and so have stored such schemas.
+  [[nodiscard]] virtual std::span<const std::string> missing() const { return {}; }
 
   // The full name of the payload's type, for subjects that are named after it. It may be empty.
   [[nodiscard]] virtual Result<std::string_view> record_name(base::Bytes payload) const = 0;
   // Also fails for a schema with a keyword or pattern that cannot be checked. The steps that it
   // takes are limited by the payload's size.
-  [[nodiscard]] virtual Result<void> validate(base::Bytes payload) const = 0;
+  [[nodiscard]] virtual Result<void> validate(base::Bytes payload, Steps& left) const = 0;
+  [[nodiscard]] Result<void> validate(base::Bytes payload) const {
+    Steps left = INT64_MAX;
+    return validate(payload, left);
+  }
   // Appends plain JSON on one line. After an error `out` is as it was.
   [[nodiscard]] virtual Result<void> to_json(base::Bytes payload, std::string& out) const = 0;
   // The payload of what to_json() writes. `type` names a Protobuf message; empty for the first.

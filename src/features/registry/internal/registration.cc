@@ -13,6 +13,10 @@ namespace moldau::registry {
 namespace {
 
 constexpr std::int32_t kNumberMax = std::numeric_limits<std::int32_t>::max();
+// Of all comparisons of one call. Building an old version counts a step for so many of its bytes,
+// since a short text can bring in large references.
+constexpr serde::Steps kComparedStepsMax = 50'000'000;
+constexpr std::size_t kBuiltBytesPerStep = 256;
 
 struct Candidate {
   Definition given;  // with the text in `form`
@@ -152,7 +156,7 @@ std::string level_of(const Candidate& candidate) {
 }
 
 Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& place,
-                          std::vector<std::string>& reasons) {
+                          serde::Steps& left, std::vector<std::string>& reasons) {
   const Stored& stored = *place.version->schema;
   if (stored.definition.type != candidate.given.type) {
     reasons.push_back(fmt::format("Version {} is of type {:.40}, and the new schema of type {}.",
@@ -166,18 +170,39 @@ Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& p
         fmt::format("Version {} cannot be parsed. {}", place.number, old.error().message));
     return {};
   }
+  left -= static_cast<serde::Steps>((*old)->heap_bytes() / kBuiltBytesPerStep);
   const std::string level = level_of(candidate);
   if (!level.starts_with("FORWARD")) {
-    for (const serde::Error& error : candidate.schema->cannot_read(**old)) {
+    for (const serde::Error& error : candidate.schema->cannot_read(**old, left)) {
       reasons.push_back(
           fmt::format("The new schema cannot read version {}: {}", place.number, error.text()));
     }
   }
   if (!level.starts_with("BACKWARD")) {
-    for (const serde::Error& error : (*old)->cannot_read(*candidate.schema)) {
+    for (const serde::Error& error : (*old)->cannot_read(*candidate.schema, left)) {
       reasons.push_back(
           fmt::format("Version {} cannot read the new schema: {}", place.number, error.text()));
     }
+  }
+  if (left >= 0) return {};
+  return refuse(Code::kOverLimit,
+                fmt::format("Comparing the schema with the subject's versions takes more than {} "
+                            "steps. Delete old versions, or choose a level that is not transitive.",
+                            kComparedStepsMax));
+}
+
+// A new version may lack only the documents that the latest lacks, as another registry stored it.
+Result<void> check_complete(Turn& turn, const Candidate& candidate) {
+  if (candidate.schema->missing().empty()) return {};
+  const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
+  const serde::SchemaPtr old =
+      latest == nullptr ? nullptr : turn.parsed.of(*latest->schema).value_or(nullptr);
+  for (const std::string& uri : candidate.schema->missing()) {
+    if (old != nullptr && std::ranges::count(old->missing(), uri) > 0) continue;
+    return refuse(Code::kInvalidSchema,
+                  fmt::format("The JSON schema is invalid. The $ref {} is never fetched. Register "
+                              "that schema, and name it as a reference.",
+                              json::serialize(json::string(uri))));
   }
   return {};
 }
@@ -185,7 +210,9 @@ Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& p
 // Against the versions that the level names, or only against `only`.
 Result<std::vector<std::string>> incompatibilities(Turn& turn, const Candidate& candidate,
                                                    const Version* only) {
+  TRY(check_complete(turn, candidate));
   std::vector<std::string> reasons;
+  serde::Steps left = kComparedStepsMax;
   const std::string level = level_of(candidate);
   const Versions* versions = turn.state.versions(turn.call.subject);
   if (level == "NONE" || versions == nullptr) return reasons;
@@ -195,7 +222,7 @@ Result<std::vector<std::string>> incompatibilities(Turn& turn, const Candidate& 
     const Version& version = at->second;
     if (version.deleted || (only != nullptr && only != &version)) continue;
     if (!group.empty() && property_of(version.schema->definition, group) != own_group) continue;
-    TRY(compare_with(turn, candidate, {turn.call.subject, at->first, &version}, reasons));
+    TRY(compare_with(turn, candidate, {turn.call.subject, at->first, &version}, left, reasons));
     if (!level.ends_with("_TRANSITIVE")) break;
   }
   reasons.resize(std::min(reasons.size(), kReasonsMax));

@@ -3,6 +3,7 @@
 #include "serde/avro/model.h"
 #include "serde/internal/formats.h"
 #include "serde/internal/reachable.h"
+#include "serde/internal/steps.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -39,8 +40,10 @@ class AvroSchema final : public Schema {
     return bytes;
   }
 
-  std::vector<Error> cannot_read(const Schema& writer) const override {
-    return differences(*model_.root, *static_cast<const AvroSchema&>(writer).model_.root);
+  std::vector<Error> cannot_read(const Schema& writer, Steps& left) const override {
+    const Type& other = *static_cast<const AvroSchema&>(writer).model_.root;
+    return internal::within(left, kComparisonStepsMax,
+                            [&](Steps& steps) { return differences(*model_.root, other, steps); });
   }
 
   // In a union of several records, the payload tells which it is.
@@ -50,7 +53,9 @@ class AvroSchema final : public Schema {
     return type->name;
   }
 
-  Result<void> validate(base::Bytes payload) const override { return check(*model_.root, payload); }
+  Result<void> validate(base::Bytes payload, Steps& left) const override {
+    return check(*model_.root, payload, left);
+  }
 
   Result<void> to_json(base::Bytes payload, std::string& out) const override {
     const std::size_t start = out.size();

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/model.h"
+#include "serde/internal/steps.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -47,10 +48,10 @@ void append_real(std::string& out, T value) {
 template <bool kPrints>
 class Decoder {
  public:
-  Decoder(base::Bytes payload, std::string* out)
+  Decoder(base::Bytes payload, std::string* out, Steps steps)
       : at_(payload.data()),
         end_(at_ + payload.size()),
-        steps_(kStepsPerRecord + kStepsPerByte * payload.size()),
+        steps_(steps),
         out_(out),
         out_end_(kPrints ? out->size() + kJsonBytesMax : 0) {}
 
@@ -61,6 +62,8 @@ class Decoder {
     if (left() > 0) return refuse("{} bytes are left after the schema's last value.", left());
     return {};
   }
+
+  [[nodiscard]] Steps steps() const { return steps_; }
 
   Result<const Type*> branch(const Type& of_union) {
     std::size_t index = 0;
@@ -192,11 +195,12 @@ class Decoder {
   }
 
   [[gnu::always_inline]] bool spend(std::uint64_t steps) {
-    if (steps > steps_) {
+    if (std::cmp_greater(steps, steps_)) {
+      steps_ = -1;
       return fail("The record claims more values than the limit of {} and {} for each byte.",
                   kStepsPerRecord, kStepsPerByte);
     }
-    steps_ -= steps;
+    steps_ -= static_cast<Steps>(steps);
     return true;
   }
 
@@ -247,25 +251,34 @@ class Decoder {
 
   const std::byte* at_;
   const std::byte* const end_;
-  std::uint64_t steps_;
+  Steps steps_;
   std::size_t depth_ = 0;
   std::string* const out_;
   const std::size_t out_end_;
   Error error_;
 };
 
+std::size_t steps_for(base::Bytes payload) {
+  return kStepsPerRecord + kStepsPerByte * payload.size();
+}
+
 }  // namespace
 
-Result<void> check(const Type& type, base::Bytes payload) {
-  return Decoder<false>(payload, nullptr).run(type);
+Result<void> check(const Type& type, base::Bytes payload, Steps& left) {
+  return internal::within(left, steps_for(payload), [&](Steps& steps) {
+    Decoder<false> decoder(payload, nullptr, steps);
+    Result<void> done = decoder.run(type);
+    steps = decoder.steps();
+    return done;
+  });
 }
 
 Result<const Type*> branch_of(const Type& of_union, base::Bytes payload) {
-  return Decoder<false>(payload, nullptr).branch(of_union);
+  return Decoder<false>(payload, nullptr, 0).branch(of_union);
 }
 
 Result<void> decode(const Type& type, base::Bytes payload, std::string& out) {
-  return Decoder<true>(payload, &out).run(type);
+  return Decoder<true>(payload, &out, static_cast<Steps>(steps_for(payload))).run(type);
 }
 
 }  // namespace moldau::serde::avro

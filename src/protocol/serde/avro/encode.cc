@@ -293,7 +293,8 @@ Result<std::string> encode(const Type& type, std::string_view text) {
   if (type.kind == Kind::kBytes) return parse_binary(type, document.root());
   std::string payload = encoder.take();
   // What the limits of a reader refuse is not written.
-  TRY(check(type, base::as_bytes(payload)));
+  Steps left = INT64_MAX;
+  TRY(check(type, base::as_bytes(payload), left));
   return payload;
 }
 

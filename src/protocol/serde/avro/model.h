@@ -109,9 +109,9 @@ struct Model {
 // Fills in the rest of a model that has its document.
 [[nodiscard]] Result<void> build(Model& model, std::span<const Model* const> references);
 [[nodiscard]] std::string text_of(const Model& model, bool normalized);
-[[nodiscard]] std::vector<Error> differences(const Type& reader, const Type& writer);
+[[nodiscard]] std::vector<Error> differences(const Type& reader, const Type& writer, Steps& steps);
 
-[[nodiscard]] Result<void> check(const Type& type, base::Bytes payload);
+[[nodiscard]] Result<void> check(const Type& type, base::Bytes payload, Steps& left);
 [[nodiscard]] Result<const Type*> branch_of(const Type& of_union, base::Bytes payload);
 // After an error `out` holds a part.
 [[nodiscard]] Result<void> decode(const Type& type, base::Bytes payload, std::string& out);

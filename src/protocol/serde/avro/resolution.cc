@@ -26,6 +26,8 @@ Error mismatch(const Type& reader, const Type& writer) {
 
 class Resolution {
  public:
+  explicit Resolution(Steps& steps) : verdicts_(steps) {}
+
   Errors run(const Type& reader, const Type& writer) {
     return verdicts_.finish(compare(reader, writer));
   }
@@ -126,13 +128,13 @@ class Resolution {
     return found;
   }
 
-  errors::Verdicts<Type> verdicts_{kComparisonStepsMax};
+  errors::Verdicts<Type> verdicts_;
 };
 
 }  // namespace
 
-std::vector<Error> differences(const Type& reader, const Type& writer) {
-  return Resolution().run(reader, writer);
+std::vector<Error> differences(const Type& reader, const Type& writer, Steps& steps) {
+  return Resolution(steps).run(reader, writer);
 }
 
 }  // namespace moldau::serde::avro

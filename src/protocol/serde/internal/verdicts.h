@@ -27,10 +27,17 @@ inline void add_all(Errors& to, Errors more) {
   add_all(to, std::move(more), [](Error&) {});
 }
 
+inline Error too_complex() {
+  return error(
+      "The schemas are too complex to compare. Simplify them, or set the subject's "
+      "compatibility to NONE.");
+}
+
 template <class Reader, class Writer = Reader>
 class Verdicts {
  public:
-  explicit Verdicts(std::size_t steps) : steps_(static_cast<std::int64_t>(steps)) {}
+  // Takes what it spends off `steps`.
+  explicit Verdicts(std::int64_t& steps) : steps_(steps) {}
 
   // A pair that is met again within its own comparison counts as compatible. If the comparison
   // then fails, all that may rest on that guess is forgotten.
@@ -68,15 +75,9 @@ class Verdicts {
   static constexpr std::size_t kNestingMax = 4 * kDepthMax;
   static constexpr std::size_t kStepsPerPair = 8;
 
-  static Error too_complex() {
-    return error(
-        "The schemas are too complex to compare. Simplify them, or set the subject's "
-        "compatibility to NONE.");
-  }
-
   Known known_;
   std::vector<typename Known::iterator> hopeful_;
-  std::int64_t steps_;
+  std::int64_t& steps_;
   std::size_t depth_ = 0;
 };
 

@@ -214,6 +214,7 @@ class Builder {
     const std::string_view fragment =
         link.target.substr(std::min(name.size() + 1, link.target.size()));
     Resource* resource = name.empty() ? link.within : TRY(find_resource(name, *link.within));
+    if (resource == nullptr) return &stand_in(resolve_uri(link.within->uri, name), fragment);
     const Value* target = nullptr;
     if (fragment.empty() || fragment.starts_with('/')) {
       target = follow_pointer(*resource->root, fragment);
@@ -225,6 +226,16 @@ class Builder {
     return in_field(read(*target, *resource), link.target);
   }
 
+  Node& stand_in(const std::string& uri, std::string_view fragment) {
+    Node& node = add_node();
+    node.opaque = "a $ref to a document that is not among its references";
+    node.missing = *model_.missing_targets.insert(fmt::format("{}#{}", uri, fragment)).first;
+    if (missing_.insert(uri).second) model_.missing.push_back(uri);
+    cannot_check(fmt::format("its $ref {} is not among its references", cited(uri)));
+    return node;
+  }
+
+  // Null if the document is not there.
   Result<Resource*> find_resource(std::string_view name, Resource& within) {
     if (name.size() > kUriBytesMax) return refuse("A $ref has over {} bytes.", kUriBytesMax);
     Scope& scope = *within.scope;
@@ -239,8 +250,9 @@ class Builder {
     if (source == nullptr && own != scope.resources.end()) return own->second;
     if (source == nullptr) source = among(reachable_);
     if (source != nullptr) return in_field(load(*source, uri), name);
-    return refuse("The $ref {} is never fetched. Register that schema, and name it as a reference.",
-                  cited(name));
+    if (model_.missing_targets.size() < kReferencesMax) return nullptr;
+    return refuse("Over {} $ref lead to documents that are not among the references.",
+                  kReferencesMax);
   }
 
   Result<void> check_chain(const Link& link) const {
@@ -430,11 +442,11 @@ class Builder {
       cannot_check(
           fmt::format("RE2 cannot match the pattern {} ({})", cited(text), compiled.error()));
     } else if (model_.regexes.size() > kPatternsMax ||
-               model_.instructions + compiled->steps("") > kPatternInstructionsMax) {
+               model_.instructions + compiled->instructions() > kPatternInstructionsMax) {
       cannot_check(fmt::format("it has more than {} patterns, or they have over {} instructions",
                                kPatternsMax, kPatternInstructionsMax));
     } else {
-      model_.instructions += compiled->steps("");
+      model_.instructions += compiled->instructions();
       entry->second.steps_per_byte = steps_per_byte(text, *compiled);
       entry->second.compiled = std::move(*compiled);
     }
@@ -445,6 +457,7 @@ class Builder {
   Model model_;
   std::map<std::string, const Source*> reachable_;
   std::map<const Source*, Resource*> loaded_;
+  std::set<std::string> missing_;
   std::size_t loaded_bytes_ = 0;
   std::deque<Scope> scopes_;
   std::deque<Resource> resources_;

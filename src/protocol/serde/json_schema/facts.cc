@@ -25,7 +25,7 @@ bool only_leads_on(const Node& node) {
          !node.unique_items && !node.contains && is_open(node.property_count) &&
          node.required.empty() && node.properties.empty() && node.pattern_properties.empty() &&
          !node.other_properties && !node.property_names && node.dependencies.empty() &&
-         node.choices.empty() && !node.negated && !node.condition;
+         node.choices.empty() && !node.negated && !node.condition && node.missing.empty();
 }
 
 bool bounds_exclude(const Facts& facts) {

@@ -45,6 +45,8 @@ const Node* under_pattern(const Node& node, const Regex& regex) {
 
 class Inclusion {
  public:
+  explicit Inclusion(Steps& steps) : verdicts_(steps) {}
+
   Errors run(const Node& reader, const Node& writer) {
     return verdicts_.finish(compare(&reader, find_.of({&writer})));
   }
@@ -103,6 +105,10 @@ class Inclusion {
   }
 
   Errors compare_keywords(const Node& reader, const Facts& writer) {
+    if (!reader.missing.empty() &&
+        any_fact(writer, [&](const Node& fact) { return fact.missing == reader.missing; })) {
+      return {};
+    }
     if (!reader.opaque.empty()) {
       return {error("The reader has {}, with which no change can be proved compatible.",
                     reader.opaque)};
@@ -399,14 +405,14 @@ class Inclusion {
     return found;
   }
 
-  errors::Verdicts<Node, Facts> verdicts_{kComparisonStepsMax};
+  errors::Verdicts<Node, Facts> verdicts_;
   FactFinder find_{verdicts_.steps()};
 };
 
 }  // namespace
 
-std::vector<Error> differences(const Node& reader, const Node& writer) {
-  return Inclusion().run(reader, writer);
+std::vector<Error> differences(const Node& reader, const Node& writer, Steps& steps) {
+  return Inclusion(steps).run(reader, writer);
 }
 
 }  // namespace moldau::serde::json_schema

@@ -4,6 +4,7 @@
 #include "base/result.h"
 #include "serde/internal/formats.h"
 #include "serde/internal/reachable.h"
+#include "serde/internal/steps.h"
 #include "serde/json_schema/model.h"
 #include "serde/json_schema/validator.h"
 
@@ -49,15 +50,18 @@ class JsonSchema final : public Schema {
     return out;
   }
 
-  // The automaton that RE2 builds while it matches is not in it.
   std::size_t heap_bytes() const override {
-    std::size_t bytes = sizeof(*this) + source_.document.heap_bytes() +
-                        model_.regexes.size() * 2048 + model_.instructions * 16;
+    std::size_t bytes = sizeof(*this) + source_.document.heap_bytes();
+    for (const auto& [text, regex] : model_.regexes) {
+      bytes += sizeof(regex) + (regex.compiled ? regex.compiled->heap_bytes_max() : 0);
+    }
+    for (const std::string& target : model_.missing_targets)
+      bytes += 2 * base::heap_bytes(sizeof(target) + target.size());
     for (const auto& node : model_.nodes) bytes += heap_bytes_of(*node);
     return bytes;
   }
 
-  std::vector<Error> cannot_read(const Schema& writer) const override {
+  std::vector<Error> cannot_read(const Schema& writer, Steps& left) const override {
     const Model& other = static_cast<const JsonSchema&>(writer).model_;
     // It also holds for keywords that cannot be compared.
     const auto identity = [](const Source* one) { return identity_of(one->document.root()); };
@@ -65,22 +69,27 @@ class JsonSchema final : public Schema {
         std::ranges::equal(model_.sources, other.sources, {}, identity, identity)) {
       return {};
     }
-    return differences(*model_.nodes[0], *other.nodes[0]);
+    return internal::within(left, kComparisonStepsMax, [&](Steps& steps) {
+      return differences(*model_.nodes[0], *other.nodes[0], steps);
+    });
   }
+
+  std::span<const std::string> missing() const override { return model_.missing; }
 
   Result<std::string_view> record_name(base::Bytes) const override {
     const json::Value* title = source_.document.root().find("title");
     return title != nullptr && title->is(json::Kind::kString) ? title->text : std::string_view();
   }
 
-  Result<void> validate(base::Bytes payload) const override {
+  Result<void> validate(base::Bytes payload, Steps& left) const override {
     if (model_.unchecked) return std::unexpected(*model_.unchecked);
-    TRY(read(base::as_text(payload)));
+    TRY(read(base::as_text(payload), left));
     return {};
   }
 
   Result<void> to_json(base::Bytes payload, std::string& out) const override {
-    const json::Document document = TRY(read(base::as_text(payload)));
+    Steps left = INT64_MAX;
+    const json::Document document = TRY(read(base::as_text(payload), left));
     json::append(out, document.root());
     return {};
   }
@@ -93,10 +102,12 @@ class JsonSchema final : public Schema {
 
  private:
   // A schema that cannot check records still lets them be read and written.
-  Result<json::Document> read(std::string_view text) const {
+  Result<json::Document> read(std::string_view text, Steps& left) const {
     json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
-    auto steps = static_cast<std::int64_t>(kStepsPerRecord + kStepsPerByte * text.size());
-    if (!model_.unchecked) TRY(Validator(steps).validate(*model_.nodes[0], document.root()));
+    if (model_.unchecked) return document;
+    TRY(internal::within(left, kStepsPerRecord + kStepsPerByte * text.size(), [&](Steps& steps) {
+      return Validator(steps).validate(*model_.nodes[0], document.root());
+    }));
     return document;
   }
 

@@ -50,7 +50,6 @@ TEST(JsonSchema, RefusesAMalformedSchemaAndSaysWhere) {
       {"{'properties':{'a':{'type':'int'}}}", "properties.a.type: The type is \"int\""},
       {"{'minLength':-1}", "whole number"},
       {"{'multipleOf':0}", "over 0"},
-      {"{'$ref':'https://example.com/a.json'}", "never fetched"},
       {"{'$ref':'#/definitions/a'}", "leads nowhere"},
       {"{'$ref':'#'}", "circle"},
       {times(102, "{'not':") + "{}" + times(102, "}"), "more than 100 deep"},
@@ -110,6 +109,20 @@ TEST(JsonSchema, FollowsReferencesByTheNamesThatEachSchemaGivesThem) {
   EXPECT_TRUE(says(why_invalid(order("integer"), "{'p':[1.5]}"), "p[0]: "));
   EXPECT_EQ(verdict(order("number"), order("integer")), "");
   EXPECT_TRUE(says(verdict(order("integer"), order("number")), "p[]: The writer allows the type"));
+}
+
+TEST(JsonSchema, ComparesAMissingDocumentOnlyWithItself) {
+  const auto with = [](std::string_view target, std::string_view more) {
+    return schema(fmt::format("{{'properties':{{'a':{{'$ref':'https://example.com/{}'}}}}{}}}",
+                              target, more));
+  };
+  const SchemaPtr old = with("a#/x", ",'required':['a']");
+  ASSERT_EQ(old->missing().size(), 1U);
+  EXPECT_EQ(old->missing()[0], "https://example.com/a");
+  EXPECT_TRUE(says(why_invalid(old, "{'a':1}"), "not among its references"));
+  EXPECT_EQ(verdict(with("a#/x", ""), old), "");
+  EXPECT_TRUE(says(verdict(with("a#/y", ""), old), "no change can be proved"));
+  EXPECT_TRUE(says(verdict(schema("{'properties':{'a':{'type':'null'}}}"), old), "a: "));
 }
 
 TEST(JsonSchema, NoticesThatOnlyAReferenceHasChanged) {
@@ -213,6 +226,18 @@ TEST(JsonSchema, AddsAChoiceToHundreds) {
     EXPECT_EQ(verdict(events(0), events(1)), "");
     EXPECT_TRUE(says(verdict(events(1), events(0)), "No choice"));
   }
+}
+
+TEST(JsonSchema, TakesItsStepsOffThoseOfASeries) {
+  const SchemaPtr costly = schema("{'allOf':[" + times(1000, "{},") + "{}]}");
+  Steps left = 1500;
+  EXPECT_TRUE(costly->validate(base::as_bytes("1"), left));
+  EXPECT_EQ(left, 498);
+  EXPECT_FALSE(costly->validate(base::as_bytes("1"), left));
+  EXPECT_LT(left, 0);
+  left = 1500;
+  EXPECT_FALSE(costly->cannot_read(*schema("{}"), left).empty());
+  EXPECT_LT(left, 0);
 }
 
 TEST(JsonSchema, LimitsTheStepsForARecord) {

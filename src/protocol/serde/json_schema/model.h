@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "pattern/pattern.h"
+#include "pattern/compact.h"
 #include "serde/internal/decimal.h"
 #include "serde/internal/errors.h"
 #include "serde/internal/json.h"
@@ -79,14 +79,14 @@ struct NumberRule {
 
 struct Regex {
   std::string_view text;
-  std::optional<pattern::Pattern> compiled;  // none if RE2 cannot match it
+  std::optional<pattern::Compact> compiled;  // none if RE2 cannot match it
   std::size_t steps_per_byte = 0;            // at worst
 };
 
 // The pattern is ECMA-262's, and may match anywhere in a text. The error is a clause.
-[[nodiscard]] std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text);
+[[nodiscard]] std::expected<pattern::Compact, std::string> compile_regex(std::string_view text);
 
-[[nodiscard]] std::size_t steps_per_byte(std::string_view text, const pattern::Pattern& compiled);
+[[nodiscard]] std::size_t steps_per_byte(std::string_view text, const pattern::Compact& compiled);
 
 // A value must meet all of it. A null pointer demands nothing.
 struct Node {
@@ -97,6 +97,7 @@ struct Node {
   bool unique_items = false;
   bool exactly_one = false;  // of `choices`
   std::string_view opaque;   // a keyword whose meaning the graph lacks
+  std::string_view missing;  // the URI of a $ref whose document is not there
 
   std::optional<std::map<std::string, const json::Value*>> values;  // by their identities
   std::vector<NumberRule> number_rules;
@@ -143,13 +144,15 @@ struct Model {
   std::size_t instructions = 0;  // of the regexes
   std::vector<const Source*> sources;
   std::vector<std::uint32_t> targets;  // of each $ref
-  std::optional<Error> unchecked;      // why it cannot validate records
+  std::set<std::string> missing_targets;
+  std::vector<std::string> missing;  // the documents of those
+  std::optional<Error> unchecked;    // why it cannot validate records
 };
 
 using NamedSources = std::span<const std::pair<std::string_view, const Source*>>;
 
 // `reachable` has the references of references too.
 [[nodiscard]] Result<Model> build(const Source& source, NamedSources reachable);
-[[nodiscard]] std::vector<Error> differences(const Node& reader, const Node& writer);
+[[nodiscard]] std::vector<Error> differences(const Node& reader, const Node& writer, Steps& steps);
 
 }  // namespace moldau::serde::json_schema

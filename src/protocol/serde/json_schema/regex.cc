@@ -43,8 +43,8 @@ std::string take_escape(std::string_view& text, bool in_class) {
 
 }  // namespace
 
-std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text) {
-  if (text.size() > pattern::kTextBytesMax) return pattern::Pattern::compile(text);
+std::expected<pattern::Compact, std::string> compile_regex(std::string_view text) {
+  if (text.size() > pattern::kTextBytesMax) return pattern::Compact::compile(text);
   std::string out;
   bool in_class = false;
   int open = 0;
@@ -65,15 +65,15 @@ std::expected<pattern::Pattern, std::string> compile_regex(std::string_view text
   }
   // Else the text could close the group that it is put in.
   if (open != 0 || in_class) return std::unexpected("its brackets do not match");
-  return pattern::Pattern::compile("(?s:.*)(?:" + out + ")(?s:.*)");
+  return pattern::Compact::compile("(?s:.*)(?:" + out + ")(?s:.*)");
 }
 
 // A pattern like ^.{1,1000}$ has a long program, but a match is at only a few places of it at once.
-std::size_t steps_per_byte(std::string_view text, const pattern::Pattern& compiled) {
+std::size_t steps_per_byte(std::string_view text, const pattern::Compact& compiled) {
   const auto repeats = [](char c) { return std::string_view("*+?{").contains(c); };
   const bool is_narrow = text.starts_with('^') && text.find_first_of("(|") == text.npos &&
                          std::ranges::count_if(text, repeats) <= 1;
-  return std::min<std::size_t>(compiled.steps(""), is_narrow ? 16 * text.size() : SIZE_MAX);
+  return std::min<std::size_t>(compiled.instructions(), is_narrow ? 16 * text.size() : SIZE_MAX);
 }
 
 }  // namespace moldau::serde::json_schema

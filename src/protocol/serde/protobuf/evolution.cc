@@ -7,11 +7,15 @@
 #include <fmt/core.h>
 
 #include "serde/internal/errors.h"
+#include "serde/internal/steps.h"
+#include "serde/internal/verdicts.h"
 
 namespace moldau::serde::protobuf {
 namespace {
 
 using Field = pb::FieldDescriptor;
+
+constexpr std::size_t kProtobufComparisonStepsMax = 2'000'000;
 
 // Stands for all types that read each other's values.
 Field::Type family_of(const Field& field) {
@@ -44,9 +48,16 @@ std::string described_type(const Field& field) {
   return field.enum_type() != nullptr ? field.enum_type()->full_name() : field.type_name();
 }
 
+// An imported message may move to another package, which no record shows.
+std::string_view name_in_package(const pb::Descriptor& type) {
+  const std::size_t package = type.file()->package().size();
+  return std::string_view(type.full_name()).substr(package == 0 ? 0 : package + 1);
+}
+
 class Evolution {
  public:
-  std::vector<Error> compare(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
+  std::vector<Error> compare(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer,
+                             Steps& steps) {
     if (reader.package() != writer.package()) {
       return {
           errors::error("PACKAGE_CHANGED: The package is {} in the reader's schema and {} in "
@@ -60,6 +71,8 @@ class Evolution {
     // A list in place of recursion: types can refer to each other in chains of any length.
     for (std::size_t i = 0; i < pairs_.size(); ++i) {
       const auto [read, written] = pairs_[i];
+      steps -= 8 + read->field_count() + written->field_count() + written->nested_type_count();
+      if (steps < 0) return {errors::too_complex()};
       compare_messages(*read, *written, written->file() == &writer);
     }
     return std::move(found_);
@@ -73,7 +86,7 @@ class Evolution {
   void pair(const pb::Descriptor* reader, const pb::Descriptor& writer) {
     if (reader == nullptr) {
       report(writer.full_name(), "MESSAGE_REMOVED: The reader's schema lacks this message.");
-    } else if (reader != &writer && seen_.insert(&writer).second) {
+    } else if (reader != &writer && seen_.emplace(reader, &writer).second) {
       pairs_.emplace_back(reader, &writer);
     }
   }
@@ -87,20 +100,15 @@ class Evolution {
     for (int i = 0; i < writer.field_count(); ++i) {
       const Field& written = *writer.field(i);
       const Field* read = reader.FindFieldByNumber(written.number());
-      const pb::OneofDescriptor* oneof = written.real_containing_oneof();
       if (read != nullptr) {
         compare_fields(*read, written);
       } else if (written.is_required()) {
         report(written.full_name(),
                "REQUIRED_FIELD_REMOVED: The reader's schema lacks this required field.");
       }
-      if (oneof == nullptr || reader.FindOneofByName(oneof->name()) == nullptr) continue;
-      if (read == nullptr || read->real_containing_oneof() == nullptr) {
-        report(written.full_name(),
-               fmt::format("ONEOF_FIELD_REMOVED: The oneof {} of the reader's schema lacks this "
-                           "field.",
-                           oneof->name()));
-      }
+    }
+    for (int i = 0; i < writer.real_oneof_decl_count(); ++i) {
+      compare_members(reader, *writer.oneof_decl(i));
     }
     for (int i = 0; i < reader.field_count(); ++i) {
       const Field& read = *reader.field(i);
@@ -113,6 +121,24 @@ class Evolution {
     }
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) {
       compare_oneof(*reader.oneof_decl(i), writer);
+    }
+  }
+
+  // A reader that knows only some members of a oneof takes the others for none.
+  void compare_members(const pb::Descriptor& reader, const pb::OneofDescriptor& writer) {
+    bool is_kept = reader.FindOneofByName(writer.name()) != nullptr;
+    std::vector<const Field*> lost;
+    for (int i = 0; i < writer.field_count(); ++i) {
+      const bool known = reader.FindFieldByNumber(writer.field(i)->number()) != nullptr;
+      is_kept = is_kept || known;
+      if (!known) lost.push_back(writer.field(i));
+    }
+    if (!is_kept) return;
+    for (const Field* field : lost) {
+      report(
+          field->full_name(),
+          fmt::format("ONEOF_FIELD_REMOVED: The reader's schema lacks this field of the oneof {}.",
+                      writer.name()));
     }
   }
 
@@ -152,7 +178,7 @@ class Evolution {
       const std::string_view of_key = type_change(*read->field(0), *written->field(0));
       return of_key.empty() ? type_change(*read->field(1), *written->field(1)) : of_key;
     }
-    if (read->full_name() != written->full_name()) return "FIELD_NAMED_TYPE_CHANGED";
+    if (name_in_package(*read) != name_in_package(*written)) return "FIELD_NAMED_TYPE_CHANGED";
     pair(read, *written);
     return {};
   }
@@ -176,15 +202,16 @@ class Evolution {
   }
 
   std::vector<std::pair<const pb::Descriptor*, const pb::Descriptor*>> pairs_;
-  std::set<const pb::Descriptor*> seen_;
+  std::set<std::pair<const pb::Descriptor*, const pb::Descriptor*>> seen_;
   std::vector<Error> found_;
 };
 
 }  // namespace
 
-std::vector<Error> read_failures(const pb::FileDescriptor& reader,
-                                 const pb::FileDescriptor& writer) {
-  return Evolution().compare(reader, writer);
+std::vector<Error> read_failures(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer,
+                                 Steps& left) {
+  return internal::within(left, kProtobufComparisonStepsMax,
+                          [&](Steps& steps) { return Evolution().compare(reader, writer, steps); });
 }
 
 }  // namespace moldau::serde::protobuf

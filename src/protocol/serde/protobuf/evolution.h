@@ -12,6 +12,6 @@ namespace moldau::serde::protobuf {
 namespace pb = google::protobuf;
 
 [[nodiscard]] std::vector<Error> read_failures(const pb::FileDescriptor& reader,
-                                               const pb::FileDescriptor& writer);
+                                               const pb::FileDescriptor& writer, Steps& left);
 
 }  // namespace moldau::serde::protobuf

@@ -187,9 +187,18 @@ class JsonWriter {
     fmt::format_to(std::back_inserter(out_), "{}", value);
   }
   template <class Real>
-  void real(Real value) {
-    if (std::isfinite(value)) return number(value);
-    out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+  void real(const Field& field, Real value) {
+    if (!std::isfinite(value)) {
+      out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+      return;
+    }
+    const std::size_t begin = out_.size();
+    number(value);
+    // SQL divides whole numbers without a remainder. A Value holds those too.
+    if (out_.find_first_of(".e", begin) == std::string::npos &&
+        shape_of(*field.containing_type()) != Shape::kValue) {
+      out_ += ".0";
+    }
   }
 
   void scalar(const Field& field, const WireField& value) {
@@ -211,9 +220,9 @@ class JsonWriter {
       case Field::TYPE_BOOL:
         return number(value.bits != 0);
       case Field::TYPE_FLOAT:
-        return real(std::bit_cast<float>(low));
+        return real(field, std::bit_cast<float>(low));
       case Field::TYPE_DOUBLE:
-        return real(std::bit_cast<double>(value.bits));
+        return real(field, std::bit_cast<double>(value.bits));
       case Field::TYPE_STRING:
         return json::append_string(out_, value.bytes);
       case Field::TYPE_BYTES:

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,6 +45,39 @@ class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
   Error error;
 };
 
+// libprotobuf 3.21 refuses two fields of proto3 whose names differ only in case and underscores,
+// such as _id and id. Later compilers and Java take them. Returns whether it has renamed any.
+bool rename_lookalikes(pb::DescriptorProto& message) {
+  bool renamed = false;
+  std::set<std::string> seen;
+  // The fields that may be maps come first, since a map's entry is named after it.
+  for (const bool maps : {true, false}) {
+    for (pb::FieldDescriptorProto& field : *message.mutable_field()) {
+      if (field.type_name().ends_with("Entry") != maps) continue;
+      std::string plain;
+      for (const char c : field.name()) {
+        if (c != '_') plain += static_cast<char>(c | 0x20);
+      }
+      if (seen.insert(plain).second) continue;
+      field.set_name(fmt::format("{}_{}", field.name(), field.number()));
+      renamed = true;
+    }
+  }
+  for (auto& nested : *message.mutable_nested_type())
+    renamed = rename_lookalikes(nested) || renamed;
+  return renamed;
+}
+
+// Java's serializer counts without the entries of maps when it normalizes. Its index can be told
+// from that of a descriptor only if the latter is such an entry, which no record is.
+const pb::Descriptor* nested_at(const pb::Descriptor& outer, int index) {
+  if (outer.nested_type(index)->map_key() == nullptr) return outer.nested_type(index);
+  for (int i = 0; i < outer.nested_type_count(); ++i) {
+    if (outer.nested_type(i)->map_key() == nullptr && index-- == 0) return outer.nested_type(i);
+  }
+  return nullptr;
+}
+
 struct Indexed {
   const pb::Descriptor* type = nullptr;
   std::string_view bytes;
@@ -57,6 +91,19 @@ class ProtobufSchema final : public Schema {
         types_{.pool = &pool_} {}
 
   [[nodiscard]] std::span<const Reference> references() const { return references_; }
+
+  // A schema with lookalikes is validated under other names, and then built without validation.
+  static Result<std::shared_ptr<ProtobufSchema>> of(std::string_view source,
+                                                    std::span<const Reference> references) {
+    auto schema = std::make_shared<ProtobufSchema>(references);
+    TRY(schema->build(source));
+    if (!schema->renamed_) return schema;
+    schema = std::make_shared<ProtobufSchema>(references);
+    schema->validated_ = true;
+    schema->pool_.InternalSetLazilyBuildDependencies();
+    TRY(schema->build(source));
+    return schema;
+  }
 
   Result<void> build(std::string_view source) {
     for (const Reference* one : TRY(internal::reachable_from<ProtobufSchema>(references_))) {
@@ -85,15 +132,17 @@ class ProtobufSchema final : public Schema {
     return kPoolBytes + kPoolBytesPerDescriptorByte * descriptor_bytes_ + text_.capacity();
   }
 
-  [[nodiscard]] std::vector<Error> cannot_read(const Schema& writer) const override {
-    return read_failures(*file_, *static_cast<const ProtobufSchema&>(writer).file_);
+  [[nodiscard]] std::vector<Error> cannot_read(const Schema& writer, Steps& left) const override {
+    return read_failures(messages_file(),
+                         static_cast<const ProtobufSchema&>(writer).messages_file(), left);
   }
 
   [[nodiscard]] Result<std::string_view> record_name(base::Bytes payload) const override {
     return TRY(indexed(payload)).type->full_name();
   }
 
-  [[nodiscard]] Result<void> validate(base::Bytes payload) const override {
+  // It counts no steps, since it takes about as long for each byte under any schema.
+  [[nodiscard]] Result<void> validate(base::Bytes payload, Steps& /*left*/) const override {
     const Indexed message = TRY(indexed(payload));
     return check_message(types_, *message.type, message.bytes);
   }
@@ -116,9 +165,18 @@ class ProtobufSchema final : public Schema {
   }
 
  private:
+  // A schema that only passes on another one stands for that.
+  [[nodiscard]] const pb::FileDescriptor& messages_file() const {
+    const pb::FileDescriptor* file = file_;
+    while (file->message_type_count() == 0 && file->enum_type_count() == 0 &&
+           file->public_dependency_count() == 1) {
+      file = file->public_dependency(0);
+    }
+    return *file;
+  }
+
   // Adds the file's imports before it.
-  Result<const pb::FileDescriptor*> add_file(const pb::FileDescriptorProto& file,
-                                             std::size_t depth) {
+  Result<const pb::FileDescriptor*> add_file(pb::FileDescriptorProto& file, std::size_t depth) {
     descriptor_bytes_ += file.ByteSizeLong();
     if (descriptor_bytes_ > kDescriptorBytesMax) {
       return refuse("The schema and its imports have more than {} bytes.", kDescriptorBytesMax);
@@ -141,6 +199,9 @@ class ProtobufSchema final : public Schema {
       imported.set_name(name);
       TRY(add_file(imported, depth + 1));
     }
+    for (pb::DescriptorProto& message : *file.mutable_message_type()) {
+      if (!validated_ && file.syntax() == "proto3" && rename_lookalikes(message)) renamed_ = true;
+    }
     FirstBuildError first;
     const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(file, &first);
     if (built == nullptr) return std::unexpected(std::move(first.error));
@@ -153,6 +214,7 @@ class ProtobufSchema final : public Schema {
   // A count and as many indexes, each in zigzag. A count of 0 stands for the first message.
   [[nodiscard]] Result<Indexed> indexed(base::Bytes payload) const {
     Indexed found{.bytes = base::as_text(payload)};
+    const pb::FileDescriptor& file = messages_file();
     std::uint64_t count = 0;
     if (!take_varint(found.bytes, count) || count % 2 != 0) return refuse_indexes();
     for (std::uint64_t i = 0; i < std::max<std::uint64_t>(count / 2, 1); ++i) {
@@ -161,10 +223,11 @@ class ProtobufSchema final : public Schema {
         return refuse_indexes();
       }
       const pb::Descriptor* outer = found.type;
-      const int known = outer != nullptr ? outer->nested_type_count() : file_->message_type_count();
+      const int known = outer != nullptr ? outer->nested_type_count() : file.message_type_count();
       if (std::cmp_greater_equal(index / 2, known)) return refuse_indexes();
       const auto place = static_cast<int>(index / 2);
-      found.type = outer != nullptr ? outer->nested_type(place) : file_->message_type(place);
+      found.type = outer != nullptr ? nested_at(*outer, place) : file.message_type(place);
+      if (found.type == nullptr) return refuse_indexes();
     }
     return found;
   }
@@ -186,15 +249,15 @@ class ProtobufSchema final : public Schema {
   }
 
   [[nodiscard]] Result<const pb::Descriptor*> message_named(std::string_view name) const {
-    if (file_->message_type_count() == 0) return refuse("The schema has no message.");
-    if (name.empty()) return file_->message_type(0);
-    for (const std::string& full :
-         {file_->package() + "." + std::string(name), std::string(name)}) {
+    const pb::FileDescriptor& file = messages_file();
+    if (file.message_type_count() == 0) return refuse("The schema has no message.");
+    if (name.empty()) return file.message_type(0);
+    for (const std::string& full : {file.package() + "." + std::string(name), std::string(name)}) {
       const pb::Descriptor* type = pool_.FindMessageTypeByName(full);
-      if (type != nullptr && type->file() == file_) return type;
+      if (type != nullptr && type->file() == &file) return type;
     }
     return refuse("The schema has no message {}. Its first is {}.", cited(name),
-                  file_->message_type(0)->full_name());
+                  file.message_type(0)->full_name());
   }
 
   std::vector<Reference> references_;
@@ -204,6 +267,8 @@ class ProtobufSchema final : public Schema {
   Types types_;
   std::string text_;
   std::size_t descriptor_bytes_ = 0;
+  bool renamed_ = false;
+  bool validated_ = false;
 };
 
 }  // namespace
@@ -212,8 +277,7 @@ class ProtobufSchema final : public Schema {
 namespace moldau::serde::internal {
 
 Result<SchemaPtr> parse_protobuf(std::string_view text, std::span<const Reference> references) {
-  auto sent = std::make_shared<protobuf::ProtobufSchema>(references);
-  TRY(sent->build(text));
+  auto sent = TRY(protobuf::ProtobufSchema::of(text, references));
   const std::string canonical = sent->text(TextForm::kCanonical);
   if (canonical == text) return sent;
   if (canonical.size() > kSchemaBytesMax) {
@@ -223,12 +287,12 @@ Result<SchemaPtr> parse_protobuf(std::string_view text, std::span<const Referenc
         canonical.size(), kSchemaBytesMax);
   }
   // The schema is what its stored text says, so it means the same after a restart.
-  auto stored = std::make_shared<protobuf::ProtobufSchema>(references);
-  if (const Result<void> built = stored->build(canonical); !built) {
+  auto stored = protobuf::ProtobufSchema::of(canonical, references);
+  if (!stored) {
     return errors::refuse("The schema cannot be written as a .proto file. {}",
-                          built.error().text());
+                          stored.error().text());
   }
-  return stored;
+  return *stored;
 }
 
 }  // namespace moldau::serde::internal

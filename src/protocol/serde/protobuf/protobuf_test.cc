@@ -321,6 +321,9 @@ TEST(ProtobufEvolution, FollowsTheRulesOfRegistries) {
        "FIELD_MOVED_TO_EXISTING_ONEOF"},
       {"oneof o { int32 a = 1; int32 b = 2; }", "oneof o { int32 a = 1; }", "ONEOF_FIELD_REMOVED"},
       {"oneof o { int32 a = 1; int32 b = 2; }", "oneof p { int32 a = 1; int32 b = 2; }", ""},
+      {"oneof o { bool a = 1; B b = 2; }", "oneof p { B b = 2; }", "ONEOF_FIELD_REMOVED"},
+      {"oneof o { bool a = 1; B b = 2; }", "bool a = 1; oneof o { B b = 2; }", ""},
+      {"oneof o { bool a = 1; B b = 2; }", "", ""},
   };
   const auto file = [](std::string_view body) {
     return proto(proto3("message A { " + std::string(body) + " } message B {} enum E { Z = 0; }"));
@@ -342,6 +345,43 @@ TEST(ProtobufEvolution, LooksIntoReferences) {
   const SchemaPtr first = with("message B { int32 n = 1; B next = 2; } message Unused {}");
   EXPECT_EQ(changes(first, with("message B { int64 n = 1; B next = 2; }")), "");
   EXPECT_EQ(changes(first, with("message B { string n = 1; }")), "FIELD_SCALAR_KIND_CHANGED");
+  const auto moved = [](const std::string& type) {
+    return proto(proto3("import 'b.proto'; message A { p.B b = 1; }"),
+                 {{"b.proto", proto(proto3("package p; message B { " + type + " n = 1; }"))}});
+  };
+  EXPECT_EQ(changes(first, moved("int32")), "");
+  EXPECT_EQ(changes(first, moved("string")), "FIELD_SCALAR_KIND_CHANGED");
+}
+
+TEST(ProtobufImports, ASchemaThatOnlyPassesOneOnStandsForIt) {
+  const auto passing_on = [](const std::string& type) {
+    return proto(proto3("import public 'b.proto';"),
+                 {{"b.proto", proto(proto3("package p; message B { " + type + " n = 1; }"))}});
+  };
+  EXPECT_EQ(decoded(*passing_on("int32"), "\0\x08\x01"s), R"({"n":1})");
+  EXPECT_EQ(encoded(*passing_on("int32"), R"({"n":1})", "B"), "\0\x08\x01"s);
+  EXPECT_EQ(changes(passing_on("int32"), passing_on("string")), "FIELD_SCALAR_KIND_CHANGED");
+}
+
+TEST(ProtobufText, MayHaveNamesThatDifferOnlyInUnderscores) {
+  const std::string fields = "string _id = 1; double id = 2; bool m_ = 3; map<bool, A> m = 4;";
+  const SchemaPtr schema = proto(proto3("message A { " + fields + " }"));
+  const std::string json = R"({"_id":"x","id":2.0,"m_":true,"m":{}})";
+  EXPECT_EQ(decoded(*schema, encoded(*schema, json)), json);
+  EXPECT_EQ(canonical(schema->text(TextForm::kSerialized)), schema->text(TextForm::kCanonical));
+  const SchemaPtr user =
+      proto(proto3("import 'a.proto'; message B { A a = 1; }"), {{"a.proto", schema}});
+  EXPECT_EQ(decoded(*user, encoded(*user, "{\"a\":" + json + "}")), "{\"a\":" + json + "}");
+  for (const char* wrong : {"required bool r = 5;", "bool id = 5;", "Unknown u = 5;"}) {
+    EXPECT_NE(refusal(proto3("message A { " + fields + wrong + " }")), "accepted") << wrong;
+  }
+}
+
+TEST(ProtobufRecords, MayCountMessagesWithoutTheEntriesOfMaps) {
+  const SchemaPtr schema =
+      proto(proto3("message A { map<bool, bool> m = 1; message B { int32 n = 1; } }"));
+  EXPECT_EQ(decoded(*schema, "\x04\x00\x02\x08\x07"s), R"({"n":7})");
+  EXPECT_EQ(decoded(*schema, "\x04\x00\x00\x08\x07"s), R"({"n":7})");
 }
 
 }  // namespace
