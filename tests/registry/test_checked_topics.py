@@ -1,5 +1,6 @@
 """Topics that demand schemas: moldau.schema.value, key and subject."""
 
+import json
 import random
 import sys
 import time
@@ -12,7 +13,9 @@ from harness import ROOT, Cluster, expect, thorough
 from registries import call, framed, ok, register, registry_cluster, with_registry
 
 sys.path.insert(0, str(ROOT / "tests" / "balancers"))
+sys.path.insert(0, str(ROOT / "tests" / "links"))
 from balancers import add_listener
+from regions import Region
 
 BET = """syntax = "proto3"; package bets;
          message Bet { repeated Leg legs = 1; } message Leg { double odds = 1; bytes note = 2; }"""
@@ -89,12 +92,64 @@ def check_naming(cluster, node):
         expect_stored(produce(node, topic, bet), 0)
 
 
+def check_costly_schema(cluster, node):
+    create(cluster, "costly", value="full")
+    schema = register(node, "costly-value", {"allOf": [{}] * 30_000, "not": {"const": 2}}, "JSON")
+    good, bad = framed(schema, b"1"), framed(schema, b"2")
+    # The loop leaves these small batches to a worker, which judges all of their records.
+    for packed in (False, True):
+        expect_refused(produce(node, "costly", *[good] * 9, bad, packed=packed), 9, '"not"')
+    expect_refused(produce(node, "costly", *[good] * 1100), 1066, "Send smaller batches")
+    expect_stored(produce(node, "costly", *[good] * 10), 0)
+
+
 def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
     with registry_cluster(folder) as cluster:
         for check in (check_ids, check_bytes, check_naming):
             check(cluster, cluster[1])
         error = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
         expect("need moldau.version 4: a, b, bets, ids" in error, error)
+        check_costly_schema(cluster, cluster[1])
+
+
+@thorough
+def test_a_link_neither_copies_the_demand_nor_has_to_meet_it(folder):
+    with with_registry(Region(folder, "eu")) as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 1, "--config", "retention.ms=987654321")
+        eu.write("t", ["plain"])
+        eu.run("config", "set", "topic", "t", "moldau.schema.value=id")
+        us.link_from(eu, "t")
+        us.wait("it is mirrored", lambda: us.values("t") == ["plain"])
+        settings = us.run("config", "describe", "topic", "t").stdout
+        expect("987654321" in settings and "moldau.schema" not in settings, settings)
+        us.run("config", "set", "topic", "t", "moldau.schema.value=full")
+        eu.run("config", "set", "topic", "t", "moldau.schema.value=none", "retention.ms=876543210")
+        eu.wait("the demand ends", lambda: produce(eu[1], "t", b"more").error == 0)
+        us.wait("it follows", lambda: us.values("t") == ["plain", "more"]
+                and "876543210" in us.run("config", "describe", "topic", "t").stdout)
+        us.run("link", "failover", "eu")
+        us.wait("its own demand holds",
+                lambda: produce(us[1], "t", b"plain").error == INVALID_RECORD)
+
+
+@thorough
+def test_an_imported_schema_with_a_remote_ref_is_found_and_gets_versions(folder):
+    def body(target, **more):
+        schema = {"properties": {"a": {"$ref": f"https://schemas.invalid/{target}"}}} | more
+        return {"schemaType": "JSON", "schema": json.dumps(schema)}
+
+    with registry_cluster(folder) as cluster:
+        node, versions, old = cluster[1], "/subjects/t-value/versions", body("a", required=["a"])
+        expect("never fetched" in call(node, "POST", versions, old)[1]["message"], "it is taken")
+        ok(node, "PUT", "/mode/t-value", {"mode": "IMPORT"})
+        ok(node, "POST", versions, old | {"id": 7})
+        ok(node, "PUT", "/mode/t-value", {"mode": "READWRITE"})
+        for target in (versions, "/subjects/t-value"):
+            expect(ok(node, "POST", target, old)["id"] == 7, target)
+        expect(ok(node, "POST", versions, body("a"))["version"] == 2, "no new version")
+        expect("never fetched" in call(node, "POST", versions, body("b"))[1]["message"], "taken")
+        create(cluster, "t", value="full")
+        expect_refused(produce(node, "t", framed(7, b"{}")), 0, "not among its references")
 
 
 @thorough

@@ -1,6 +1,9 @@
 """The schema registry beside a release that has none."""
 
-from harness import MOLDAU, Cluster, expect
+import re
+
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from polling import wait_for
 from ports import free_ports
 from releases import RELEASED, before
 
@@ -27,3 +30,45 @@ def test_an_old_leader_of_the_schemas_is_named(folder):
         cluster.start(old)
         cluster.wait("it is registered", lambda: cluster.run(*add, via=new))
         expect('"long"' in cluster.run("schema", "get", "a", via=old).stdout, "no schema")
+
+
+@before(0, 5)
+def test_a_topic_demands_schemas_only_while_every_node_checks_them(folder):
+    cluster = Cluster(folder, ["controller", "broker", "broker"])
+    controller, broker, other = cluster
+    controller.command[0] = other.command[0] = RELEASED
+    demand = "config", "set", "topic", "t", "moldau.schema.value=id"
+
+    def restart_as(node, binary):
+        node.stop()
+        node.command[0] = binary
+        cluster.start(node)
+
+    with cluster:
+        cluster.create_topic("t", 1, "-r", 2, "--config", "min.insync.replicas=1")
+        for old, words in ((controller, "moldau.schema.value"), (other, "Upgrade every node")):
+            for command in (demand, ("topic", "create", "u", "--config", demand[-1])):
+                said = cluster.run(*command, status=1, via=broker).stderr
+                expect(words in said, said)
+            restart_as(old, MOLDAU)
+        cluster.run(*demand, via=broker)
+        cluster.wait("plain text is refused", lambda: "names no schema" in cluster.run(
+            "produce", "t", text="plain\n", status=None, via=broker).stderr)
+
+        other.stop()
+        other.command[0] = RELEASED
+        other.log.write_text("")
+        other.launch()
+        wait_for("it is kept out", lambda: re.search(
+            r"moldau\.version|refused the registration", other.tail()), WAIT_SECONDS_MAX)
+        expect(not other.is_ready(), other.tail())
+        other.destroy()
+        other.process, other.command[0] = None, MOLDAU
+        cluster.start(other)
+        cluster.run("config", "unset", "topic", "t", "moldau.schema.value", via=broker)
+        for node in (other, broker, controller):
+            cluster.wait("plain text is taken", lambda: cluster.run(
+                "produce", "t", text="plain\n", via=other))
+            restart_as(node, RELEASED)
+        cluster.wait("it is still taken", lambda: cluster.run(
+            "produce", "t", text="plain\n", via=other))
