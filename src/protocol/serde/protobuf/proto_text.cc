@@ -15,6 +15,7 @@
 #include <fmt/core.h>
 
 #include "base/text_file.h"
+#include "serde/protobuf/source.h"
 
 namespace moldau::serde::protobuf {
 namespace {
@@ -137,8 +138,11 @@ class TextWriter {
     known.GetReflection()->ListFields(known, &fields);
     std::vector<std::string> parts;
     for (const Field* field : fields) {
+      // Java's client looks for these options by their names without a leading dot.
+      const std::string& full = field->full_name();
       const std::string name =
-          field->is_extension() ? "(" + name_in(scope, field->full_name()) + ")" : field->name();
+          !field->is_extension() ? field->name()
+                                 : "(" + (is_meta_option(full) ? full : name_in(scope, full)) + ")";
       const int count = field->is_repeated() ? known.GetReflection()->FieldSize(known, field) : 1;
       for (int i = 0; i < count; ++i) {
         std::string value;

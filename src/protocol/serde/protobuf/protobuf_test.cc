@@ -117,6 +117,13 @@ TEST(ProtobufText, KeepsNewerOptionsAndThoseOfConfluentWithoutTheirImport) {
   EXPECT_EQ(canonical(schema->text(TextForm::kSerialized)), text);
 }
 
+TEST(ProtobufText, FindsConfluentsOptionsFromAPackageOfThatName) {
+  const std::string text = canonical(proto3(
+      "package io.confluent.x; message A { bool a = 1 [(confluent.field_meta).doc = 'd']; }"));
+  EXPECT_TRUE(text.contains(R"([(confluent.field_meta) = { doc: "d" })")) << text;
+  EXPECT_EQ(canonical(text), text);
+}
+
 TEST(ProtobufText, KeepsTheMeaningOfShadowedNames) {
   const std::string text = canonical(
       proto3("package p; message A { message B {} .p.B outer = 1; B inner = 2; .p.string s = 3; }"

@@ -102,11 +102,11 @@ class FileLimits {
     const std::size_t scope = TRY(name_bytes(0, file.package()));
     TRY(check_options(file));
     for (auto& message : *file.mutable_message_type()) TRY(check_message(message, scope));
-    for (const auto& type : file.enum_type()) TRY(check_enum(type, scope));
+    for (auto& type : *file.mutable_enum_type()) TRY(check_enum(type, scope));
     TRY(check_fields(*file.mutable_extension(), scope));
-    for (const auto& service : file.service()) {
+    for (auto& service : *file.mutable_service()) {
       const std::size_t inner = TRY(check_element(service, scope));
-      for (const auto& method : service.method()) TRY(check_element(method, inner));
+      for (auto& method : *service.mutable_method()) TRY(check_element(method, inner));
     }
     // Confluent's registry takes these options without their import, and has stored such schemas.
     if (has_meta_options_ && file.package() != "confluent" &&
@@ -127,19 +127,23 @@ class FileLimits {
   }
 
   template <class Element>
-  Result<void> check_options(const Element& element) {
+  Result<void> check_options(Element& element) {
+    if (!element.has_options()) return {};
     if (std::cmp_greater(element.options().uninterpreted_option_size(), kOptionsMax)) {
       return refuse("An element of the schema has more than {} options.", kOptionsMax);
     }
-    for (const pb::UninterpretedOption& option : element.options().uninterpreted_option()) {
+    for (auto& option : *element.mutable_options()->mutable_uninterpreted_option()) {
       const std::string name = option.name().empty() ? "" : option.name(0).name_part();
-      if (name.starts_with("confluent.") && name.ends_with("_meta")) has_meta_options_ = true;
+      if (!is_meta_option(name)) continue;
+      has_meta_options_ = true;
+      // Else a package such as io.confluent.examples would hide it.
+      option.mutable_name(0)->set_name_part("." + name);
     }
     return {};
   }
 
   template <class Element>
-  Result<std::size_t> check_element(const Element& element, std::size_t scope) {
+  Result<std::size_t> check_element(Element& element, std::size_t scope) {
     TRY(check_options(element));
     return name_bytes(scope, element.name());
   }
@@ -170,9 +174,9 @@ class FileLimits {
     return {};
   }
 
-  Result<void> check_enum(const pb::EnumDescriptorProto& type, std::size_t scope) {
+  Result<void> check_enum(pb::EnumDescriptorProto& type, std::size_t scope) {
     TRY(check_element(type, scope));
-    for (const auto& value : type.value()) TRY(check_element(value, scope));
+    for (auto& value : *type.mutable_value()) TRY(check_element(value, scope));
     Ranges ranges;
     for (const auto& range : type.reserved_range()) {
       ranges.emplace_back(range.start(), std::int64_t{range.end()} + 1);
@@ -184,8 +188,8 @@ class FileLimits {
     const std::size_t scope = TRY(check_element(message, outer));
     TRY(check_fields(*message.mutable_field(), scope));
     TRY(check_fields(*message.mutable_extension(), scope));
-    for (const auto& oneof : message.oneof_decl()) TRY(check_element(oneof, scope));
-    for (const auto& type : message.enum_type()) TRY(check_enum(type, scope));
+    for (auto& oneof : *message.mutable_oneof_decl()) TRY(check_element(oneof, scope));
+    for (auto& type : *message.mutable_enum_type()) TRY(check_enum(type, scope));
     for (auto& nested : *message.mutable_nested_type()) TRY(check_message(nested, scope));
     Ranges ranges;
     for (const auto& range : message.reserved_range()) {
@@ -233,6 +237,10 @@ Result<pb::FileDescriptorProto> read_descriptor(const std::string& bytes) {
 }
 
 }  // namespace
+
+bool is_meta_option(std::string_view name) {
+  return name.starts_with("confluent.") && name.ends_with("_meta");
+}
 
 std::string printable(std::string_view message) {
   std::string text(message.substr(0, kLibraryErrorBytesMax));

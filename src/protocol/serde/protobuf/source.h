@@ -27,4 +27,7 @@ inline constexpr std::size_t kOptionsMax = 1000;
 // The result has no name, and no json_name that only repeats the default.
 [[nodiscard]] Result<pb::FileDescriptorProto> read_source(std::string_view source);
 
+// Such as confluent.field_meta. The name counts as a full one in any package.
+[[nodiscard]] bool is_meta_option(std::string_view name);
+
 }  // namespace moldau::serde::protobuf
