@@ -299,13 +299,13 @@ def test_no_setting_stops_the_trail(folder):
             # Of the values that a key takes, the last one stays.
             for key in keys:
                 for value in ("true", "compact", "zstd", "LogAppendTime", "mirror", "2147483647",
-                              "1048576", "4", "1", "0"):
+                              "full", "1048576", "4", "1", "0"):
                     change = array([text(key) + b"\0" + text(value)])
                     response = raw.ask(44, 0, array([b"\2" + text(TOPIC) + change]) + b"\0")
                     if b"could stop or erase the audit trail" in response:
                         refused.add(key)
         expect({"cleanup.policy", "max.message.bytes", "retention.ms", "retention.bytes",
-                "message.timestamp.before.max.ms"} <= refused, refused)
+                "message.timestamp.before.max.ms", "moldau.schema.value"} <= refused, refused)
         cluster.run("topic", "create", "first")
         wait_for_entry(cluster, "created topic first")
 

@@ -28,6 +28,7 @@ TopicConfig within_audit_bounds(TopicConfig topic) {
   topic.cleanup_compact = false;  // Entries have no key.
   topic.lookup = false;
   topic.link = {};
+  topic.key_schema = topic.value_schema = SchemaDemand::kNone;
   topic.message_bytes_max = std::max(topic.message_bytes_max, defaults.message_bytes_max);
   topic.decompressed_message_bytes_max =
       std::max(topic.decompressed_message_bytes_max, defaults.message_bytes_max);
@@ -56,8 +57,8 @@ std::expected<void, std::string> check_audit_topic(const Values& next, const Val
     if (within_audit_bounds(topic) == topic) continue;
     return std::unexpected(
         key + "=" + value + " could stop or erase the audit trail. " + std::string(kAuditTopic) +
-        " is neither compacted nor linked, takes batches of 1 MiB with any timestamp, and keeps "
-        "at least 1 day and 64 MiB.");
+        " is neither compacted nor linked, demands no schema, takes batches of 1 MiB with any "
+        "timestamp, and keeps at least 1 day and 64 MiB.");
   }
   return {};
 }
