@@ -13,8 +13,8 @@ namespace {
 
 // Enough for the whole automaton of a pattern such as that of a UUID. RE2 matches without one that
 // outgrows it.
-constexpr std::int64_t kCompactBytes = std::int64_t{48} << 10;
-constexpr std::int64_t kCompactBytesPerInstruction = 256;
+constexpr std::int64_t kCompactBytes = std::int64_t{192} << 10;
+constexpr std::int64_t kCompactBytesPerInstruction = 1024;
 
 }  // namespace
 
@@ -35,9 +35,9 @@ std::size_t Compact::instructions() const {
   return static_cast<std::size_t>(compiled_->ProgramSize());
 }
 
-// RE2 keeps a third for the reversed program, which a match of the whole text does not need.
+// RE2 shares its limit among three kinds of automata, and a match of the whole text needs one.
 std::size_t Compact::heap_bytes_max() const {
-  return static_cast<std::size_t>(compiled_->options().max_mem()) / 3 * 2;
+  return static_cast<std::size_t>(compiled_->options().max_mem()) / 3 + 16 * instructions();
 }
 
 }  // namespace moldau::pattern
