@@ -166,6 +166,16 @@ rt::IoResult<rt::FileInfo> file_info(const std::string& path) {
                       .shared = S_ISREG(info.st_mode) && info.st_nlink > 1};
 }
 
+rt::IoResult<rt::FileIdentity> file_identity(const std::string& path) {
+  struct statx info{};
+  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &info) != 0) return last_error();
+  rt::FileIdentity identity{.inode = info.stx_ino};
+  if ((info.stx_mask & STATX_BTIME) != 0) {
+    identity.born_ns = (info.stx_btime.tv_sec * 1'000'000'000) + info.stx_btime.tv_nsec;
+  }
+  return identity;
+}
+
 rt::IoResult<void> rename_file(const std::string& from, const std::string& to) {
   return outcome(::rename(from.c_str(), to.c_str()));
 }

@@ -7,6 +7,7 @@
 
 #include "io/internal/open_file.h"
 #include "rt/disk.h"
+#include "rt/file_identity.h"
 
 namespace moldau::io::internal {
 
@@ -20,6 +21,7 @@ namespace moldau::io::internal {
 [[nodiscard]] rt::IoResult<void> rewrite_cached_pages(int descriptor, std::uint64_t position,
                                                       std::uint64_t length);
 [[nodiscard]] rt::IoResult<rt::FileInfo> file_info(const std::string& path);
+[[nodiscard]] rt::IoResult<rt::FileIdentity> file_identity(const std::string& path);
 [[nodiscard]] rt::IoResult<void> rename_file(const std::string& from, const std::string& to);
 [[nodiscard]] rt::IoResult<void> link_file(const std::string& from, const std::string& to);
 [[nodiscard]] rt::IoResult<void> remove_file(const std::string& path);

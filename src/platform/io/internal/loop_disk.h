@@ -18,12 +18,13 @@
 #include "io/internal/ring.h"
 #include "io/internal/thread_pool.h"
 #include "rt/disk.h"
+#include "rt/file_identity.h"
 
 namespace moldau::io::internal {
 
 class EventLoop;
 
-class LoopDisk final : public rt::Disk {
+class LoopDisk final : public rt::Disk, public rt::FileIdentities {
  public:
   explicit LoopDisk(EventLoop& loop);
   ~LoopDisk() override;
@@ -51,6 +52,7 @@ class LoopDisk final : public rt::Disk {
                                                             std::uint64_t position,
                                                             std::uint64_t length) override;
   [[nodiscard]] rt::Task<rt::IoResult<rt::FileInfo>> info(std::string path) override;
+  [[nodiscard]] rt::Task<rt::IoResult<rt::FileIdentity>> identity(std::string path) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rename(std::string from, std::string to) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> link(std::string from, std::string to) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> remove(std::string path) override;

@@ -118,6 +118,10 @@ rt::Task<rt::IoResult<rt::FileInfo>> LoopDisk::info(std::string path) {
   co_return co_await blocking([path = std::move(path)] { return file_info(path); });
 }
 
+rt::Task<rt::IoResult<rt::FileIdentity>> LoopDisk::identity(std::string path) {
+  co_return co_await blocking([path = std::move(path)] { return file_identity(path); });
+}
+
 rt::Task<rt::IoResult<void>> LoopDisk::rename(std::string from, std::string to) {
   co_return co_await blocking(
       [from = std::move(from), to = std::move(to)] { return rename_file(from, to); });
