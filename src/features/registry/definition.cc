@@ -26,8 +26,10 @@ void add_rules(const json::value* rules, std::string& out) {
   for (const json::value& item : rules->get_array()) {
     const json::object* rule = item.if_object();
     if (rule == nullptr) continue;
-    for (const char* name : {"name", "doc", "kind", "mode", "type", "tags", "params", "expr",
-                             "onSuccess", "onFailure"}) {
+    for (const char* name : {"name", "doc"}) add_texts(field(*rule, name), out);
+    out += text_at(*rule, "kind").value_or("TRANSFORM");
+    out += text_at(*rule, "mode").value_or("WRITEREAD");
+    for (const char* name : {"type", "tags", "params", "expr", "onSuccess", "onFailure"}) {
       add_texts(field(*rule, name), out);
     }
     if (flag_at(*rule, "disabled")) out += '\1';
@@ -67,9 +69,13 @@ base::Uuid guid_of(const Definition& definition) {
     all += '\1';
     const json::object rules = object_of(definition.rule_set);
     for (const char* name : kRuleLists) add_rules(field(rules, name), all);
+    add_texts(field(rules, "enableAt"), all);
   }
-  const std::string digest = security::md5_of(all);
-  return {.msb = big_endian_at(digest), .lsb = big_endian_at(std::string_view(digest).substr(8))};
+  return guid_of_digest(security::md5_of(all));
+}
+
+base::Uuid guid_of_digest(std::string_view digest) {
+  return {.msb = big_endian_at(digest), .lsb = big_endian_at(digest.substr(8))};
 }
 
 }  // namespace moldau::registry

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/uuid.h"
@@ -33,5 +34,7 @@ struct Definition {
 
 // The MD5 of the parts, as Confluent's registry derives it for a record that stores none.
 [[nodiscard]] base::Uuid guid_of(const Definition& definition);
+// Of the 16 bytes of an MD5.
+[[nodiscard]] base::Uuid guid_of_digest(std::string_view digest);
 
 }  // namespace moldau::registry

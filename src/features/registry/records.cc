@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/base64.h"
 #include "registry/internal/json.h"
 #include "serde/framing.h"
 
@@ -16,6 +17,14 @@ constexpr std::array<std::string_view, 6> kKeyTypes{"SCHEMA",         "CONFIG", 
 constexpr std::array<std::string_view, 10> kSchemaFields{
     "subject",    "version",  "id",      "guid",   "schemaType",
     "references", "metadata", "ruleSet", "schema", "deleted"};
+
+// Confluent's registry stores md5 where it has encrypted sensitive metadata after the digest.
+std::optional<base::Uuid> stored_guid(const json::object& object) {
+  if (const auto guid = serde::parse_guid(text_at(object, "guid").value_or(""))) return guid;
+  const auto digest = base::from_base64(text_at(object, "md5").value_or(""));
+  if (!digest || digest->size() != sizeof(base::Uuid)) return std::nullopt;
+  return guid_of_digest(*digest);
+}
 
 }  // namespace
 
@@ -34,8 +43,8 @@ std::optional<Key> Key::parse(std::string_view text) {
 std::string Key::text() const {
   std::string out = R"({"keytype":")";
   out += kKeyTypes.at(static_cast<std::size_t>(kind));
-  out += R"(","subject":)";
-  out += subject.empty() ? "null" : json::serialize(json::string_view(subject));
+  out += '"';
+  if (!subject.empty()) out += R"(,"subject":)" + json::serialize(json::string_view(subject));
   if (kind != KeyKind::kSchema) return out + R"(,"magic":0})";
   return out + R"(,"version":)" + std::to_string(version) + R"(,"magic":1})";
 }
@@ -45,7 +54,7 @@ std::optional<SchemaValue> SchemaValue::parse(std::string_view text) {
   const auto id = number_at(object, "id");
   auto definition = read_definition(object);
   if (!id || *id < 0 || !definition || definition->text.empty()) return std::nullopt;
-  const auto guid = serde::parse_guid(text_at(object, "guid").value_or(""));
+  const auto guid = stored_guid(object);
   SchemaValue value{.id = *id,
                     .guid = guid ? *guid : guid_of(*definition),
                     .definition = std::move(*definition),

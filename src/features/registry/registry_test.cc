@@ -101,6 +101,21 @@ TEST_F(RegistryTest, OneSchemaHasOneIdInAllSpellingsAndSubjects) {
   EXPECT_EQ(at(call("GET /schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d"), "id"), "1");
 }
 
+TEST_F(RegistryTest, AnInheritedSchemaKeepsConfluentsGuid) {
+  const auto inherit = [this](std::int32_t id, std::string_view more) {
+    write({.key = Key{.kind = KeyKind::kSchema, .subject = "s", .version = id}.text(),
+           .value = body(R"("int")", R"("id":)" + std::to_string(id) + "," + std::string(more))});
+    return at(call("GET /schemas/ids/" + std::to_string(id)), "guid");
+  };
+  EXPECT_EQ(inherit(1, R"("md5":"AAECAwQFBgcICQoLDA0ODw==")"),
+            R"("00010203-0405-0607-0809-0a0b0c0d0e0f")");
+  EXPECT_EQ(inherit(2, R"("references":[{"name":"n","subject":"s","version":1}])"),
+            R"("e6206f8b-adfc-6965-e217-57f1e2e367c7")");
+  EXPECT_EQ(inherit(3, R"("ruleSet":{"domainRules":[{"name":"r"}],"enableAt":"CLIENT"})"),
+            R"("8a05ef0e-00c5-3aad-d0f9-eb30d75acc60")");
+  EXPECT_EQ(Key{.kind = KeyKind::kConfig}.text(), R"({"keytype":"CONFIG","magic":0})");
+}
+
 TEST_F(RegistryTest, TwoTypesWithOneTextDifferInIdAndGuid) {
   const std::string text = R"({"type":"array","items":"int"})";
   write({R"({"keytype":"SCHEMA","subject":"j","version":1,"magic":1})",
