@@ -74,11 +74,13 @@ rt::Task<Result<Response>> Registry::call(Call call) {
   const base::Instant deadline = loop_->now() + timeout_;
   base::Backoff delays(kRetryDelayMin, kRetryDelayMax);
   for (;;) {
+    const base::Instant began = loop_->now();
     Response response = CO_TRY(co_await call_once(&call, deadline));
     if (!may_repeat(call) || !worth_another_call(response)) co_return response;
     const base::Duration delay = delays.next(loop_->rng());
     // The last call needs time, too: else its timeout would hide what the registry said.
-    if (loop_->now() + delay + kRetryDelayMax >= deadline) co_return response;
+    const base::Duration needed = (loop_->now() - began) + kRetryDelayMax;
+    if (loop_->now() + delay + needed >= deadline) co_return response;
     if (!co_await rt::sleep_for(*loop_, delay, token_)) {
       co_return fail(ErrorKind::kStopped, "the call was stopped");
     }
