@@ -16,6 +16,12 @@ def add(node, number):
     return register(node, f"s{number}", {"type": "fixed", "name": "F", "size": number})
 
 
+def restore(node, backup, part=""):
+    """Puts a copy in the place of the node's data directory, or of a part of it."""
+    shutil.rmtree(node.data / part)
+    shutil.copytree(backup / part, node.data / part)
+
+
 def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
     with registry_cluster(folder) as cluster:
         node = cluster[1]
@@ -31,11 +37,88 @@ def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
         expect_equal([add(node, 1), add(node, 3)], [1, 3])
 
         node.stop()
-        node.erase()
-        shutil.move(folder / "backup", node.data)
+        restore(node, folder / "backup")
         cluster.start()
+        new = add(node, 4)
+        expect(new > SKIPPED_MIN, new)
+        expect_in("look restored or copied", node.log.read_text())
+        node.stop()
+        cluster.start()
+        expect_equal(add(node, 5), new + 1)
         highest = ok(node, "POST", "/moldau/skip-ids")["maxId"]
-        expect(add(node, 4) == highest + 1 > SKIPPED_MIN, highest)
+        expect(add(node, 6) == highest + 1 > new + SKIPPED_MIN, highest)
+
+
+@thorough
+def test_a_backup_from_before_the_first_schema_and_a_lost_tail_skip_ids(folder):
+    with registry_cluster(folder) as cluster:
+        node = cluster[1]
+        node.stop()
+        shutil.copytree(node.data, folder / "empty")
+        cluster.start()
+        expect_equal(add(node, 1), 1)
+        node.stop()
+        restore(node, folder / "empty")
+        cluster.start()
+        first = add(node, 2)
+        expect(first > SKIPPED_MIN, first)
+
+        node.stop()
+        shutil.copytree(node.data, folder / "short")
+        cluster.start()
+        lost = add(node, 3)
+        node.stop()
+        restore(node, folder / "short", "_schemas-0")
+        cluster.start()
+        expect(add(node, 4) > lost + SKIPPED_MIN, "it has not skipped")
+        expect_in("ends below an id that this broker has seen", node.log.read_text())
+
+
+@thorough
+def test_an_only_replica_that_was_wiped_skips_ids(folder):
+    with with_registry(Cluster(folder, ["controller", "broker"])) as cluster:
+        node = cluster[2]
+        expect_equal(add(node, 1), 1)
+        node.stop()
+        node.erase()
+        node.format()
+        cluster.start(node)
+        expect(add(node, 2) > SKIPPED_MIN, "it has not skipped")
+
+
+@thorough
+def test_elections_skip_no_ids_and_a_restore_of_all_nodes_does(folder):
+    with registry_cluster(folder, 3) as cluster:
+        for number, node in enumerate(cluster, 1):
+            expect_equal(add(node, number), number)
+            cluster.wait_for_full_isr("_schemas")
+            leader = cluster.leader("_schemas")
+            leader.stop()
+            cluster.start(leader)
+        cluster.wait_for_full_isr("_schemas")
+        for node in cluster:
+            node.kill()
+        for node in cluster:
+            shutil.copytree(node.data, folder / f"backup-{node.id}")
+        cluster.start()
+        expect_equal(add(cluster[1], 4), 4)
+        for node in cluster:
+            node.kill()
+        for node in cluster:
+            restore(node, folder / f"backup-{node.id}")
+        cluster.start()
+        expect(add(cluster[1], 5) > SKIPPED_MIN, "it has not skipped")
+
+
+@thorough
+def test_a_change_without_enough_replicas_names_them_and_is_not_made(folder):
+    with with_registry(Cluster(folder, ["broker,controller", "broker"])) as cluster:
+        cluster[2].stop()
+        status, error = call(cluster[1], "POST", "/subjects/a/versions", {"schema": '"int"'})
+        expect_equal(status, 503)
+        expect_in("not in sync (2)", error["message"])
+        cluster.start(cluster[2])
+        expect_equal(add(cluster[1], 1), 1)
 
 
 def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):

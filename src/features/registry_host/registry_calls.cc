@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "apis/on_partition.h"
 #include "registry_host/registry_leader.h"
 #include "rt/work.h"
@@ -45,12 +47,31 @@ rt::Task<bool> RegistryLeader::wait_for_replay(Visit visit, base::Offset end) {
   co_return lasts(visit.term);
 }
 
+std::string RegistryLeader::lack_of_replicas() const {
+  const ImagePtr image = replicas_->image();
+  const metadata::Topic* topic = image->topic(partition_->id().topic_id);
+  const auto* now = topic == nullptr ? nullptr : topic->partitions.find(partition_->id().partition);
+  if (now == nullptr) return {};
+  const auto wanted = static_cast<std::size_t>(partition_->config().min_insync_replicas);
+  if (now->isr.size() >= std::min<std::size_t>(wanted, now->replicas.size())) return {};
+  std::string absent;
+  for (const base::BrokerId replica : now->replicas) {
+    if (std::ranges::find(now->isr, replica) != now->isr.end()) continue;
+    absent += (absent.empty() ? "" : ", ") + std::to_string(replica.value());
+  }
+  return fmt::format(
+      "The topic _schemas has fewer in-sync replicas than min.insync.replicas, which is {}. Start "
+      "the brokers that are not in sync ({}), or run moldau check.",
+      wanted, absent);
+}
+
 RegistryReply RegistryLeader::not_ready(const Visit& visit) const {
   if (!lasts(visit.term)) return not_done("The leader of _schemas is changing.");
   if (!load_error_.empty()) {
     return refused_call(registry::Code::kStoreFailed,
                         "The registry cannot read _schemas: " + load_error_);
   }
+  if (std::string lack = lack_of_replicas(); !lack.empty()) return not_done(std::move(lack));
   return not_done("The leader of _schemas is still reading it, or waits for its followers.");
 }
 
@@ -106,6 +127,8 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
           !read_only().empty()) {
         co_return not_done("The topic _schemas has changed meanwhile.");
       }
+      // Once it is appended, a change that its caller has given up on is made later.
+      if (std::string lack = lack_of_replicas(); !lack.empty()) co_return not_done(std::move(lack));
       if (ids_need_record()) co_return not_done("The topic _schemas takes no records at present.");
       const auto appended = append(outcome.records);
       if (!appended) co_return append_refused(appended.error());

@@ -73,7 +73,8 @@ class SchemaRegistry final : public Feature {
  public:
   SchemaRegistry(BrokerServices& broker, std::size_t bytes_max)
       : broker_(&broker),
-        status_(std::make_shared<RegistryStatus>(bytes_max / 4 * 3)),
+        status_(std::make_shared<RegistryStatus>(bytes_max / 4 * 3, broker.loop0(),
+                                                 broker.config().metadata_log.dir)),
         routers_(broker),
         known_(broker, routers_, bytes_max / 4) {}
 
@@ -89,6 +90,12 @@ class SchemaRegistry final : public Feature {
     replicas.add_feature(make_produce_checks(known_, replicas.loop()));
     return make_registry_leaders(replicas, status_);
   }
+  rt::Task<std::expected<void, std::string>> start() override {
+    const config::BrokerConfig& config = broker_->config();
+    if (config.is_broker) co_await status_->witness.load(config.network.registry.has_value());
+    co_return {};
+  }
+  rt::Task<> close() override { co_await status_->witness.renew(); }
   rt::Task<> stop_on_loop(ApiContext* shard) override { co_await routers_.of(*shard).stop(); }
   void check_health(Health& health) const override {
     if (const auto problem = status_->problem.load()) {
@@ -197,7 +204,7 @@ rt::Task<MetricFamilies> SchemaRegistry::metrics() {
   add("moldau_registry_cache_bytes", "Memory of the schemas that this broker has cached.",
       known_.bytes());
   add("moldau_registry_id_skips_total",
-      "Times that this broker has skipped ids after a promotion or an unclean election.",
+      "Times that this broker has skipped ids because _schemas may have lost records.",
       status_->skips.load());
   if (!status_->loaded) co_return families;
   add("moldau_registry_subjects", "Subjects, also softly deleted ones.", status_->subjects.load());

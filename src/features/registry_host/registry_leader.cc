@@ -1,6 +1,7 @@
 // The task that follows the log, and keeps the record of the highest id.
 #include "registry_host/registry_leader.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "metadata/schemas_topic.h"
 #include "record/builder.h"
 #include "replication/replica_manager.h"
+#include "rt/call.h"
 
 namespace moldau::broker {
 namespace {
@@ -70,8 +72,10 @@ void RegistryLeader::role_changed() {
   const ImagePtr image = replicas_->image();
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   const auto* now = topic == nullptr ? nullptr : topic->partitions.find(partition_->id().partition);
-  if (now != nullptr && now->replicas.size() > 1 && partition_->is_leader() &&
-      now->leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
+  // An only replica is elected in this way after each crash, too. It is empty after a wipe.
+  if (now != nullptr && partition_->is_leader() &&
+      now->leader_recovery_state == metadata::LeaderRecoveryState::kRecovering &&
+      (now->replicas.size() > 1 || partition_->replica()->log_end() == base::Offset(0))) {
     elected_uncleanly_ = true;
     skipped_to_ = 0;
   }
@@ -122,6 +126,8 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
   storage::Log& log = *partition_->log();
   const auto prepared = co_await log.prepare();
   if (!prepared) co_return std::unexpected(prepared.error().message);
+  co_await consult_witness();
+  if (!lasts(term)) co_return {};
   state_ = std::make_shared<registry::State>();
   base::Offset at = log.log_start_offset();
   while (lasts(term)) {
@@ -139,9 +145,11 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
       if (!lasts(term)) break;
       at = end;
     }
+    // Before a response tells of the id.
+    co_await note_replayed_ids();
+    if (!lasts(term)) break;
     replayed_ = at;
     load_error_.clear();
-    if (skipped_to_ > 0 && state_->ids().highest >= skipped_to_) elected_uncleanly_ = false;
     if (at == partition_->replica()->log_end() && ids_need_record()) record_ids();
     report();
     progress_.notify_all();
@@ -150,6 +158,27 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
                                              : base::kNever);
   }
   co_return {};
+}
+
+rt::Task<> RegistryLeader::consult_witness() {
+  IdWitness& witness = status_->witness;
+  seen_ = co_await rt::call(replicas_->loop(), witness.loop(), witness.seen());
+  if (!std::exchange(elected_uncleanly_, false)) co_return;
+  // The skip may have to wait for other replicas, and this broker may restart meanwhile.
+  co_await tell_witness({.highest = seen_.highest, .doubt = IdsSeen::Doubt::kUncleanElection});
+}
+
+rt::Task<> RegistryLeader::tell_witness(IdsSeen seen) {
+  if (std::exchange(seen_, seen) == seen) co_return;
+  IdWitness& witness = status_->witness;
+  co_await rt::call(replicas_->loop(), witness.loop(), witness.note(seen));
+}
+
+rt::Task<> RegistryLeader::note_replayed_ids() {
+  const std::int32_t highest = state_->ids().highest;
+  const bool has_skipped = skipped_to_ > 0 && highest >= skipped_to_;
+  co_await tell_witness({.highest = std::max(seen_.highest, highest),
+                         .doubt = has_skipped ? IdsSeen::Doubt::kNone : seen_.doubt});
 }
 
 std::expected<void, std::string> RegistryLeader::replay(const coord::LoadedRecord& loaded) {
@@ -210,31 +239,38 @@ std::string RegistryLeader::promotion() const {
   return term.contains('/') ? std::string(term) : std::string();
 }
 
-bool RegistryLeader::ids_need_record() const {
-  if (!read_only().empty()) return false;
+// It counts only when the whole log is replayed.
+std::string_view RegistryLeader::reason_to_skip() const {
   const std::string promoted = promotion();
-  return elected_uncleanly_ || state_->ids_unsaved() ||
-         (!promoted.empty() && promoted != state_->ids().promotion);
+  if (!promoted.empty() && promoted != state_->ids().promotion) return "was promoted from a mirror";
+  if (seen_.doubt == IdsSeen::Doubt::kUncleanElection) return "had an unclean election";
+  if (seen_.doubt == IdsSeen::Doubt::kCopied) {
+    return "is led by a broker whose files look restored or copied";
+  }
+  if (seen_.highest > state_->ids().highest) return "ends below an id that this broker has seen";
+  return {};
+}
+
+bool RegistryLeader::ids_need_record() const {
+  return read_only().empty() && (state_->ids_unsaved() || !reason_to_skip().empty());
 }
 
 void RegistryLeader::record_ids() {
   registry::IdsValue ids = state_->ids();
-  const std::string promoted = promotion();
-  const bool was_promoted = !promoted.empty() && std::exchange(ids.promotion, promoted) != promoted;
-  const bool skips = was_promoted || elected_uncleanly_;
+  const std::string_view reason = reason_to_skip();
+  const bool skips = !reason.empty();
+  if (std::string promoted = promotion(); !promoted.empty()) ids.promotion = std::move(promoted);
+  ids.highest = std::max(ids.highest, seen_.highest);
   rt::Loop& loop = replicas_->loop();
   if (skips) ids = registry::after_skip(std::move(ids), loop.rng().next());
   if (!append({ids.record()}) || !skips) return;
   skipped_to_ = ids.highest;
   ++status_->skips;
-  LOG_WARN(
-      loop.log(), "registry",
-      "{topic} {event}, so it may lack the newest schemas; the registry skips the ids after "
-      "{known} up to {highest}. Records with such an id cannot be decoded until you import "
-      "their schema",
-      partition_->topic(),
-      std::string_view(was_promoted ? "was promoted from a mirror" : "had an unclean election"),
-      state_->ids().highest, ids.highest);
+  LOG_WARN(loop.log(), "registry",
+           "{topic} {event}, so it may lack the newest schemas; the registry skips the ids after "
+           "{known} up to {highest}. Records with such an id cannot be decoded until you import "
+           "their schema",
+           partition_->topic(), reason, state_->ids().highest, ids.highest);
 }
 
 std::expected<base::Offset, wire::ErrorCode> RegistryLeader::append(

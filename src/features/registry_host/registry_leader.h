@@ -14,6 +14,7 @@
 
 #include "coordinator/load_coordinator.h"
 #include "registry/state.h"
+#include "registry_host/id_witness.h"
 #include "registry_host/registry_reply.h"
 #include "replication/partition_feature.h"
 #include "rt/published.h"
@@ -24,11 +25,13 @@ namespace moldau::broker {
 // Calls that parse schemas at one time. Other work needs the threads too.
 inline constexpr std::size_t kHeavyCallsMax = 2;
 
-// For the node's metrics and health. Any loop.
+// What the leader shares with its node: the witness, and figures for metrics and health. Any loop.
 struct RegistryStatus {
-  explicit RegistryStatus(std::size_t limit) : bytes_max(limit) {}
+  RegistryStatus(std::size_t limit, rt::Loop& loop0, const std::string& directory)
+      : bytes_max(limit), witness(loop0, directory) {}
 
   const std::size_t bytes_max;
+  IdWitness witness;
   std::atomic<bool> loaded = false;  // the sizes count only then
   std::atomic<std::size_t> subjects = 0;
   std::atomic<std::size_t> versions = 0;
@@ -71,11 +74,15 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   void start();
   rt::Task<> run(std::unique_ptr<Partition::Use> use);
   rt::Task<std::expected<void, std::string>> follow(std::uint64_t term);
+  rt::Task<> consult_witness();
+  rt::Task<> tell_witness(IdsSeen seen);
+  rt::Task<> note_replayed_ids();
   void report();
   // Each is a sentence, or empty.
   [[nodiscard]] std::string misfit() const;
   [[nodiscard]] std::string read_only() const;
   [[nodiscard]] std::string promotion() const;
+  [[nodiscard]] std::string_view reason_to_skip() const;
   [[nodiscard]] bool ids_need_record() const;
   void record_ids();
   [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append(
@@ -83,6 +90,8 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
 
   // --- registry_calls.cc: requests
   rt::Task<bool> wait_for_replay(Visit visit, base::Offset end);
+  // A sentence, or empty while the ISR is large enough for a commit.
+  [[nodiscard]] std::string lack_of_replicas() const;
   [[nodiscard]] RegistryReply not_ready(const Visit& visit) const;
   rt::Task<registry::Outcome> decide(Visit visit);
   rt::Task<RegistryReply> confirmed(Visit visit, RegistryReply reply);
@@ -100,7 +109,8 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   std::vector<registry::TextHash> learned_;  // until nobody reads the state
   base::Offset replayed_ = base::kNoOffset;  // until the term's first replay has ended
   std::string load_error_;
-  bool elected_uncleanly_ = false;  // until the state has reached skipped_to_
+  bool elected_uncleanly_ = false;  // until the witness has it
+  IdsSeen seen_;                    // its doubt ends when the state has reached skipped_to_
   std::int32_t skipped_to_ = 0;
   rt::Signal changed_;
   rt::Signal progress_;

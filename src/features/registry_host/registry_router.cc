@@ -81,7 +81,7 @@ rt::Task<RegistryReply> RegistryRouter::ask(const RegistryQuestion* question,
                          (question->caller && question->caller->peer_gone.stop_requested());
     if (!is_last && co_await rt::sleep_for(loop, pause, rt::StopToken(stop_))) continue;
     if (unknown && reply.fate == Fate::kNotDone) {
-      co_return outcome_unknown("The leader of _schemas has not confirmed the change.");
+      co_return outcome_unknown(registry::message_of(reply.response));
     }
     if (unknown && reply.change.empty()) reply.fate = Fate::kUnknown;
     co_return reply;
