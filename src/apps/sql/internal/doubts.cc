@@ -42,15 +42,23 @@ enum class Sort : std::uint8_t {
   kJson,  // of -> or decode(), in which a string has its quotes
 };
 
+// Of a comparison, whichever way its jump goes: < and >= part the same pairs, as do > and <=.
+enum class Relation : std::uint8_t { kEqual, kLess, kGreater };
+
 struct Origin {
   Sort sort = Sort::kUnknown;
   std::string text;  // a literal, a path, or the column's name
   std::optional<double> number;
   std::vector<Sign> signs;
   std::optional<std::size_t> quotient;  // of that division
+  std::string example;                  // of the time that a literal or a function gives as text
 
   [[nodiscard]] bool is_number() const {
     return sort >= Sort::kWhole && sort <= Sort::kMilliseconds;
+  }
+  // What strftime('%s') gives is digits.
+  [[nodiscard]] bool is_text_of_time() const {
+    return sort == Sort::kDateText || (sort == Sort::kSeconds && text == "%s");
   }
   [[nodiscard]] bool is_seconds() const {
     return sort == Sort::kSeconds || like_seconds(number.value_or(0));
@@ -69,6 +77,15 @@ Origin either(const Origin& a, const Origin& b) {
   if (a.sort == Sort::kNull || b.sort == Sort::kNull) return a.sort == Sort::kNull ? b : a;
   if (a.sort != b.sort || !a.is_number()) return {};
   return {.sort = a.sort, .signs = a.signs.empty() ? b.signs : a.signs};
+}
+
+// Empty if the text does not begin with a day.
+std::string example_of_time(const std::string& function, const std::string& format) {
+  if (function == "time") return "";
+  if (among(function, {"date", "current_date"})) return "2026-01-31";
+  if (function != "strftime") return "2026-01-31 12:00:00Z";
+  constexpr std::string_view kDay = "%Y-%m-%d";
+  return format.starts_with(kDay) ? "2026-01-31" + format.substr(kDay.size()) : "";
 }
 
 class Reviewer {
@@ -138,7 +155,11 @@ class Reviewer {
     if (code == "Integer") put(one.p2, {.sort = Sort::kWhole, .number = one.p1});
     if (code == "Int64") put(one.p2, {.sort = Sort::kWhole, .number = literal()});
     if (code == "Real") put(one.p2, {.sort = Sort::kFraction, .number = literal()});
-    if (code == "String8") put(one.p2, {.sort = Sort::kStringLiteral, .text = one.p4});
+    if (code == "String8") {
+      put(one.p2, {.sort = Sort::kStringLiteral,
+                   .text = one.p4,
+                   .example = begins_with_day(one.p4) ? one.p4 : ""});
+    }
     if (code == "Blob") {
       const bool text = std::ssize(one.p4) == one.p1 && is_text(base::as_bytes(one.p4));
       put(one.p2, {.sort = text ? Sort::kBlobLiteral : Sort::kUnknown});
@@ -180,7 +201,8 @@ class Reviewer {
     // IN, or a lookup in an automatic index.
     if (among(code, {"Found", "NotFound", "SeekGE"})) {
       for (int i = 0; i < std::atoi(one.p4.c_str()); ++i) {
-        compare(registers_[one.p3 + i], stored(one.p1, i), affinities_[one.p3 + i], false);
+        compare(registers_[one.p3 + i], stored(one.p1, i), affinities_[one.p3 + i],
+                Relation::kEqual);
       }
     }
   }
@@ -200,8 +222,10 @@ class Reviewer {
   void follow_operators(const Instruction& one) {
     const std::string& code = one.opcode;
     if (among(code, {"Eq", "Ne", "Lt", "Le", "Gt", "Ge"})) {
-      compare(registers_[one.p1], registers_[one.p3], one.p5 & kAffinityMask,
-              code != "Eq" && code != "Ne");
+      compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,
+              among(code, {"Eq", "Ne"})   ? Relation::kEqual
+              : among(code, {"Lt", "Ge"}) ? Relation::kLess
+                                          : Relation::kGreater);
     } else if (among(code, {"Add", "Subtract", "Multiply", "Divide", "Remainder"})) {
       put(one.p3, computed(code[0], registers_[one.p2], registers_[one.p1]));
     } else if (among(code, {"Function", "PureFunc", "AggStep"})) {
@@ -225,8 +249,12 @@ class Reviewer {
     review_.keys_as_numbers = review_.keys_as_numbers || affinity >= kNumericAffinity;
   }
 
-  void compare(const Origin& left, const Origin& right, int affinity, bool ordered) {
+  void compare(const Origin& left, const Origin& right, int affinity, Relation relation) {
+    const bool ordered = relation != Relation::kEqual;
     for (const auto& [a, b] : {std::pair(&left, &right), std::pair(&right, &left)}) {
+      compare_forms(*a, *b, ordered,
+                    relation == (a == &left ? Relation::kGreater : Relation::kLess));
+      if (a->is_text_of_time() && affinity < kTextAffinity) compare_time_text(*a, *b);
       if (!ordered) note_key(*a, affinity);
       if (a->sort == Sort::kMilliseconds) compare_time(*b, true);
       if (a->sort == Sort::kSeconds && b->sort == Sort::kField) mix_units(*b, kLikeMilliseconds);
@@ -241,6 +269,52 @@ class Reviewer {
                 like == kLikeSeconds
                     ? "looks like seconds since 1970, and is held against milliseconds"
                     : "looks like milliseconds since 1970, and is held against seconds");
+    doubt_field(field, kLikeMicroseconds,
+                "looks like microseconds or nanoseconds since 1970, and is held against " +
+                    std::string(like == kLikeSeconds ? "milliseconds" : "seconds"));
+  }
+
+  void compare_time_text(const Origin& time, const Origin& other) {
+    if (other.is_number() && !other.is_text_of_time() && other.sort != Sort::kMilliseconds) {
+      doubt(
+          "a function of dates gives text, which is greater than any number that it is compared "
+          "with; write unixepoch(...) or CAST(strftime(...) AS INTEGER)");
+    } else if (other.sort == Sort::kField && time.sort == Sort::kSeconds) {
+      doubt_field(other, kAnyNumber,
+                  "holds numbers, which are less than the text that strftime('%s') gives; write "
+                  "unixepoch(...)");
+    }
+  }
+
+  // Times are compared as text, so both must be written alike. `above`: the comparison is
+  // time > other or time <= other.
+  void compare_forms(const Origin& time, const Origin& other, bool ordered, bool above) {
+    constexpr std::string_view kHint =
+        "; times are compared as text, so put datetime() around both";
+    const auto mixed = [&](const Origin& one, unsigned form, std::string_view what) {
+      const std::string rest = std::string(what).append(kHint);
+      if (one.sort == Sort::kField) doubt_field(one, form, "holds times " + rest);
+      if ((form_of_time(one.example) & form) != 0) doubt("the query has a time " + rest);
+    };
+    if (time.sort == Sort::kField && other.sort == Sort::kField) {
+      doubt("the fields " + excerpt_of(time.text) + " and " + excerpt_of(other.text) +
+                " hold times with and without a T" + std::string(kHint),
+            {{time.text, kTimeAfterT}, {other.text, kTimeAfterSpace}});
+    }
+    if (other.example.empty()) return;
+    const unsigned form = form_of_time(other.example);
+    if (form == kTimeAfterSpace)
+      mixed(time, kTimeAfterT, "with a T, held against one with a space");
+    if ((form & kTimeAfterT) != 0 && time.sort == Sort::kField) {
+      mixed(time, kTimeAfterSpace, "with a space, held against one with a T");
+    }
+    if (form != 0 && other.example.ends_with('Z')) {
+      mixed(time, kTimeNotInUtc, "in another zone, held against one in UTC");
+    }
+    // A day's text is less than that of its midnight, where many buckets begin.
+    if (form == 0 && (!ordered || (above && among(time.text, {"time_bucket", "date_trunc"})))) {
+      mixed(time, kTimeAfterT | kTimeAfterSpace, "of day, held against a bare date");
+    }
   }
 
   void compare_time(const Origin& other, bool with_text) {
@@ -277,12 +351,16 @@ class Reviewer {
     }
   }
 
+  static const char* json_hint(const Origin& json) {
+    return json.text == kDecodedField
+               ? "decode() gives JSON as text, in which a string has quotes; "
+                 "decode(...) ->> '$' gives the string or the number"
+               : "-> gives JSON as text, in which a string has quotes; ->> gives "
+                 "the string or the number";
+  }
+
   void compare_json(const Origin& json, const Origin& other) {
-    const bool decoded = json.text == kDecodedField;
-    const char* hint = decoded ? "decode() gives JSON as text, in which a string has quotes; "
-                                 "decode(...) ->> '$' gives the string or the number"
-                               : "-> gives JSON as text, in which a string has quotes; ->> gives "
-                                 "the string or the number";
+    const char* hint = json_hint(json);
     if (other.is_number()) doubt(hint, {{json.text, kAnyNumber | kAnyString}});
     if (other.sort == Sort::kField || other.sort == Sort::kBytes ||
         (other.sort == Sort::kStringLiteral && !walk_json(other.text))) {
@@ -292,6 +370,12 @@ class Reviewer {
 
   void compare_field(const Origin& field, const Origin& other, bool ordered) {
     const bool literal = other.sort == Sort::kStringLiteral;
+    if (other.is_number() || (literal && !other.text.empty() && !other.text.starts_with('['))) {
+      doubt_field(
+          field, kArray,
+          "holds arrays, and is compared with one value; json_each(t.value, '$.name') gives "
+          "the elements");
+    }
     if (other.is_number()) {
       doubt_field(field, ordered ? kAnyString : kNumericString,
                   "holds text, which is greater than any number that it is compared with; "
@@ -302,7 +386,7 @@ class Reviewer {
                         excerpt_of(field.text), excerpt_of(other.text)),
             {{field.text, kNumericString}, {other.text, kAnyNumber}});
       if (ordered) order(field);
-    } else if (literal && among(other.text, {"true", "false"})) {
+    } else if (literal && among(other.text, {"true", "false", "True", "False", "TRUE", "FALSE"})) {
       doubt_field(field, kBoolean,
                   "holds true or false, and is compared with text; leave out "
                   "the quotes");
@@ -321,6 +405,7 @@ class Reviewer {
                   "is ordered as text, where '10' comes before '9'; CAST({0} AS REAL) orders "
                   "numbers by size");
     }
+    if (origin.sort == Sort::kJson) doubt(json_hint(origin), {{origin.text, kAnyNumber}});
     if (origin.sort != Sort::kField) return;
     doubt_field(origin, any,
                 "holds numbers as text, where '10' comes before '9'; "
@@ -359,6 +444,9 @@ class Reviewer {
                   "holds text that is no number, which counts as 0 or as the digits at its start; "
                   "a field of JSON is {0} ->> 'name'");
     }
+    if (origin.sort == Sort::kJson)
+      doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
+    if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds};
     if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
     doubt_field(origin, kOtherString,
                 "holds text that is no number, which counts as 0 or as the digits at its start");
@@ -454,14 +542,14 @@ class Reviewer {
       return a.number ? Origin() : a;
     }
     if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {
-      return {.sort = Sort::kSeconds};
+      return {.sort = Sort::kSeconds, .text = name == "strftime" ? a.text : ""};
     }
     if (!among(name, {"date", "time", "datetime", "strftime", "time_bucket", "date_trunc",
                       "current_date", "current_timestamp"})) {
       return {};
     }
     if (!name.starts_with("current")) mean_division(name == "strftime" ? b : a);
-    return {.sort = Sort::kDateText, .text = name};
+    return {.sort = Sort::kDateText, .text = name, .example = example_of_time(name, a.text)};
   }
 
   Origin field(const Origin& path, bool quoted) {
@@ -506,6 +594,23 @@ bool groups_by(const std::vector<Token>& tokens, std::size_t alias) {
   return false;
 }
 
+// SQLite takes a type that it does not know for a number.
+std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
+  for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
+    if (!tokens[at].is("CAST") || !tokens[at + 1].is("(")) continue;
+    const auto as = std::find_if(
+        tokens.begin() + static_cast<std::ptrdiff_t>(at), tokens.end() - 1,
+        [&](const Token& one) { return one.is("AS") && one.depth == tokens[at].depth + 1; });
+    if (as != tokens.end() - 1 &&
+        as[1].is_one_of({"DATE", "TIME", "DATETIME", "TIMESTAMP", "TIMESTAMPTZ"})) {
+      return Doubt{.warning = fmt::format("SQLite has no type {}, and this CAST gives a number; "
+                                          "write date(x), time(x) or datetime(x)",
+                                          as[1].text)};
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool Doubt::confirmed_by(const JsonFields& fields) const {
@@ -522,6 +627,7 @@ Review review_of(const Program& program) {
 std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql) {
   std::vector<Doubt> doubts;
   const std::vector<Token> tokens = tokens_of(sql);
+  if (auto cast = doubt_about_casts(tokens)) doubts.push_back(std::move(*cast));
   for (std::size_t at = 2; at < tokens.size() && doubts.size() < kWarningsMax; ++at) {
     const Token& alias = tokens[at];
     if (!tokens[at - 1].is("AS") || !alias.names_column() || tokens[at - 2].has_name_of(alias) ||

@@ -13,7 +13,10 @@ std::string warnings_of(const std::string& sql) {
              R"({"n":5,"r":2.5,"s":"9","mixed":7,"name":"ann","ok":true,"ms":1769860801500,)"
              R"("sec":1769860801,"zip":"11000","big":18446744073709551615,"twice":1,"twice":2})",
              1769860801500);
-  source.add("t", 0, "10", R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200"})",
+  source.add("t", 0, "10",
+             R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200","tags":["a"],)"
+             R"("iso":"2026-01-31T08:00:00Z","sql":"2026-01-31 08:00:00","us":1769860801500000,)"
+             R"("local":"2026-01-31T08:00:00-05:00"})",
              1769860802500);
   source.add_topic("bare", 1);
   for (const char* value : {"9", "10"}) source.add("bare", 0, "k", value);
@@ -53,6 +56,9 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT 1 FROM t WHERE value ->> 'ok' = 'true'", "leave out the quotes"},
       {"SELECT 1 FROM t WHERE value -> 'name' = 'ann'", "->> gives the string"},
       {"SELECT 1 FROM t WHERE value -> 'n' > 6", "->> gives the string"},
+      {"SELECT max(value -> 'n') FROM t", "->> gives the string"},
+      {"SELECT sum(value -> 's') FROM t", "->> gives the string"},
+      {"SELECT 1 FROM t WHERE value ->> 'tags' = 'a'", "holds arrays"},
       {"SELECT 1 FROM t a JOIN t b ON a.value ->> 'n' = b.value ->> 's'", "with numbers in 'n'"},
       {"SELECT max(value ->> 's') FROM t GROUP BY partition + 1", "'10' comes before '9'"},
       {"SELECT key FROM t ORDER BY value ->> 's'", "'10' comes before '9'"},
@@ -97,6 +103,44 @@ TEST(Doubts, AreNotRaisedForWhatIsRight) {
            "EXPLAIN QUERY PLAN SELECT key AS key FROM t GROUP BY key",
        }) {
     EXPECT_EQ(warnings_of(sql), "") << sql;
+  }
+}
+
+TEST(Doubts, AreRaisedForTimesInUnlikeForms) {
+  const std::initializer_list<std::pair<const char*, const char*>> cases{
+      {"value ->> 'iso' >= '2026-01-31 12:00'", "'iso' holds times with a T"},
+      {"value ->> 'iso' > datetime('now', '-1 hour')", "'iso' holds times with a T"},
+      {"value ->> 'sql' < '2026-01-31T07:00'", "'sql' holds times with a space"},
+      {"value ->> 'iso' < value ->> 'sql'", "with and without a T"},
+      {"value ->> 'local' < '2026-01-31T09:00:00Z'", "in another zone"},
+      {"value ->> 'iso' = '2026-01-31'", "a bare date"},
+      {"datetime(timestamp) >= '2026-01-31T00:00:00'", "a time with a T"},
+      {"date_trunc('day', timestamp) = date('now')", "a bare date"},
+      {"date_trunc('day', timestamp) <= '2026-01-31'", "a bare date"},
+      {"date(timestamp) >= date_trunc('month', timestamp)", "a bare date"},
+      {"strftime('%H', timestamp) = 8", "gives text"},
+      {"strftime('%H', timestamp) IN (8, 9, 10)", "gives text"},
+      {"strftime('%s', value ->> 'iso') > 1769864000", "gives text"},
+      {"value ->> 'sec' > strftime('%s', 'now')", "write unixepoch"},
+      {"value ->> 'us' > timestamp", "microseconds or nanoseconds"},
+      {"CAST(timestamp AS date) IS NULL", "no type date"},
+  };
+  for (const auto& [condition, part] : cases) {
+    const std::string said = warnings_of(std::string("SELECT 1 FROM t WHERE ") + condition);
+    EXPECT_TRUE(said.starts_with("warning: ") && said.contains(part)) << condition << ": " << said;
+  }
+  for (const char* condition : {
+           "value ->> 'iso' >= '2026-01-31T12:00:00Z' OR value ->> 'iso' >= '2026-01-31'",
+           "value ->> 'iso' > strftime('%Y-%m-%dT%H:%M:%SZ', 'now')",
+           "value ->> 'sql' > datetime('now') OR value ->> 'local' > '2026-01-31T09:00'",
+           "datetime(value ->> 'local') > datetime('2026-01-31T09:00:00Z')",
+           "date_trunc('day', timestamp) >= '2026-01-31' OR date(timestamp) = '2026-01-31'",
+           "strftime('%H', timestamp) = '08' OR CAST(strftime('%H', timestamp) AS INTEGER) = 8",
+           "strftime('%s', 'now') - 60 > value ->> 'sec'",
+           "CAST(strftime('%s', timestamp) AS INTEGER) > 1769864000",
+           "CAST((SELECT 1 AS date) AS TEXT) = '1'",
+       }) {
+    EXPECT_EQ(warnings_of(std::string("SELECT 1 FROM t WHERE ") + condition), "") << condition;
   }
 }
 

@@ -20,17 +20,19 @@ unsigned likeness_to_time(std::string_view digits) {
   std::int64_t number = 0;
   if (digits.size() > 8) std::from_chars(digits.data(), digits.data() + digits.size(), number);
   const auto time = static_cast<double>(number);
+  if (time >= 1e14) return kLikeMicroseconds;
   return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
 }
 
 unsigned kind_of_text(std::string_view text) {
-  if (!is_numeric(text)) return kOtherString;
+  if (!is_numeric(text)) return kOtherString | form_of_time(text);
   return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
 }
 
 unsigned kind_of_json(std::string_view json) {
   if (json[0] == '"') return kind_of_text(json.substr(1, json.size() - 2));
   if (json[0] == 't' || json[0] == 'f') return kBoolean;
+  if (json[0] == '[') return kArray;
   if (json[0] > '9') return 0;
   return is_json_integer(json) ? kInteger | likeness_to_time(json) : unsigned{kReal};
 }
@@ -41,6 +43,22 @@ bool needs_no_reading(std::string_view bytes) {
 }
 
 }  // namespace
+
+bool begins_with_day(std::string_view text) {
+  constexpr std::string_view kDay = "0000-00-00";
+  const auto shape = [](char one) { return one >= '0' && one <= '9' ? '0' : one; };
+  return std::ranges::equal(text.substr(0, kDay.size()), kDay, {}, shape);
+}
+
+unsigned form_of_time(std::string_view text) {
+  constexpr std::size_t kDayBytes = 10;
+  if (text.size() < kDayBytes + 3 || !begins_with_day(text)) return 0;
+  const std::string_view time = text.substr(kDayBytes);
+  if (time[0] != 'T' && time[0] != ' ') return 0;
+  const std::size_t sign = time.find_first_of("+-");
+  const bool shifted = sign != time.npos && time.find_first_not_of("0:", sign + 1) != time.npos;
+  return (time[0] == 'T' ? kTimeAfterT : kTimeAfterSpace) | (shifted ? kTimeNotInUtc : 0);
+}
 
 const char* json_type_of(std::string_view json) {
   switch (json[0]) {

@@ -30,7 +30,18 @@ enum Held : std::uint16_t {
   kUnevenStrings = 1 << 8,  // numeric ones of several lengths
   kLikeSeconds = 1 << 9,
   kLikeMilliseconds = 1 << 10,
+  kLikeMicroseconds = 1 << 11,  // or nanoseconds
+  kArray = 1 << 12,
+  // Text that is a date with a time.
+  kTimeAfterT = 1 << 13,
+  kTimeAfterSpace = 1 << 14,
+  kTimeNotInUtc = 1 << 15,
 };
+
+// Whether it begins as 2026-01-31 does.
+[[nodiscard]] bool begins_with_day(std::string_view text);
+// Which of the last three kinds the text is.
+[[nodiscard]] unsigned form_of_time(std::string_view text);
 
 // These stand in place of a path: for what decode() gives, and for whole keys and values.
 inline constexpr std::string_view kDecodedField = "$.[decoded";
