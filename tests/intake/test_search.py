@@ -53,6 +53,22 @@ def test_lines_of_other_loggers_and_wrong_clocks(folder):
         expect("needs a number" in refused.stderr, refused.stderr)
 
 
+def test_a_search_says_what_it_could_not_judge(folder):
+    with syslog_cluster(folder) as cluster:
+        cluster.create_topic("logs", 1)
+        lines = [{"log": json.dumps({"level": 50, "msg": "docker"}) + "\n", "stream": "stderr"},
+                 {"level": "info", "message": "calm", "user": None, "tags": []}]
+        cluster.run("produce", "logs", text="\n".join([*map(json.dumps, lines), "ERROR plain"]))
+        for options, count, warning in [
+                (["-s", "error"], 1, "left out 1 line in which"),
+                (["-s", "error", "-g", "docker"], 1, ""),
+                (["--field", "User=7"], 0, "has the field User"),
+                (["--field", "user=7", "--field", "tags=a"], 0, "")]:
+            done = cluster.run("logs", "logs", "-q", *options)
+            expect(len(done.stdout.splitlines()) == count and warning in done.stderr
+                   and bool(warning) == bool(done.stderr), (options, done))
+
+
 def test_an_odd_record_loses_no_other(folder):
     with syslog_cluster(folder) as cluster:
         node = cluster[1]

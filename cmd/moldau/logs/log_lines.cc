@@ -57,14 +57,17 @@ std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(const s
   return std::unexpected("--grep is not a valid RE2 regular expression: " + compiled->error());
 }
 
-bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds written) const {
+bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds written) {
   const auto is_within = [this](logformat::Microseconds time) {
     return time >= query_.since && time < query_.until;
   };
   const bool in_time =
       (query_.clock != LogClock::kRecord && is_within(line.time.value_or(written))) ||
       (query_.clock != LogClock::kSender && is_within(written));
-  return in_time && (!query_.severity || line.is_at_least(*query_.severity)) &&
+  if (!in_time) return false;
+  ++in_span_;
+  std::erase_if(unmet_, [&](const auto& test) { return test.applies_to(line.source); });
+  return (!query_.severity || !line.severity || line.is_at_least(*query_.severity)) &&
          fits_any_pattern(query_.hosts, line.host) && fits_any_pattern(query_.apps, line.app) &&
          std::ranges::all_of(query_.fields,
                              [&](const auto& test) { return test.passes(line.source); });
@@ -91,7 +94,7 @@ std::string LogMatcher::shown(const logformat::LogEntry& entry,
   return line;
 }
 
-std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) const {
+std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) {
   constexpr std::int64_t kLatest = std::numeric_limits<std::int64_t>::max() / 1000 - 1;
   const logformat::Microseconds at = std::clamp<std::int64_t>(written.value(), 0, kLatest) * 1000;
   const auto greps = [this](std::string_view text) {
@@ -104,6 +107,10 @@ std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp
                            ? logformat::FoundField()
                            : find_in_line(line, greps, query_.grep->pattern().contains('"'));
     if (!found) return;
+    if (query_.severity && !line.severity) {
+      ++unrated_;
+      return;
+    }
     const logformat::LogEntry entry{
         .time = query_.clock == LogClock::kRecord ? at : line.time.value_or(at),
         .host = line.host,
@@ -114,6 +121,22 @@ std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp
         {entry.time, (query_.json ? log_json(line, entry) : shown(entry, *found)) + "\n"});
   });
   return lines;
+}
+
+std::vector<std::string> LogMatcher::take_warnings() {
+  std::vector<std::string> warnings;
+  if (unrated_ > 0 && !std::exchange(told_of_unrated_, true)) {
+    warnings.push_back("--severity has left out " + std::to_string(unrated_) +
+                       (unrated_ == 1 ? " line" : " lines") +
+                       " in which no severity was found, as in plain text; search those with "
+                       "--grep or --field instead");
+  }
+  if (in_span_ == 0) return warnings;
+  for (const logformat::FieldTest& test : std::exchange(unmet_, {})) {
+    warnings.push_back("no line that was searched has the field " + test.name() +
+                       "; names count case");
+  }
+  return warnings;
 }
 
 bool LogSorter::is_later(const Held& a, const Held& b) {

@@ -49,17 +49,23 @@ struct FoundLine {
 
 class LogMatcher {
  public:
-  explicit LogMatcher(LogQuery query) : query_(std::move(query)) {}
+  explicit LogMatcher(LogQuery query) : query_(std::move(query)), unmet_(query_.fields) {}
 
   // A value that is no log line is a message itself, of the record's time.
-  [[nodiscard]] std::vector<FoundLine> match(std::string_view value, base::Timestamp written) const;
+  [[nodiscard]] std::vector<FoundLine> match(std::string_view value, base::Timestamp written);
+  // Why lines may be missing from what was matched so far. Each is given once.
+  [[nodiscard]] std::vector<std::string> take_warnings();
 
  private:
-  [[nodiscard]] bool passes(const logformat::LogLine& line, logformat::Microseconds written) const;
+  [[nodiscard]] bool passes(const logformat::LogLine& line, logformat::Microseconds written);
   [[nodiscard]] std::string shown(const logformat::LogEntry& entry,
                                   const logformat::FoundField& found) const;
 
   LogQuery query_;
+  std::vector<logformat::FieldTest> unmet_;  // whose field no line of the time span has had
+  std::uint64_t in_span_ = 0;
+  std::uint64_t unrated_ = 0;  // lines that were left out only because they have no severity
+  bool told_of_unrated_ = false;
 };
 
 // Holds lines, and gives them out by their time; those of one time in the order of add().

@@ -38,6 +38,8 @@ rt::Task<LogSearch::Result> LogSearch::run() {
   if (result) result = co_await read_stored();
   progress_.clear();
   sorter_.release_all(out_.text());
+  co_await out_.flush();
+  if (result) warn();
   if (result && plan_.follow && !enough()) result = co_await follow(&follower);
   co_await out_.finish();
   // Ends the fetch that waits for more.
@@ -114,6 +116,7 @@ rt::Task<LogSearch::Result> LogSearch::follow(client::Consumer* consumer) {
       if (batch) CO_TRY(take(*batch));
     }
     sorter_.release_all(out_.text());
+    warn();
   }
   co_return {};
 }
@@ -129,6 +132,10 @@ LogSearch::Result LogSearch::take(client::ConsumedBatch& batch) {
     }
   }
   return {};
+}
+
+void LogSearch::warn() {
+  for (const std::string& warning : matcher_.take_warnings()) print_error("warning: " + warning);
 }
 
 void LogSearch::show_progress() {

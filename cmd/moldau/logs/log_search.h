@@ -47,6 +47,7 @@ class LogSearch {
   rt::Task<Result> follow(client::Consumer* consumer);
   [[nodiscard]] Result take(client::ConsumedBatch& batch);
   void show_progress();
+  void warn();
 
   client::Cluster* cluster_;
   LogSearchPlan plan_;

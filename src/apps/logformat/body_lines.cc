@@ -32,8 +32,10 @@ class ValueChecker {
     // The grammar allows half a surrogate pair, and JavaScript writes it for a text that was cut.
     if (error) read = parse(mended_json(value, value.size()), error);
     if (!error) return {};
-    return std::unexpected(BodyProblem{false, subject() + " is not JSON: " + error.message() +
-                                                  " at byte " + std::to_string(read + 1) + "."});
+    return std::unexpected(
+        BodyProblem{false, subject() + " is not JSON: " + error.message() + " at byte " +
+                               std::to_string(read + 1) + "." +
+                               (line == 0 ? "" : " As text/plain, any line is stored.")});
   }
 
  private:

@@ -193,12 +193,15 @@ LogLine read_line_within(std::string_view value, std::size_t depth) {
   LogLine line{.source = value};
   LineParts parts(line);
   const std::string_view object = json_object_in(value);
-  if (object.empty() || !visit_json(object, [&](const JsonField& field) { parts.take(field); }) ||
-      !parts.settle()) {
+  if (object.empty() || !visit_json(object, [&](const JsonField& field) { parts.take(field); })) {
     return {.source = value};
   }
-  if (!line.message || depth + 1 == kJsonInStringsMax) return line;
-  LogLine inner = read_line_within(*line.message, depth + 1);
+  const bool is_line = parts.settle();
+  LogLine inner = line.message && depth + 1 < kJsonInStringsMax
+                      ? read_line_within(*line.message, depth + 1)
+                      : LogLine{.source = {}};
+  // Docker and Fluent Bit put a line into "log", and add no level.
+  if (!is_line && !inner.severity) return {.source = value};
   if (inner.time) line.time = inner.time;
   if (inner.severity && !line.is_at_least(*inner.severity)) line.severity = inner.severity;
   if (line.host.empty()) line.host = std::move(inner.host);

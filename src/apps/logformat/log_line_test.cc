@@ -60,6 +60,8 @@ TEST(LogLineTest, ReadsCommonLoggers) {
       {R"({"message":"m","time":12.5})", "||||m|"},
       {R"({"event":"click","name":"n","time":1700000000})", "||||(whole)|"},
       {R"({"event":"won","level":5})", "|notice|||(whole)|"},
+      {R"({"log":"{\"level\":50,\"msg\":\"m\"}\n","stream":"stderr"})", "|error|||m|"},
+      {R"({"body":"{\"msg\":\"m\"}"})", "||||(whole)|"},
       {R"({"order":7,"priority":1})", "||||(whole)|"},
       {R"({"level":"error","message":"cut)", "||||(whole)|"}};
   for (const auto& [value, parts] : cases) EXPECT_EQ(parts_of(value), parts) << value;

@@ -249,6 +249,14 @@ bool FieldTest::passes(std::string_view json) const {
   return finds(without_schema_id(json), 0) != (comparison_ == "!=");
 }
 
+bool FieldTest::applies_to(std::string_view json) const {
+  FieldTest any;
+  any.name_ = name_;
+  any.comparison_ = "=";
+  any.wanted_ = "*";
+  return any.passes(json);
+}
+
 std::string_view json_object_in(std::string_view text) {
   const auto skip_spaces = [&text] {
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(kJsonSpaces)));

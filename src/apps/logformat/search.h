@@ -62,6 +62,9 @@ class FieldTest {
 
   // It also looks among the attributes of a log line, and into JSON that strings hold.
   [[nodiscard]] bool passes(std::string_view json) const;
+  // Whether the field is there, whatever it holds.
+  [[nodiscard]] bool applies_to(std::string_view json) const;
+  [[nodiscard]] const std::string& name() const { return name_; }
 
  private:
   [[nodiscard]] bool finds(std::string_view json, std::size_t depth) const;

@@ -46,6 +46,7 @@ class RecordScan {
   // The schemas at which take() has stopped. Once they are fetched, asks() goes on from there.
   [[nodiscard]] std::set<serde::SchemaName> take_awaited() { return std::exchange(awaited_, {}); }
   [[nodiscard]] const std::string& undecoded() const { return choice_.undecoded(); }
+  [[nodiscard]] bool met_unrated() const { return choice_.met_unrated(); }
   // Retention has passed the range's beginning. False when that explains nothing.
   bool begins_at(std::size_t lane, base::Offset start);
   void fail(std::size_t lane, std::string why);

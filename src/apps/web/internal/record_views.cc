@@ -403,6 +403,7 @@ rt::Task<Reply> read_records(Call* call, const RecordsWish* wish) {
   RecordScan scan(plan.ranges, std::move(options));
   const std::vector<ShownRecord> records =
       co_await run_scan(call, &topic, wish, &scan, kept.decoder.get());
+  if (scan.met_unrated()) not_seen.emplace_back("lines in which no severity was found");
   json::object document = progress_document(scan, plan, wish->scan.backward, std::move(not_seen));
   document["items"] =
       co_await rt::run_work(call->loop(), [&records] { return records_document(records); });

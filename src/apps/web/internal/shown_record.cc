@@ -112,8 +112,12 @@ bool RecordChoice::read_lines(std::string_view value, std::optional<ShownLog>& l
   bool has_match = false;
   logformat::visit_log_lines(value, [&](const logformat::LogLine& line) {
     const auto passes = [&line](const auto& test) { return test.passes(line.source); };
-    if (options_.severity && !line.is_at_least(*options_.severity)) return;
+    if (options_.severity && line.severity && !line.is_at_least(*options_.severity)) return;
     if (!std::ranges::all_of(options_.fields, passes)) return;
+    if (options_.severity && !line.severity) {
+      met_unrated_ = true;
+      return;
+    }
     ++passing;
     // One of these alone is too common in other records.
     const std::array marks{line.severity.has_value(), line.message.has_value(), !line.host.empty()};

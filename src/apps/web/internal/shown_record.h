@@ -93,6 +93,8 @@ class RecordChoice {
   [[nodiscard]] const std::optional<serde::SchemaName>& awaited() const { return awaited_; }
   // Why the first record that was passed over without being decoded could not be; else empty.
   [[nodiscard]] const std::string& undecoded() const { return undecoded_; }
+  // Whether a line was passed over only because it has no severity.
+  [[nodiscard]] bool met_unrated() const { return met_unrated_; }
 
  private:
   struct Part {
@@ -118,6 +120,7 @@ class RecordChoice {
   logformat::WholeMatch key_;
   std::optional<serde::SchemaName> awaited_;
   std::string undecoded_;
+  bool met_unrated_ = false;
 };
 
 }  // namespace moldau::web

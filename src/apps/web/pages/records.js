@@ -39,7 +39,7 @@ function useScan(url, searches) {
       do {
         const page = await request(withQuery(url, { cursor: scan.next, limit: wanted - scan.items.length }), { signal: own.signal });
         scan = { ...scan, ...page, begun: true, items: [...scan.items, ...page.items], scanned: scan.scanned + page.scanned,
-          undecoded: scan.undecoded ?? page.undecoded };
+          undecoded: scan.undecoded ?? page.undecoded, not_seen: [...new Set([...(scan.not_seen ?? []), ...page.not_seen])] };
         if (running.current === own) setState(scan);
       } while (scan.next && searches && scan.items.length < wanted);
     } catch (error) {
