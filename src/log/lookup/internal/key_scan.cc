@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/result.h"
 #include "base/varint.h"
@@ -129,13 +130,14 @@ record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batch
   }
   scanned.entries.reserve(std::min(records, entries_max));
   record::CodecContexts contexts;
-  for (const record::StoredBatch& batch : batches) {
+  for (const record::StoredBatch& plain : batches) {
     if (scanned.entries.size() >= entries_max) break;
-    auto reader = TRY(record::RecordReader::open(batch, contexts));
-    TRY(scan_plain(std::move(reader), batch.header, batch.body.span(), from, seed,
+    ASSERT(!plain.header.attributes.compressed());
+    auto reader = TRY(record::RecordReader::open(plain, contexts));
+    TRY(scan_plain(std::move(reader), plain.header, plain.body.span(), from, seed,
                    scanned.entries));
-    scanned.upto = batch.header.next_offset();
-    scanned.bytes += batch.size();
+    scanned.upto = plain.header.next_offset();
+    scanned.bytes += plain.size();
   }
   return scanned;
 }
