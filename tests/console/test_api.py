@@ -141,6 +141,8 @@ def check_schemas(cluster, api):
                            ({"field": "stake<2", "order": "oldest"}, [0, 1])]:
         expect([one["offset"] for one in api.all_records("bets", **query)] == offsets, query)
     expect("777" in api.get("/v1/topics/bets/records", search="none")["undecoded"], "in silence")
+    expect("no severity" in api.get("/v1/topics/bets/records", severity="error")["not_seen"][0],
+           "records without a severity are left out in silence")
     for wrong in ({"field": "a>b"}, {"severity": "bad"}):
         api.get("/v1/topics/bets/records", status=400, **wrong)
     expect(api.get("/v1/topics/bets/lookup", key="bet-7")["newest"]["offset"] == 7, "by the index")

@@ -67,6 +67,9 @@ def test_a_search_says_what_it_could_not_judge(folder):
             done = cluster.run("logs", "logs", "-q", *options)
             expect(len(done.stdout.splitlines()) == count and warning in done.stderr
                    and bool(warning) == bool(done.stderr), (options, done))
+        post(cluster[1], "/v1/topics/logs/records", b"\0\0\0\0\x01\x08avro",
+             "application/octet-stream")
+        expect("seems to name a schema" in cluster.run("logs", "logs", "-g", "x").stderr, "no hint")
 
 
 def test_an_odd_record_loses_no_other(folder):

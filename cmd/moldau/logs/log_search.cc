@@ -7,6 +7,7 @@
 
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/records/record_decoding.h"
 
 namespace moldau::cmd {
 namespace {
@@ -127,6 +128,14 @@ LogSearch::Result LogSearch::take(client::ConsumedBatch& batch) {
     if (!record.value) continue;
     ++read_.records;
     read_.bytes += record.value->size();
+    if (!told_of_schema_ && logformat::json_object_in(base::as_text(*record.value)).empty() &&
+        decoding_hint(record, RecordPart::kValue)) {
+      told_of_schema_ = true;
+      progress_.clear();
+      print_error(
+          "warning: a value seems to name a schema, and is searched only as bytes; the console "
+          "and decode() in `moldau sql` search its fields");
+    }
     for (FoundLine& line : matcher_.match(base::as_text(*record.value), record.timestamp)) {
       sorter_.add(std::move(line));
     }

@@ -56,6 +56,7 @@ class LogSearch {
   LogSorter sorter_;
   std::deque<Cursor> cursors_;
   Transferred read_;
+  bool told_of_schema_ = false;
   OutputStream out_;
   ProgressLine progress_;
 };
