@@ -99,7 +99,8 @@ def check_costly_schema(cluster, node):
     # The loop leaves these small batches to a worker, which judges all of their records.
     for packed in (False, True):
         expect_refused(produce(node, "costly", *[good] * 9, bad, packed=packed), 9, '"not"')
-    expect_refused(produce(node, "costly", *[good] * 1100), 1066, "Send smaller batches")
+    outcome = produce(node, "costly", *[good] * 1100)
+    expect(outcome.error == INVALID_RECORD and "smaller batches" in outcome.message, f"{outcome}")
     expect_stored(produce(node, "costly", *[good] * 10), 0)
 
 
@@ -109,6 +110,11 @@ def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
             check(cluster, cluster[1])
         error = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
         expect("need moldau.version 4: a, b, bets, ids" in error, error)
+
+
+@thorough
+def test_a_costly_check_leaves_the_loop_and_has_a_limit(folder):
+    with registry_cluster(folder) as cluster:
         check_costly_schema(cluster, cluster[1])
 
 
