@@ -294,6 +294,7 @@ def test_no_setting_stops_the_trail(folder):
         cluster.wait("the topic is there", lambda: trail(cluster))
         keys = [each["key"]
                 for each in cluster.query("config", "describe", "topic", TOPIC, "--all")]
+        keys += ["moldau.schema.key", "moldau.schema.value"]  # listed only when they are set
         refused = set()
         with Connection(cluster[1].bootstrap) as raw:
             # Of the values that a key takes, the last one stays.
