@@ -6,9 +6,10 @@ import bare_disk
 from feature_row import FeatureRow, Load
 import table
 
-SECONDS = 15
+SECONDS = 12
 DISK_SECONDS = 3
 JAVA_BATCH_BYTES = 16 << 10  # Java's batch.size unless it is told otherwise
+JAVA_REQUEST_BYTES = 1 << 20  # the same for max.request.size
 END_TO_END = Load("e2e", "latency", 1024, 12, {"-keyed": True, "-linger": 1})
 
 
@@ -75,6 +76,8 @@ ROWS = [
     produce("100b-16", "produce 100 B on 16", 100, 16),
     FeatureRow("e2e", "end to end", end_to_end, shares_brokers=True),
     produce("replicas", table.REPLICATED, 1024, 16, three_nodes=True),
+    produce("replicas-1m", "three replicas, requests of 1 MiB", 1024, 16,
+            {"-request-bytes": JAVA_REQUEST_BYTES}, three_nodes=True),
     FeatureRow("replicas-e2e", "three replicas, end to end", end_to_end, three_nodes=True,
                shares_brokers=True),
 ]
