@@ -1,1 +1,1 @@
-add_module(logformat DEPS base PRIVATE_LIBS dep::protobuf)
+add_module(logformat DEPS base pattern PRIVATE_LIBS dep::protobuf)

@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/json_escapes.h"
 
 namespace moldau::logformat {
@@ -91,6 +93,21 @@ std::vector<std::string> spellings_of(std::string wanted) {
 
 char lower_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
+bool is_ascii(char c) { return static_cast<unsigned char>(c) < 0x80; }
+
+// RE2 knows the cases of all letters. Nothing where lower_letter() does, or for what is not UTF-8.
+std::optional<pattern::Search> in_any_case(std::string_view text) {
+  if (text.size() > kFoldedSearchBytesMax || std::ranges::all_of(text, is_ascii)) {
+    return std::nullopt;
+  }
+  std::string literal = "(?i)";
+  for (const char c : text) {
+    literal += is_ascii(c) ? fmt::format("\\x{:02x}", static_cast<int>(c)) : std::string(1, c);
+  }
+  auto compiled = pattern::Search::compile(literal);
+  return compiled ? std::optional(*std::move(compiled)) : std::nullopt;
+}
+
 template <class Number>
 std::optional<Number> whole_number(std::string_view text) {
   Number number = 0;
@@ -163,10 +180,16 @@ bool WholeMatch::matches(std::string_view text) const {
 TextSearch::TextSearch(std::string wanted)
     : spellings_(spellings_of(std::move(wanted))),
       spans_tokens_(spellings_[0].find_first_of(kJsonPunctuation) != std::string::npos) {
-  for (std::string& one : spellings_) std::ranges::transform(one, one.begin(), lower_letter);
+  for (std::string& one : spellings_) {
+    std::ranges::transform(one, one.begin(), lower_letter);
+    folded_.push_back(in_any_case(one));
+  }
 }
 
 bool TextSearch::holds(std::string_view text, std::size_t spellings) {
+  for (const auto& folded : std::span(folded_).first(spellings)) {
+    if (folded && folded->occurs_in(text)) return true;
+  }
   lowered_.resize(text.size());
   std::ranges::transform(text, lowered_.begin(), [](char c) { return lower_letter(c); });
   // Unlike find(), it takes linear time whatever the text is.

@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "logformat/json_fields.h"
+#include "pattern/search.h"
 
 namespace moldau::logformat {
 
@@ -38,7 +40,10 @@ class WholeMatch {
   Stars stars_;
 };
 
-// A text anywhere, in either case of ASCII letters. One thread at a time.
+// Beyond it only ASCII letters match in either case: RE2's steps grow with the text's length.
+inline constexpr std::size_t kFoldedSearchBytesMax = 256;
+
+// A text anywhere, in either case. One thread at a time.
 class TextSearch {
  public:
   explicit TextSearch(std::string wanted);
@@ -48,7 +53,8 @@ class TextSearch {
  private:
   [[nodiscard]] bool holds(std::string_view text, std::size_t spellings);
 
-  std::vector<std::string> spellings_;  // the given one first
+  std::vector<std::string> spellings_;                  // the given one first
+  std::vector<std::optional<pattern::Search>> folded_;  // of those with more than ASCII
   bool spans_tokens_;
   std::string lowered_;
 };

@@ -37,6 +37,14 @@ TEST(TextSearchTest, StillFindsTheBytesAndKeepsSpacesOfText) {
   EXPECT_FALSE(TextSearch("a:b").is_in(R"(a: b "c")"));
 }
 
+TEST(TextSearchTest, IgnoresTheCaseOfAllLetters) {
+  EXPECT_TRUE(TextSearch("müller (a.)").is_in("Frau MÜLLER (A.)"));
+  EXPECT_TRUE(TextSearch("ОШИБКА").is_in("\xff ошибка"));
+  EXPECT_TRUE(TextSearch("müller").is_in(R"({"a":"M\u00dcLLER"})"));
+  EXPECT_TRUE(TextSearch("A\xfc").is_in("a\xfc"));
+  EXPECT_FALSE(TextSearch("müller (a.)").is_in("MÜLLER ab"));
+}
+
 TEST(WholeMatchTest, OnlyJsonHasOtherSpellings) {
   using enum WholeMatch::Stars;
   EXPECT_TRUE(WholeMatch(R"({"id":"ü"})", kAreStars).matches(R"({ "id": "\u00fc" })"));
