@@ -40,8 +40,14 @@ NO_ADMIN_CHANGE = {
 ROUTES_WITHOUT_CHANGE = {
     "POST /v1/session", "DELETE /v1/session",
     "POST /v1/topics/{topic}/produce", "POST /v1/topics/{topic}/records", "POST /v1/logs"}
+ACL = {"principal": "bob", "permission": "allow", "operation": "read", "type": "topic", "name": "x"}
 # With the path, the body and the entry.
 ROUTES = {
+    "POST /v1/users": ("/v1/users", {"name": "bob", "password": "of-bob"}, "password of user bob"),
+    "DELETE /v1/users/{user}": ("/v1/users/bob?confirm=bob", None, "deleted the SCRAM"),
+    "POST /v1/acls": ("/v1/acls", ACL, "added the ACL: allow User:bob read on topic:x"),
+    "POST /v1/acls/remove": ("/v1/acls/remove", ACL | {"confirm": "User:bob"},
+                             "removed the ACL: allow User:bob read on topic:x"),
     "POST /v1/topics": ("/v1/topics", {"name": "web"}, "created topic web"),
     "PATCH /v1/topics/{topic}/settings": (
         "/v1/topics/web/settings", {"settings": {"flush.ms": "7"}}, "topic web: flush.ms=7"),
@@ -196,7 +202,9 @@ def change_links(cluster):
 
 
 def test_every_route_is_accounted_for(folder):
-    with Cluster(folder, 1, AUDITED | {"moldau.console.write": "true"}) as cluster:
+    settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "super.users": "User:ANONYMOUS", "moldau.console.write": "true"}
+    with Cluster(folder, 1, AUDITED | settings) as cluster:
         change_by_console(cluster)
 
 
