@@ -335,6 +335,10 @@ constexpr Shown kShown[] = {
 // of a node in storage/compaction_test.cc, that it hears of a change and slow requests below, the
 // rate of moves and cordoned directories in handlers/log_dirs_test.cc.
 constexpr std::string_view kShownElsewhere[] = {
+    // tests/registry/test_checked_topics.py
+    "moldau.schema.key",
+    "moldau.schema.subject",
+    "moldau.schema.value",
     // replication_test.cc
     "follower.replication.throttled.rate",
     "follower.replication.throttled.replicas",

@@ -90,6 +90,10 @@ def check_naming(cluster, node):
         bet, leg = framed(schema, GOOD_BET), framed(schema, b"\x02\x02")
         expect_refused(produce(node, topic, bet, leg), 1, subject.replace("Bet", "Leg"))
         expect_stored(produce(node, topic, bet), 0)
+    cluster.run("config", "set", "topic", "a", "moldau.schema.key=id")
+    cluster.wait("keys are checked", lambda: produce(node, "a", Record(bet, b"plain")).error)
+    cluster.run("config", "set", "topic", "b", "moldau.schema.subject=topic")
+    cluster.wait("the subject is b-value", lambda: produce(node, "b", bet).error)
 
 
 def check_costly_schema(cluster, node):

@@ -46,7 +46,7 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kKeyTables, 2},
     {MemoryUse::kKeyFilters, 2},
     {MemoryUse::kMergedKeys, 4},
-    {MemoryUse::kSchemas, 8},
+    {MemoryUse::kSchemas, 8},  // out of kGroups: most nodes serve no registry
 });
 
 // An edge stores nothing. Its tunnels' share counts twice: for what streams have not read, and for
@@ -159,8 +159,10 @@ void fit_producers(BrokerConfig& config) {
 void fit_stored(BrokerConfig& config, std::optional<std::int64_t> chosen) {
   Layers& layers = config.layers;
   std::int64_t groups = kGroupBytesDefault;
-  if (const auto limit = memory_limit(layers))
+  if (const auto limit = memory_limit(layers)) {
     groups = limit_for(layers, MemoryUse::kGroups, *limit);
+    if (config.network.registry) groups -= limit_for(layers, MemoryUse::kSchemas, *limit);
+  }
   if (chosen) groups = *chosen / 2;
   derive_limit(layers, "moldau.groups.bytes", config.groups.bytes_max, std::max(groups, kMebibyte));
   fit_producers(config);

@@ -37,11 +37,13 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
 }
 
 TEST(MemoryBudget, TheSharesLeaveASixthOfAContainer) {
-  const BrokerConfig config = budgeted({}, {.cores = 2, .memory_limit = mebibytes(256)});
+  const BrokerConfig config = budgeted({{"moldau.registry.listener", "127.0.0.1:8081"}},
+                                       {.cores = 2, .memory_limit = mebibytes(256)});
   std::int64_t sum = 0;
   for (const MemoryShare& share : memory_shares()) {
     EXPECT_EQ(std::ranges::count(memory_shares(), share.use, &MemoryShare::use), 1);
-    sum += limit_for(config.layers, share.use, mebibytes(256));
+    sum += share.use == MemoryUse::kGroups ? config.groups.bytes_max
+                                           : limit_for(config.layers, share.use, mebibytes(256));
   }
   EXPECT_LE(sum, mebibytes(214));
 }
