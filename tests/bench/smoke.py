@@ -18,10 +18,10 @@ import feature_row  # noqa: E402
 import table  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
-LOAD = ["records/s", "broker CPU, us a record", "most memory, MB", "client CPU, us a record",
+LOAD = ["broker CPU, us a record", "most memory, MB", "client CPU, us a record",
         "client, % of a core"]
-LINES = ["MB/s", *LOAD]
-PRODUCE = ["written by all replicas, MB/s", "the disk by itself, MB/s", *LOAD]
+LINES = ["records/s", "MB/s", *LOAD]
+PRODUCE = ["records/s", "written by all replicas, MB/s", "the disk by itself, MB/s", *LOAD]
 PACED = ["p50, ms", "p99, ms", "p99.9, ms", "p99 of a bare write and sync, ms", *LOAD]
 EXPECTED = {
     "start": ["first answer, ms", "slowest first answer, ms", "idle memory, MB"],
