@@ -131,8 +131,9 @@ rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
   }
   auto encoding = co_await SchemaEncoding::open(registry->get(), &options->key_encoding);
   if (!encoding) co_return failed(encoding.error());
+  std::optional<SchemaEncoding>& of_keys = *encoding;
   const auto query =
-      key_query_of(*options, *encoding ? &**encoding : nullptr, cluster->loop().wall_now());
+      key_query_of(*options, of_keys ? &*of_keys : nullptr, cluster->loop().wall_now());
   const std::string usual = options->print_keys ? "%k\\t%s\\n" : "%s\\n";
   const auto format = RecordFormat::parse(
       options->format.empty() ? usual : options->format,

@@ -407,7 +407,7 @@ Result<std::string> Query::State::search_for_culprit(std::string& schema) {
 }
 
 Error Query::State::explain_failure() {
-  if (functions.failure) return *std::exchange(functions.failure, std::nullopt);
+  if (auto failure = std::exchange(functions.failure, std::nullopt)) return *std::move(failure);
   Error error = internal::last_error(database.get(), ErrorKind::kRecord).error();
   if (error.kind != ErrorKind::kRecord || context.rehearsing) return error;
   sqlite3_reset(statement.get());

@@ -68,8 +68,8 @@ Result<void> match_like(Functions& functions, const Call& call) {
   if (call.has_null()) return {};
   const std::string_view pattern = call.text(0);
   TRY(check_like_pattern(pattern));
-  const std::string_view escape =
-      call.arguments.size() > 2 ? call.text(2) : std::string_view("", 1);
+  constexpr std::string_view kNoEscape("\0", 1);
+  const std::string_view escape = call.arguments.size() > 2 ? call.text(2) : kNoEscape;
   const bool simple = escape.size() == 1 && escape != "%" && escape != "_";
   sqlite3_stmt* own = simple ? nullptr : TRY(functions.builtin("like(?, ?, ?)"));
   Result<std::optional<std::string>> said;

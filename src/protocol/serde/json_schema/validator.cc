@@ -31,7 +31,7 @@ Types type_of(const json::Value& value) {
 
 Result<void> Validator::validate(const Node& node, const json::Value& value) {
   const bool ok = fits(&node, value);
-  if (gave_up_) return std::unexpected(*std::exchange(gave_up_, std::nullopt));
+  if (auto why = std::exchange(gave_up_, std::nullopt)) return std::unexpected(*std::move(why));
   if (!ok) return std::unexpected(std::move(error_));
   return {};
 }
