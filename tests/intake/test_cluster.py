@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import ssl
 import sys
 
@@ -40,6 +41,19 @@ def test_a_leaders_death_loses_and_repeats_nothing(folder):
             acknowledged.items() <= stored.items() and len(set(stored.values())) == len(stored),
             stored,
         )
+
+
+def test_a_large_batch_reaches_a_leader_on_another_node(folder):
+    with syslog_cluster(folder, 2) as cluster:
+        cluster.create_topic("t", 1)
+        leader = cluster.leader("t")
+        entry = next(node for node in cluster if node is not leader)
+        # The node's client sends a request of more than 256 KiB in pieces.
+        lines = [f'"{os.urandom(size // 2).hex()}"' for size in (900_000, 262_000, 10, 300_000)]
+        for line in lines:
+            status, response = post(entry, "/v1/topics/t/records", line)
+            expect(status == 200, response)
+        expect([each["value"] for each in records(cluster, "t")] == lines, "other records")
 
 
 def test_logins_and_acls_hold_on_the_leader_too(folder):

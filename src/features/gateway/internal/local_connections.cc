@@ -157,20 +157,38 @@ class StreamEnd final : public rt::Connection {
   [[nodiscard]] bool submit(rt::NetOperation& operation) override {
     if (operation.kind == OperationKind::kReceive) return stream_->submit(operation);
     std::size_t size = 0;
-    for (const base::Bytes slice : operation.slices) size += slice.size();
-    base::ByteBuffer buffer(size);
-    for (const base::Bytes slice : operation.slices) buffer.append(slice);
-    const base::SharedBytes frame = buffer.freeze();
-    constexpr std::size_t kPrefix = sizeof(std::uint32_t);
-    ASSERT(size >= kPrefix && base::load_be<std::uint32_t>(frame.data()) == size - kPrefix);
-    stream_->send_frame(base::ByteChain(frame.slice(kPrefix)));
+    for (const base::Bytes slice : operation.slices) {
+      size += slice.size();
+      gather(slice);
+    }
     operation.result = stream_->ended() ? pipe_closed() : size;
     return true;
   }
   void abandon(rt::NetOperation& operation) override { stream_->abandon(operation); }
 
  private:
+  static constexpr std::size_t kPrefixBytes = sizeof(std::uint32_t);
+
+  // A stream takes whole frames, and a connection takes bytes wherever its sender cuts them.
+  void gather(base::Bytes bytes) {
+    while (!bytes.empty()) {
+      const std::size_t step = std::min(bytes.size(), frame_bytes() - begun_.size());
+      begun_.reserve(frame_bytes());
+      begun_.append(bytes.first(step));
+      bytes = bytes.subspan(step);
+      if (begun_.size() < frame_bytes()) continue;
+      stream_->send_frame(base::ByteChain(std::exchange(begun_, {}).freeze().slice(kPrefixBytes)));
+    }
+  }
+
+  // Of the frame that is begun, as far as it is known.
+  [[nodiscard]] std::size_t frame_bytes() const {
+    if (begun_.size() < kPrefixBytes) return kPrefixBytes;
+    return kPrefixBytes + base::load_be<std::uint32_t>(begun_.span().data());
+  }
+
   tunnel::StreamPtr stream_;
+  base::ByteBuffer begun_;
 };
 
 }  // namespace

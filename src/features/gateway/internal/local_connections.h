@@ -17,7 +17,7 @@ struct PipeEnds {
 [[nodiscard]] PipeEnds open_pipe(rt::Scope& scope, const rt::Endpoint& client,
                                  const rt::Endpoint& server);
 
-// Each send must be one whole Kafka frame with its size, as those of client::Channel are.
+// What is sent must be Kafka frames with their sizes. Each one leaves when it is whole.
 [[nodiscard]] rt::ConnectionPtr connection_over(tunnel::StreamPtr stream);
 
 }  // namespace moldau::broker::gateway
