@@ -53,11 +53,12 @@ rt::Task<> warm_gateway(Gateway* gateway) {
 }  // namespace
 
 Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
-               storage::LogStoreOptions store)
+               storage::LogStoreOptions store, LargeDecisions large)
     : loops_(loops),
       config_(std::move(config)),
       guards_(guards),
       store_options_(store),
+      large_decisions_(large),
       security_(*loops.front(), config_),
       logins_({.loops = loops,
                .config = &config_,
@@ -230,8 +231,9 @@ rt::Task<StartResult<void>> Broker::make_controller(bool registered_before) {
     for (const metadata::Record& record : *bootstrap) stored.replay(record);
   }
   logins_.set_users_at_start(std::move(stored.users), stored.end);
-  controller_ = std::make_unique<ControllerDriver>(
-      loop0(), *raft_, controller::settings_of(config_, cluster_id_), std::move(*bootstrap));
+  controller_ = std::make_unique<ControllerDriver>(loop0(), *raft_,
+                                                   controller::settings_of(config_, cluster_id_),
+                                                   std::move(*bootstrap), large_decisions_);
   co_return {};
 }
 

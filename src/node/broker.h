@@ -58,9 +58,9 @@ struct Guards {
 
 class Broker final : public BrokerServices {
  public:
-  // `store`: sizes that no key of the configuration sets; the simulator makes them small.
+  // `store`, `large`: sizes that no key of the configuration sets; the simulator makes them small.
   Broker(rt::Loops loops, config::BrokerConfig config, Guards guards = {},
-         storage::LogStoreOptions store = {});
+         storage::LogStoreOptions store = {}, LargeDecisions large = {});
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
   ~Broker();
@@ -222,6 +222,7 @@ class Broker final : public BrokerServices {
   AllowAll allow_all_;
   Guards guards_;
   storage::LogStoreOptions store_options_;
+  LargeDecisions large_decisions_;
   NodeSecurity security_;
   Logins logins_;
   Admissions admissions_;   // before the servers, whose connections wait in it

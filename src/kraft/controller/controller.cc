@@ -61,6 +61,8 @@ base::Offset Controller::last_offset() const { return state_->last_offset; }
 
 std::int64_t Controller::stored_bytes() const { return state_->used_bytes(); }
 
+bool Controller::in_transaction() const { return state_->before_transaction != nullptr; }
+
 // --- state ---
 
 std::expected<void, ReplayError> Controller::load(const metadata::Image& image,

@@ -187,6 +187,8 @@ class Controller {
   [[nodiscard]] base::Offset last_offset() const;
   // What that state counts against moldau.metadata.bytes.
   [[nodiscard]] std::int64_t stored_bytes() const;
+  // Whether that state has a metadata transaction that is still open.
+  [[nodiscard]] bool in_transaction() const;
   [[nodiscard]] bool active() const { return active_; }
 
   // --- leadership ---

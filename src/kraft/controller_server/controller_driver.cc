@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "controller/batches.h"
 #include "raft/quorum_config.h"
 #include "wire/quorum_silence.h"
 #include "wire/session_timeout.h"
@@ -18,8 +19,6 @@ static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
 constexpr base::Duration kStall = std::chrono::milliseconds(250);
 // What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
 constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
-// From so many partitions on, a decision about all of them is made off the loop.
-constexpr std::size_t kLargePartitions = 20'000;
 
 // An operator should know what the cluster has finalized and does not get.
 void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
@@ -39,11 +38,12 @@ void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
 }  // namespace
 
 ControllerDriver::ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller::Settings settings,
-                                   std::vector<metadata::Record> bootstrap)
+                                   std::vector<metadata::Record> bootstrap, LargeDecisions large)
     : loop_(&loop),
       raft_(&raft),
       node_id_(settings.node_id),
       bootstrap_(std::move(bootstrap)),
+      large_(large),
       session_timeout_(settings.controller.broker_session_timeout),
       watch_(loop, {.self = settings.node_id,
                     .listener = settings.inter_broker_listener,
@@ -66,20 +66,19 @@ controller::Context ControllerDriver::context(security::MutationQuota* quota) co
           .wall_now = loop_->wall_now()};
 }
 
-// A decision about many partitions (a broker that comes or goes) may be larger than one batch. Its
-// last record makes it final: should the lead be lost in between, the next one decides the rest.
-ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Record> records) {
+ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record>& records) {
+  const auto sizes = controller::divide(core_.image(), records, raft::kAtomicRecordsMax);
+  std::span<const metadata::Record> left = records;
   Appended last;
-  while (!records.empty()) {
-    const auto batch = records.first(std::min(records.size(), raft::kAtomicRecordsMax));
-    last = append_batch(batch);
-    if (!last) return last;
-    records = records.subspan(batch.size());
+  for (const std::size_t size : sizes) {
+    last = append_batch(left.first(size));
+    if (!last) break;
+    left = left.subspan(size);
   }
   return last;
 }
 
-ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Record> records,
+ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record>& records,
                                                     AdminChanges& changes) {
   const metadata::Image before = core_.image();
   const Appended last = append(records);
@@ -88,21 +87,27 @@ ControllerDriver::Appended ControllerDriver::append(std::span<const metadata::Re
 }
 
 bool ControllerDriver::is_large() const {
-  return core_.image().partition_count() >= kLargePartitions;
+  return core_.image().partition_count() >= large_.partitions_min;
 }
 
 // At most two batches are uncommitted, so that no follower gets more than that to apply at once.
 rt::Task<ControllerDriver::Appended> ControllerDriver::append_in_turns(
-    base::LeaderEpoch epoch, const std::vector<metadata::Record>* records) {
+    base::LeaderEpoch epoch, std::vector<metadata::Record>* records) {
+  std::vector<std::size_t> sizes{records->size()};
+  if (leads_in(epoch) && records->size() > large_.batch_records) {
+    const metadata::Image image = core_.image();
+    sizes = co_await rt::run_work(
+        *loop_, [&] { return controller::divide(image, *records, large_.batch_records); });
+  }
   std::span<const metadata::Record> left = *records;
-  while (leads_in(epoch)) {
+  for (const std::size_t size : sizes) {
+    if (!leads_in(epoch)) break;
     if (left.empty()) co_return replayed_to_;
     const base::Offset before = replayed_to_;
-    // With a receipt behind them, the most records that a request may name stay one batch.
-    const auto batch = left.first(std::min(left.size(), controller::kRecordsInDecisionMax + 1));
-    const Appended last = append_batch(batch);
-    left = left.subspan(batch.size());
+    const Appended last = append_batch(left.first(size));
+    left = left.subspan(size);
     if (!last || left.empty()) co_return last;
+    loop_->mark(core_.in_transaction() ? "decision in a transaction" : "decision divided");
     const auto committed = co_await raft_->wait_committed(epoch, before, base::kNever);
     if (!committed) co_return std::unexpected(committed.error());
     co_await rt::sleep_for(*loop_, {});
@@ -114,7 +119,7 @@ rt::Task<ControllerDriver::Appended> ControllerDriver::fence_large(base::BrokerI
   large_for_ = broker;
   const base::LeaderEpoch epoch = epoch_;
   const auto core = core_.frozen();
-  const auto records = co_await rt::run_work(*loop_, [&] { return core->fence(broker); });
+  auto records = co_await rt::run_work(*loop_, [&] { return core->fence(broker); });
   const Appended last = co_await append_in_turns(epoch, &records);
   end_large();
   co_return last;
@@ -138,7 +143,12 @@ ControllerDriver::Appended ControllerDriver::append_batch(
     values.push_back(std::move(*value));
   }
   const auto appended = raft_->append(epoch_, values);
-  if (!appended) return std::unexpected(appended.error());
+  if (!appended) {
+    // An open transaction would take in all later decisions. The next leader aborts it.
+    const bool leads = appended.error() != wire::ErrorCode::kNotController;
+    if (leads && core_.in_transaction()) raft_->resign(epoch_);
+    return std::unexpected(appended.error());
+  }
   const auto replayed = core_.replay(records, appended->base_offset);
   if (!replayed) {
     fail("a decided record does not apply: " + replayed.error().message);
@@ -214,7 +224,7 @@ void ControllerDriver::handle_leader_change(const raft::LeaderAndEpoch& leader) 
     failed_ = std::move(why);
     return;
   }
-  const controller::Upkeep first = core_.activate(context(), bootstrap_);
+  controller::Upkeep first = core_.activate(context(), bootstrap_);
   if (!first.records.empty() && !append(first.records)) {
     raft_->resign(epoch_);
     return;
@@ -282,7 +292,7 @@ rt::Task<bool> ControllerDriver::do_upkeep() {
     if (core_.wake_at() + kStall < loop_->now()) core_.stalled(loop_->now());
     controller::Context now = context();
     now.defers_fencing = is_large();
-    const controller::Upkeep upkeep = core_.tick(now);
+    controller::Upkeep upkeep = core_.tick(now);
     Appended last = append(upkeep.records);
     if (upkeep.to_fence) last = co_await fence_large(*upkeep.to_fence);
     if (!last) co_return false;

@@ -7,7 +7,8 @@
 // A broker that comes or goes changes all its partitions. In a large cluster that would hold the
 // loop for longer than the voters wait for their leader, and each next leader would fail in the
 // same way. So there such a decision is made off the loop and appended a batch a turn. All other
-// decisions wait meanwhile, so the log gets the same records as if it had been one step.
+// decisions wait meanwhile, so the result is the same as if it had been one step.
+// controller/batches.h says what a successor finds if the lead is lost in between.
 #pragma once
 
 #include <expected>
@@ -21,6 +22,7 @@
 #include "controller_server/admin_changes.h"
 #include "controller_server/broker_watch.h"
 #include "controller_server/controller_answers.h"
+#include "controller_server/large_decisions.h"
 #include "controller_server/receipts.h"
 #include "controller_server/request_deadline.h"
 #include "metadata/delta.h"
@@ -43,7 +45,7 @@ struct RequestRoute {
 class ControllerDriver final : public RaftListener {
  public:
   ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller::Settings settings,
-                   std::vector<metadata::Record> bootstrap);
+                   std::vector<metadata::Record> bootstrap, LargeDecisions large = {});
 
   void start();
   rt::Task<> stop();
@@ -86,11 +88,12 @@ class ControllerDriver final : public RaftListener {
   template <class Response, class Request, class Decide>
   controller::Decision<Response> decide_once(const Request& request, const RequestRoute& route,
                                              Decide decide);
-  // Appends and replays at once: the last offset, or why the append was refused.
+  // Appends and replays at once: the last offset, or why the append was refused. Records that need
+  // several batches are changed by controller::divide().
   using Appended = std::expected<base::Offset, wire::ErrorCode>;
-  Appended append(std::span<const metadata::Record> records);
+  Appended append(std::vector<metadata::Record>& records);
   Appended append_batch(std::span<const metadata::Record> records);
-  Appended append(std::span<const metadata::Record> records, AdminChanges& changes);
+  Appended append(std::vector<metadata::Record>& records, AdminChanges& changes);
   [[nodiscard]] bool is_large() const;
   [[nodiscard]] bool leads_in(base::LeaderEpoch epoch) const {
     return core_.active() && epoch_ == epoch;
@@ -101,7 +104,7 @@ class ControllerDriver final : public RaftListener {
                                   controller::Decision<Response>* decision, AdminChanges* changes);
   rt::Task<Appended> fence_large(base::BrokerId broker);
   rt::Task<Appended> append_in_turns(base::LeaderEpoch epoch,
-                                     const std::vector<metadata::Record>* records);
+                                     std::vector<metadata::Record>* records);
   void end_large();
   // Waits until the core may append, or does not lead; false when raft has lost the lead and the
   // core will hear so later, and when the deadline came first.
@@ -122,6 +125,7 @@ class ControllerDriver final : public RaftListener {
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;
+  LargeDecisions large_;
   base::Duration session_timeout_;
   BrokerWatch watch_;
   controller::Controller core_;

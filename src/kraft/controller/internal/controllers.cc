@@ -87,8 +87,9 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
       abort();
       upkeep.note = "aborts the metadata transaction that was open";
     } else {
-      // The last controller may have committed a part of a fencing. If that broker is heard again,
-      // it is never fenced, and no unfencing gives it its partitions back.
+      // A controller that divides less carefully than batches.h (0.4.0, or any before
+      // metadata.version 3.6-IV1) may have committed a part of a fencing. If that broker is heard
+      // again, it is never fenced, and no unfencing gives it its partitions back.
       elect_missing_leaders(view, {}, upkeep.records);
     }
     return upkeep;
