@@ -43,6 +43,10 @@ struct LogStoreOptions {
   // From so many on, bytes in place go past the page cache while no reader is behind the tail
   // cache.
   std::size_t direct_bytes = rt::kDirectBlockBytes;
+  // A read of less is cheaper to copy than to map, and nothing is checked ahead of it.
+  std::size_t mapped_bytes_min = std::size_t{64} << 10;
+  // Small batches share a checked span of about this size.
+  std::size_t span_bytes = std::size_t{128} << 10;
   // Size of a segment from which on blocks are reserved ahead of its end.
   std::uint64_t space_ahead_from = std::uint64_t{1} << 20;
   // Small appends write zeros into such blocks behind themselves, up to the next multiple of this;

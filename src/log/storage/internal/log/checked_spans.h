@@ -29,8 +29,6 @@ struct CheckedSpan {
 
 class CheckedSpans {
  public:
-  // Small batches share a span of about this size.
-  static constexpr std::size_t kSpanBytes = std::size_t{128} << 10;
   // 3 MB of memory for at least 4 GB of large reads. The oldest go first.
   static constexpr std::size_t kSpansMax = std::size_t{1} << 15;
   // Another process may make the kernel drop the pages and read them again from a damaged disk.

@@ -29,8 +29,6 @@ constexpr std::size_t kIndexSlackBytes = 16384;
 constexpr std::size_t kHeadersBytes = 4096;
 // What is checked on the loop; more would keep others waiting.
 constexpr std::size_t kCheckedAtOnceBytes = std::size_t{2} << 20;
-// Less is cheaper to copy than to map.
-constexpr std::size_t kMappedBytesMin = std::size_t{64} << 10;
 // One read of small batches that are checked ahead. A large batch is read alone.
 constexpr std::size_t kAheadPieceBytes = std::size_t{512} << 10;
 // Kafka's default message.max.bytes. A larger batch waits for a fetch, which has memory for it.
@@ -89,11 +87,13 @@ struct SliceFault {
 // who reads it may not do that, and the disk may have changed it since it was written.
 class SliceCut {
  public:
-  SliceCut(base::SharedBytes bytes, ReadStart start, base::Offset limit, ReadRequest request)
+  SliceCut(base::SharedBytes bytes, ReadStart start, base::Offset limit, ReadRequest request,
+           std::size_t span_bytes)
       : bytes_(std::move(bytes)),
         start_(start),
         limit_(limit),
         request_(request),
+        span_bytes_(span_bytes),
         batches_(bytes_) {
     slice_.next_offset = request.from;
     slice_.next_position = start.position;
@@ -164,7 +164,7 @@ class SliceCut {
   }
 
   void add_to_spans(const record::BatchHeader& header, std::size_t at) {
-    const bool begins = !found_ || slice_.spans.back().bytes >= CheckedSpans::kSpanBytes;
+    const bool begins = !found_ || slice_.spans.back().bytes >= span_bytes_;
     if (begins) {
       slice_.spans.push_back({.from = std::min(slice_.next_offset, header.base_offset),
                               .position = start_.position + at});
@@ -197,6 +197,7 @@ class SliceCut {
   ReadStart start_;
   base::Offset limit_;
   ReadRequest request_;
+  std::size_t span_bytes_;
   record::BatchIterator batches_;
   Slice slice_;
   std::size_t from_ = 0;
@@ -256,23 +257,25 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   std::uint64_t indexed = start.from_index ? start.position : 0;
   // A fetch offers what is left of its limit to each further partition, where it often is less than
   // a batch. So the first read only looks for the size.
-  bool probes = !request.at_least_one_batch && request.bytes_max >= kMappedBytesMin;
+  bool probes =
+      !request.at_least_one_batch && request.bytes_max >= log.store->options.mapped_bytes_min;
   for (;;) {
     if (start.position >= segment->written) {
       co_return Slice{
           .next_offset = request.from, .next_position = start.position, .reached_end = true};
     }
     const std::uint64_t left = segment->written - start.position;
-    probes = probes && left > kMappedBytesMin;
+    probes = probes && left > log.store->options.mapped_bytes_min;
     const std::size_t size = std::min<std::uint64_t>(probes ? kIndexSlackBytes : wanted, left);
     const base::SharedBytes bytes = CO_TRY(co_await read_bytes(&log, file, start.position, size));
     const base::Offset limit = limit_of(log, segment);
+    const std::size_t span_bytes = log.store->options.span_bytes;
     std::expected<Slice, SliceFault> slice;
     if (size <= kCheckedAtOnceBytes) {
-      slice = SliceCut(bytes, start, limit, request).run();
+      slice = SliceCut(bytes, start, limit, request, span_bytes).run();
     } else {
-      slice = co_await rt::run_work(*log.store->loop, [bytes, start, limit, request] {
-        return SliceCut(bytes, start, limit, request).run();
+      slice = co_await rt::run_work(*log.store->loop, [bytes, start, limit, request, span_bytes] {
+        return SliceCut(bytes, start, limit, request, span_bytes).run();
       });
     }
     if (truncations != log.truncations || segment->deleted) co_return Slice();
@@ -325,6 +328,7 @@ struct AheadPlan {
 rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
   StoreState& store = *log->store;
   const SegmentRef& segment = plan.segment;
+  const std::size_t span_bytes = store.options.span_bytes;
   ReadStart start = plan.start;
   // The first read brings a header alone, and each other one the header behind its batches.
   ReadRequest piece{.from = start.offset_min, .upto = plan.upto, .at_least_one_batch = false};
@@ -334,18 +338,19 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
     const auto bytes = co_await read_bytes(log, plan.file, start.position, size);
     if (!bytes || bytes->size() < size || !log->is_open() || segment->deleted) break;
     if (plan.truncations != log->truncations || plan.checked_as != segment->checked_as) break;
-    const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece).run();
+    const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece, span_bytes).run();
     if (!slice || (slice->batches.empty() && piece.bytes_max > 0)) break;
     if (!find_doubted_epochs(*log, slice->batches).empty()) break;
     store.stats.bytes_checked += slice->batches.size();
     store.checked_spans.add(*segment, slice->spans, store.loop->now());
     store.checks_ahead.reach(*log, slice->next_offset);
+    if (!slice->batches.empty()) store.loop->mark("checked ahead");
     const auto next =
         record::peek_batch_size(bytes->span().subspan(slice->next_position - start.position));
     if (!next || !next->has_value() || **next > kAheadBatchBytesMax) break;
     start = {.position = slice->next_position, .offset_min = slice->passed};
     piece.from = slice->next_offset;
-    piece.bytes_max = **next >= CheckedSpans::kSpanBytes ? **next : kAheadPieceBytes;
+    piece.bytes_max = **next >= span_bytes ? **next : kAheadPieceBytes;
   }
   store.checks_ahead.end(*log);
   log->wake();
@@ -359,7 +364,7 @@ void begin_check_ahead(LogState& log, const SegmentRef& segment, const CheckedSp
   const std::size_t bytes = served.bytes + std::min(request.bytes_max, kDiskReadBytesMax);
   const CheckedSpans& spans = log.store->checked_spans;
   const CheckedSpan known = spans.extended(*segment, served, upto, bytes);
-  if (known.bytes + kMappedBytesMin > bytes || known.upto >= upto) return;
+  if (known.bytes + log.store->options.mapped_bytes_min > bytes || known.upto >= upto) return;
   // A span that is too long to count, or one of another reader.
   const auto other = spans.first_from(*segment, known.upto);
   if (other && other->position < served.position + bytes) return;
@@ -388,7 +393,7 @@ std::optional<ReadResult> read_checked(LogState& log, const SegmentRef& segment,
   }
   const CheckedSpan all = log.store->checked_spans.extended(
       *segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
-  if (all.bytes < kMappedBytesMin) return std::nullopt;
+  if (all.bytes < log.store->options.mapped_bytes_min) return std::nullopt;
   base::SharedBytes mapped = disk_of(log).map_cached(
       {.file = segment->file, .position = all.position, .length = all.bytes});
   if (mapped.empty()) {
@@ -410,7 +415,8 @@ std::optional<ReadResult> try_checked(LogState& log, const SegmentRef& segment,
   spans.expire(log.store->loop->now());
   const auto next = spans.first_from(*segment, request.from);
   if (!next) return std::nullopt;
-  if (next->from > request.from && log.dense() && request.bytes_max >= CheckedSpans::kSpanBytes) {
+  if (next->from > request.from && log.dense() &&
+      request.bytes_max >= log.store->options.span_bytes) {
     request.upto = std::min(request.upto, next->from);
   }
   return read_checked(log, segment, *next, request);
@@ -422,7 +428,8 @@ ReadResult result_of(LogState& log, const SegmentRef& segment, const Slice& slic
                      const ReadRequest& request) {
   log.store->stats.bytes_checked += slice.batches.size();
   base::SharedBytes batches;
-  if (slice.batches.size() >= kMappedBytesMin && slice.next_offset <= request.mapped_upto) {
+  if (slice.batches.size() >= log.store->options.mapped_bytes_min &&
+      slice.next_offset <= request.mapped_upto) {
     log.store->checked_spans.add(*segment, slice.spans, log.store->loop->now());
     if (segment->file != nullptr) {
       batches = disk_of(log).map_cached({.file = segment->file,
