@@ -8,12 +8,14 @@
 namespace moldau::sim {
 
 BrokerProcess::BrokerProcess(Simulation& world, Node& node, config::BrokerConfig config,
-                             broker::Guards guards, storage::LogStoreOptions store)
+                             broker::Guards guards, storage::LogStoreOptions store,
+                             broker::LargeDecisions large)
     : world_(&world),
       node_(&node),
       config_(std::move(config)),
       guards_(guards),
-      store_options_(store) {}
+      store_options_(store),
+      large_decisions_(large) {}
 
 BrokerProcess::~BrokerProcess() {
   if (running() && node_->alive()) crash(CrashKind::kProcess);
@@ -22,7 +24,8 @@ BrokerProcess::~BrokerProcess() {
 void BrokerProcess::start() {
   serving_ = false;
   failure_.reset();
-  broker_ = std::make_unique<broker::Broker>(node_->loops(), config_, guards_, store_options_);
+  broker_ = std::make_unique<broker::Broker>(node_->loops(), config_, guards_, store_options_,
+                                             large_decisions_);
   scope_ = std::make_unique<rt::Scope>(node_->loop(0));
   watching_ = std::make_unique<rt::Scope>(node_->loop(0));
   scope_->spawn(run());

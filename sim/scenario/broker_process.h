@@ -21,7 +21,8 @@ namespace moldau::sim {
 class BrokerProcess {
  public:
   BrokerProcess(Simulation& world, Node& node, config::BrokerConfig config,
-                broker::Guards guards = {}, storage::LogStoreOptions store = {});
+                broker::Guards guards = {}, storage::LogStoreOptions store = {},
+                broker::LargeDecisions large = {});
   BrokerProcess(const BrokerProcess&) = delete;
   BrokerProcess& operator=(const BrokerProcess&) = delete;
   ~BrokerProcess();
@@ -57,6 +58,7 @@ class BrokerProcess {
   config::BrokerConfig config_;
   broker::Guards guards_;
   storage::LogStoreOptions store_options_;
+  broker::LargeDecisions large_decisions_;
   std::optional<broker::FormatRequest> format_;
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<rt::Scope> scope_;

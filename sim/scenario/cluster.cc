@@ -1,6 +1,7 @@
 #include "sim/scenario/cluster.h"
 
 #include <string>
+#include <string_view>
 
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/operations.h"
@@ -61,6 +62,31 @@ bool disturb_cluster(ClusterWorld& world, std::uint64_t troubles) {
   return true;
 }
 
+// Kills the controller between two batches of a decision, if one comes soon.
+bool interrupt_decision(ClusterWorld& world, std::string_view mark) {
+  Trial& trial = world.trial();
+  const std::uint64_t before = trial.marked(mark);
+  const auto begun = [&] { return trial.marked(mark) > before; };
+  if (!trial.run_for(4s, begun)) return false;
+  if (!begun()) return true;
+  if (!world.run_up_to(2ms)) return false;  // The first batch may reach the other voters.
+  if (const auto controller = world.servers().controller()) {
+    trial.mark("controller killed in a decision");
+    world.crash(*controller, CrashKind::kProcess);
+  }
+  return true;
+}
+
+// After a power loss of all nodes, partitions lose their last leader and get it back.
+bool large_cluster_script(ClusterWorld& world) {
+  const bool all = world.rng().chance(2, 3);
+  (all ? power_off_all : kill_one)(world);
+  if (all) world.trial().start();
+  if (!interrupt_decision(world, all ? "decision in a transaction" : "decision divided"))
+    return false;
+  return world.heal() && cluster_script(world);
+}
+
 // The troubles come while the voter is joining again.
 bool voters_script(ClusterWorld& world) {
   base::Rng& rng = world.rng();
@@ -92,7 +118,9 @@ bool cluster_script(ClusterWorld& world) {
 }
 
 WorldReport run_cluster(const WorldOptions& options) {
-  return ClusterWorld(options).run(cluster_script);
+  WorldOptions variant = options;
+  variant.acts_large = options.seed % 2 == 0;
+  return ClusterWorld(variant).run(variant.acts_large ? large_cluster_script : cluster_script);
 }
 
 WorldReport run_voter_changes(const WorldOptions& options) {

@@ -148,8 +148,10 @@ std::string ClusterSetup::describe(std::size_t server) const {
 }
 
 ClusterSetup draw_setup(const ServersOptions& options, base::Rng& rng) {
-  ClusterSetup setup{
-      .brokers = options.count, .dynamic_quorum = options.dynamic_quorum, .front = options.front};
+  ClusterSetup setup{.brokers = options.count,
+                     .dynamic_quorum = options.dynamic_quorum,
+                     .front = options.front,
+                     .acts_large = options.acts_large};
   ServerSetup common{.host = std::string(kServerName),
                      .disks = {std::string(kDataDirectory)},
                      .properties = options.properties};

@@ -31,6 +31,7 @@ struct ServersOptions {
   Front front = Front::kNone;  // with one, brokers have a listener for it
   // The quorum may be one separate controller, because the scenario never takes that one's disk.
   bool sole_controller = false;
+  bool acts_large = false;  // as in WorldOptions
 };
 
 struct ServerSetup {
@@ -47,6 +48,7 @@ struct ClusterSetup {
   std::size_t voters = 1;
   bool dynamic_quorum = false;
   Front front = Front::kNone;
+  bool acts_large = false;
   bool follower_reads = false;
   bool timeouts_differ = false;  // from node to node
 

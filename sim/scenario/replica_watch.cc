@@ -51,6 +51,24 @@ bool has_left_isr_since(const metadata::Image& image, const broker::Partition& l
          !now->isr.contains(member) && !now->eligible_leader_replicas.contains(member);
 }
 
+// What half a decision could leave. A successor that does not look for it would never mend it.
+std::string half_decided(const metadata::Image& image, const metadata::Partition& partition) {
+  if (partition.has_leader()) {
+    const metadata::BrokerRegistration* leader = image.broker(partition.leader);
+    if (leader != nullptr && !leader->fenced) return {};
+    return fmt::format("is led by broker {}, which is fenced", partition.leader.value());
+  }
+  for (const base::BrokerId id :
+       partition.isr.empty() ? partition.eligible_leader_replicas : partition.isr) {
+    const metadata::BrokerRegistration* broker = image.broker(id);
+    if (broker != nullptr && broker->active() &&
+        broker->has_online_dir(partition.directory_of(id))) {
+      return fmt::format("has no leader, though broker {} could lead", id.value());
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 ReplicaWatch::ReplicaWatch(const Servers& servers, Problems& problems)
@@ -136,6 +154,12 @@ void ReplicaWatch::look_at_image(std::size_t server) {
   if (images_.size() > kImagesKept) images_.erase(images_.begin());
   for (const auto& [id, topic] : image->topics()) {
     for (const auto& [index, partition] : topic->partitions) {
+      if (const std::string wrong =
+              servers_->setup().acts_large ? half_decided(*image, partition) : "";
+          !wrong.empty()) {
+        problems_->add(fmt::format("at metadata offset {}, {}-{} {}", broker.image_offset().value(),
+                                   topic->name.view(), index.value(), wrong));
+      }
       if (!partition.has_leader()) continue;
       ReplicaLedger& log = ledger({id, index}, topic->name.view());
       if (!log.leads(partition.leader, partition.leader_epoch)) continue;

@@ -89,9 +89,18 @@ constexpr std::array<std::string_view, 17> kDamageMarks = {
     "damaged: segment",
 };
 
-constexpr std::array<std::string_view, 7> kClusterMarks = {
-    "controller moved",    "leader moved", "leader alone in the ISR", "power loss of all nodes",
-    "controlled shutdown", "disk emptied", "network partition",
+constexpr std::array<std::string_view, 11> kClusterMarks = {
+    "controller moved",
+    "leader moved",
+    "leader alone in the ISR",
+    "power loss of all nodes",
+    "controlled shutdown",
+    "disk emptied",
+    "network partition",
+    "decision divided",
+    "decision in a transaction",
+    "controller killed in a decision",
+    "checked ahead",
 };
 
 constexpr std::array<std::string_view, 2> kVoterMarks = {"voter removed", "disk emptied"};

@@ -44,6 +44,8 @@ struct WorldOptions {
   // Sees every log line; changes nothing else.
   std::function<void(std::string_view line)> on_log;
   Front front = Front::kNone;  // of a cluster; the scenario sets it
+  // Its servers divide decisions and check reads ahead, as otherwise only large ones do. Likewise.
+  bool acts_large = false;
 };
 
 struct WorldReport {

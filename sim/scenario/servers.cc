@@ -29,6 +29,14 @@ storage::LogStoreOptions draw_store_options(base::Rng& rng) {
   return options;
 }
 
+// The few partitions and small fetches of a world take the paths of large ones.
+void shrink_thresholds(storage::LogStoreOptions& store, broker::LargeDecisions& large,
+                       base::Rng& rng) {
+  store.mapped_bytes_min = 1 + rng.below(200);
+  store.span_bytes = 1 + rng.below(1'000);
+  large = {.partitions_min = 1, .batch_records = 2 + rng.below(2)};
+}
+
 std::string ids_text(const metadata::Replicas& ids) {
   std::string text;
   for (const base::BrokerId id : ids)
@@ -97,8 +105,11 @@ Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rn
   for (std::size_t i = 0; i < setup_.servers.size(); ++i) {
     Node& machine = world.add_node({.name = setup_.servers[i].host, .loops = options.loops});
     machines_.push_back(&machine);
-    processes_.push_back(std::make_unique<BrokerProcess>(
-        world, machine, setup_.config_of(i), broker::Guards(), draw_store_options(rng)));
+    storage::LogStoreOptions store = draw_store_options(rng);
+    broker::LargeDecisions large;
+    if (setup_.acts_large) shrink_thresholds(store, large, rng);
+    processes_.push_back(std::make_unique<BrokerProcess>(world, machine, setup_.config_of(i),
+                                                         broker::Guards(), store, large));
     if (options.count > 1) format_as_member(i, i == setup_.first_voter);
   }
   if (is_cluster()) log_setup();

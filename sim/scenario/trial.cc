@@ -43,7 +43,8 @@ Trial::Trial(const WorldOptions& world, const TrialOptions& options, base::Rng r
                 .loops = options.loops,
                 .dynamic_quorum = options.dynamic_quorum,
                 .front = world.front,
-                .sole_controller = options.sole_controller},
+                .sole_controller = options.sole_controller,
+                .acts_large = world.acts_large},
                rng_),
       watch_(servers_, problems_) {
   if (world.front == Front::kBalancer) balancer_.emplace(servers_, rng_.fork());
