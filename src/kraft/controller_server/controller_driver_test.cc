@@ -63,7 +63,7 @@ class StubRaft final : public RaftDriver {
     std::erase(waiting_, &end);
     co_return std::unexpected(lost_ ? ErrorCode::kNotController : ErrorCode::kRequestTimedOut);
   }
-  void resign(base::LeaderEpoch) override {}
+  void resign(base::LeaderEpoch) override { ++resigned; }
 
   raft::LeaderAndEpoch leader_and_epoch() const override { return {}; }
   std::optional<raft::HostPort> leader_address(std::string_view) const override { return {}; }
@@ -115,6 +115,7 @@ class StubRaft final : public RaftDriver {
   rt::Event released;
   int waits = 0;
   int refused = 0;
+  int resigned = 0;
   std::size_t appended = 0;
 
  private:
@@ -534,6 +535,24 @@ TEST_F(LargeClusterTest, TheRestOfADecisionIsNotAppendedInALaterEpoch) {
   EXPECT_EQ(raft_.next_offset(), end);
   EXPECT_EQ(isrs_with(100), kTopics * kPartitions);
   EXPECT_FALSE(fenced(100));
+}
+
+// With broker 100 fenced, the partitions lose their last leader when the session of 101 ends.
+TEST_F(LargeClusterTest, ARefusedBatchOfATransactionEndsTheLead) {
+  run(let_session_end());
+  raft_.holds_from.reset();
+  run(release());
+  world_.run_for(100ms);
+  ASSERT_TRUE(fenced(100));
+  raft_.released.reset();
+  raft_.holds_from = raft_.next_offset() + 1'000;
+  world_.run_for(10s);
+  ASSERT_EQ(raft_.resigned, 0);
+  raft_.refusal = ErrorCode::kRecordListTooLarge;
+  run(release());
+  world_.run_for(1ms);
+  EXPECT_EQ(raft_.resigned, 1);
+  EXPECT_FALSE(fenced(101));
 }
 
 }  // namespace
