@@ -80,6 +80,9 @@ def test_options_and_refusals(folder):
         for target, body, more, status, words in (
                 (RECORDS, b'1\n\n{"a":\n2\n', {}, 400, "Line 3 is not JSON"),
                 (RECORDS, b"1\n" + b"2" * 2000, {}, 413, "Line 2 has 2000 bytes"),
+                (RECORDS + "?odd=refuse", b"1\nx", {}, 400, "The option odd=keep stores"),
+                (RECORDS + "?odd=drop", b"1", {}, 400, "keep or refuse"),
+                (RECORDS + "?odd=keep", b"x\n" * 40_000, {}, 413, "the odd lines have more"),
                 (RECORDS, b"1\n" * 2_000_000, {}, 413, "moldau.http.body.bytes"),
                 (RECORDS, gzip.compress(b"1\n" * 2_000_000), {"Content-Encoding": "gzip"}, 413,
                  "moldau.http.body.bytes"),
@@ -115,6 +118,27 @@ def test_options_and_refusals(folder):
         cluster.create_topic("table", 1, "--config", "cleanup.policy=compact")
         expect_refusal(post(node, "/v1/topics/table/records", b"1"), 400, "0 of 1 records")
         expect(post(node, "/v1/topics/table/records?key=k", b"1")[0] == 200, "a refusal lasts")
+
+
+def test_an_odd_line_loses_no_batch(folder):
+    with Cluster(folder, 1) as cluster:
+        node = cluster[1]
+        cluster.create_topic("t", 1, "--config", "max.message.bytes=2000")
+        long = json.dumps({"message": "žluťoučký " * 900}, ensure_ascii=False)
+        lines = [b'{"n":1}', b'{"msg":"cut', b'{"msg":"caf\xe9"}', long.encode(), b'{"n":2}']
+        status, response = post(node, RECORDS + "?odd=keep&key=k&header=a=b", b"\n".join(lines))
+        expect(status == 200 and response["odd_lines"] == 3, response)
+        expect(response["first_odd"].startswith("Line 2 is not JSON"), response)
+        values = [json.loads(each["value"]) for each in records(cluster, "t")]
+        expect(response["offsets"] == list(range(len(values))), response)
+        first, cut, latin, *parts, last = values
+        expect((first, cut["message"], last) == ({"n": 1}, '{"msg":"cut', {"n": 2}), values)
+        expect(base64.b64decode(latin["attributes"]["raw_base64"]) == lines[2], latin)
+        expect("".join(each["message"] for each in parts) == long, parts)
+        expect(node.metric("moldau_intake_odd_lines_total") == 3, "not counted")
+        found = cluster.run("logs", "t", "--field", "unparsed").stdout
+        expect(found.count("\n") == len(values) - 2, found)
+        expect("odd_lines" not in post(node, RECORDS + "?odd=keep", b"1")[1], "none is odd")
 
 
 def test_overload_gives_429_and_a_quota_holds(folder):

@@ -10,6 +10,9 @@ void Counters::write(console::MetricsText& text) const {
   text.value(kWritten, {{"source", "http"}}, now(http_written));
   text.value(kWritten, {{"source", "otlp"}}, now(otlp_written));
   text.value(kWritten, {{"source", "syslog"}}, now(syslog_written));
+  text.single("moldau_intake_odd_lines_total", "counter",
+              "Posted lines that were no JSON or too large, and are stored wrapped.",
+              now(http_odd));
   constexpr std::string_view kLost = "moldau_syslog_lost_total";
   text.describe(kLost, "counter",
                 "Syslog messages that reached this machine and were not written.");

@@ -12,6 +12,7 @@ struct Counters {
   using Count = std::atomic<std::uint64_t>;
 
   Count http_written = 0;
+  Count http_odd = 0;  // lines that were written wrapped
   Count otlp_written = 0;
   Count syslog_written = 0;
   Count syslog_unparsed = 0;

@@ -29,11 +29,14 @@ constexpr std::string_view kProtobufType = "application/x-protobuf";
 constexpr std::size_t kParsedOnLoopBytes = 4096;
 // Its place in the body, its offset, its tag, and its part of the batch and of the response.
 constexpr std::size_t kPostedRecordBytes = 64;
+// The string that holds a wrapped line, and the pointer to it.
+constexpr std::size_t kWrappedLineBytes = 64;
 
 struct RecordOptions {
   std::optional<std::string> key;
   std::optional<base::PartitionIndex> partition;
   std::vector<console::HttpHeader> headers;
+  std::optional<bool> keeps_odd;
 
   [[nodiscard]] std::size_t bytes() const {
     constexpr std::size_t kLengthsBytes = 4;
@@ -61,9 +64,14 @@ Refusable<RecordOptions> record_options(std::string_view target) {
         return refusal(400, "A header is given as header=NAME=VALUE.");
       }
       options.headers.push_back({value.substr(0, equals), value.substr(equals + 1)});
+    } else if (name == "odd" && !options.keeps_odd) {
+      if (value != "keep" && value != "refuse") {
+        return refusal(400, "The option odd is keep or refuse.");
+      }
+      options.keeps_odd = value == "keep";
     } else {
       return refusal(400, "The option " + name +
-                              " is unknown or repeated. There are key, partition and header.");
+                              " is unknown or repeated. There are key, partition, header and odd.");
     }
   }
   return options;
@@ -103,10 +111,17 @@ Refusable<base::PartitionIndex> choose_partition(const RecordOptions& options, s
 }
 
 std::string offsets_json(std::string_view topic, base::PartitionIndex partition,
-                         const std::vector<base::Offset>& offsets) {
+                         const std::vector<base::Offset>& offsets,
+                         const logformat::BodyValues& lines) {
   std::string json = R"({"topic":)";
   base::append_json_string(json, topic);
-  json += R"(,"partition":)" + std::to_string(partition.value()) + R"(,"offsets":[)";
+  json += R"(,"partition":)" + std::to_string(partition.value());
+  // Before the offsets, since a shipper logs only the start of a response.
+  if (lines.odd_lines > 0) {
+    json += R"(,"odd_lines":)" + std::to_string(lines.odd_lines) + R"(,"first_odd":)";
+    base::append_json_string(json, lines.first_odd);
+  }
+  json += R"(,"offsets":[)";
   for (const base::Offset offset : offsets) json.append(std::to_string(offset.value())).append(",");
   json.back() = ']';
   return json + "}\n";
@@ -138,9 +153,8 @@ class HttpIntake {
   [[nodiscard]] std::size_t made_bytes_max() const {
     return static_cast<std::size_t>(settings_->http_body_bytes_max) * 4;
   }
-  rt::Task<Refusable<std::vector<std::string_view>>> split(Exchange* exchange,
-                                                           std::string_view body, BodyKind kind,
-                                                           std::size_t bytes_max);
+  rt::Task<Refusable<logformat::BodyValues>> split(Exchange* exchange, std::string_view body,
+                                                   logformat::BodyRules rules);
   rt::Task<Refusable<logformat::OtlpLogs>> read_logs(Exchange* exchange, OtlpEncoding encoding);
   rt::Task<Outcome> write_logs(Exchange* exchange, OtlpEncoding encoding);
 
@@ -150,12 +164,11 @@ class HttpIntake {
   rt::Mutex parsing_;
 };
 
-rt::Task<Refusable<std::vector<std::string_view>>> HttpIntake::split(Exchange* exchange,
-                                                                     std::string_view body,
-                                                                     BodyKind kind,
-                                                                     std::size_t bytes_max) {
-  const auto work = [=] { return logformat::split_body(body, kind, bytes_max); };
-  std::expected<std::vector<std::string_view>, logformat::BodyProblem> values;
+rt::Task<Refusable<logformat::BodyValues>> HttpIntake::split(Exchange* exchange,
+                                                             std::string_view body,
+                                                             logformat::BodyRules rules) {
+  const auto work = [=] { return logformat::split_body(body, rules); };
+  std::expected<logformat::BodyValues, logformat::BodyProblem> values;
   if (body.size() <= kParsedOnLoopBytes) {
     values = work();
   } else {
@@ -164,7 +177,7 @@ rt::Task<Refusable<std::vector<std::string_view>>> HttpIntake::split(Exchange* e
     values = co_await rt::run_work(exchange->loop(), work);
   }
   if (!values) co_return refuse_body(values.error());
-  if (values->empty()) co_return refusal(400, "The body has no record.");
+  if (values->values.empty()) co_return refusal(400, "The body has no record.");
   co_return std::move(*values);
 }
 
@@ -177,13 +190,20 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   const std::string body = CO_TRY(co_await exchange->read_body());
   const std::size_t room =
       posting.record_bytes_max() - std::min(posting.record_bytes_max(), options.bytes());
-  const auto values = CO_TRY(co_await split(exchange, body, kind, room));
-  const std::size_t made = body.size() + values.size() * options.bytes();
+  const logformat::BodyRules rules{.kind = kind,
+                                   .value_bytes_max = room,
+                                   .keeps_odd = options.keeps_odd.value_or(false),
+                                   .wrapped_bytes_max = made_bytes_max()};
+  const logformat::BodyValues lines = CO_TRY(co_await split(exchange, body, rules));
+  const std::vector<std::string_view>& values = lines.values;
+  std::size_t made = 0;
+  for (const std::string_view value : values) made += value.size() + options.bytes();
   if (made > made_bytes_max()) {
     co_return refuse_body({true, "With the key and headers in each, the records have more than " +
                                      std::to_string(made_bytes_max()) + " bytes."});
   }
-  CO_TRY(exchange->take_memory(made + values.size() * kPostedRecordBytes));
+  CO_TRY(exchange->take_memory(made + values.size() * kPostedRecordBytes + lines.wrapped_bytes +
+                               lines.wrapped.size() * kWrappedLineBytes));
   const std::size_t partitions = CO_TRY(co_await posting.open());
   const base::PartitionIndex partition = CO_TRY(choose_partition(options, partitions, posting));
 
@@ -200,7 +220,8 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   auto offsets = co_await posting.finish();
   counters_->http_written += posting.written();
   if (!offsets) co_return std::unexpected(std::move(offsets).error());
-  co_return console::Response{.body = offsets_json(topic, partition, *offsets)};
+  counters_->http_odd += lines.odd_lines;
+  co_return console::Response{.body = offsets_json(topic, partition, *offsets, lines)};
 }
 
 rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(Exchange* exchange,

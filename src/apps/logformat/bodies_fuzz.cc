@@ -22,8 +22,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       ASSERT(boost::json::parse(entry.json, error, {}, deep).is_object());
     }
   }
-  if (const auto values = split_body(body, BodyKind::kJsonLines, 1000)) {
-    for (const std::string_view value : *values) ASSERT(is_json(value) && !value.contains('\n'));
+  for (const bool keeps_odd : {false, true}) {
+    const auto lines = split_body(body, {BodyKind::kJsonLines, 200, keeps_odd, size * 200});
+    ASSERT(lines || !keeps_odd || lines.error().sentence.contains("UTF-16"));
+    if (!lines) continue;
+    for (const std::string_view value : lines->values) {
+      ASSERT(is_json(value) && !value.contains('\n') && value.size() <= 200);
+    }
   }
   return 0;
 }

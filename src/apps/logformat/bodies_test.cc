@@ -1,6 +1,8 @@
 // The bodies of HTTP requests: lines, and OTLP in both encodings.
+#include <boost/json.hpp>
 #include <gtest/gtest.h>
 
+#include "base/base64.h"
 #include "logformat/body_lines.h"
 #include "logformat/otlp.h"
 
@@ -11,10 +13,10 @@ using namespace std::string_literals;
 
 // The values with a bar behind each, or the problem.
 std::string values_of(std::string_view body, BodyKind kind) {
-  const auto values = split_body(body, kind, 12);
+  const auto values = split_body(body, {.kind = kind, .value_bytes_max = 12});
   if (!values) return (values.error().too_large ? "large: " : "") + values.error().sentence;
   std::string all;
-  for (const std::string_view value : *values) all.append(value).append("|");
+  for (const std::string_view value : values->values) all.append(value).append("|");
   return all;
 }
 
@@ -37,6 +39,52 @@ TEST(BodyLinesTest, AProblemNamesItsLine) {
       values_of("1\n1234567890123", BodyKind::kTextLines).starts_with("large: Line 2 has 13 "));
   EXPECT_TRUE(values_of("\xff\xfe{\0}\0"s, BodyKind::kJsonLines).contains("UTF-16"));
   EXPECT_TRUE(values_of("", BodyKind::kJson).starts_with("The body is not JSON"));
+}
+
+constexpr BodyRules kKeeping{
+    .value_bytes_max = 120, .keeps_odd = true, .wrapped_bytes_max = 20'000};
+
+TEST(BodyLinesTest, AnOddLineIsKeptInItsPlace) {
+  const auto lines = split_body("1\n\n{\"a\":\r\n\"\xff\"\n2", kKeeping);
+  ASSERT_TRUE(lines);
+  EXPECT_EQ(lines->values, (std::vector<std::string_view>{
+                               "1", R"({"message":"{\"a\":","attributes":{"unparsed":true}})",
+                               "{\"message\":\"\\\"\xef\xbf\xbd\\\"\","
+                               R"("attributes":{"unparsed":true,"raw_base64":"Iv8i"}})",
+                               "2"}));
+  EXPECT_EQ(lines->odd_lines, 2U);
+  EXPECT_TRUE(lines->first_odd.starts_with("Line 3 is not JSON")) << lines->first_odd;
+  EXPECT_TRUE(values_of("1\nx", BodyKind::kJsonLines).contains("odd=keep"));
+}
+
+TEST(BodyLinesTest, ThePartsOfALongLineHaveAllItsBytes) {
+  for (const std::string_view unit : {"a", "\"", "\1", "ž😀", "\x80", "é\xff"}) {
+    // The first is small enough as it is, but not when it is wrapped.
+    for (const std::size_t size : {110U, 1000U}) {
+      std::string line = "x";
+      while (line.size() < size) line += unit;
+      const auto lines = split_body(line, kKeeping);
+      ASSERT_TRUE(lines) << unit;
+      std::string joined;
+      for (std::int64_t part = 0; const std::string_view value : lines->values) {
+        EXPECT_LE(value.size(), kKeeping.value_bytes_max);
+        const boost::json::value json = boost::json::parse(value);
+        EXPECT_EQ(json.at("attributes").at("part").as_int64(), ++part);
+        const auto* raw = json.at("attributes").as_object().if_contains("raw_base64");
+        EXPECT_TRUE(raw == nullptr || unit != "ž😀") << "a character is cut";
+        joined += raw != nullptr ? base::from_base64(raw->as_string()).value_or("")
+                                 : std::string(json.at("message").as_string());
+      }
+      EXPECT_EQ(joined, line);
+    }
+  }
+}
+
+TEST(BodyLinesTest, WrappingHasLimits) {
+  EXPECT_TRUE(split_body(std::string(20'000, 'x'), kKeeping).error().sentence.contains("20000"));
+  BodyRules narrow = kKeeping;
+  narrow.value_bytes_max = 20;
+  EXPECT_TRUE(split_body("x", narrow).error().sentence.contains("no room to wrap"));
 }
 
 std::string otlp_of(std::string_view body, OtlpEncoding encoding) {
