@@ -31,16 +31,23 @@ std::int64_t hash_of_bytes(std::string_view bytes) {
   return static_cast<std::int64_t>(std::hash<std::string_view>()(bytes));
 }
 
+schema_client::Encoded encoded_of(const Row& row, Column part) {
+  return {bytes_of(row, part), schema_header_of(row, part)};
+}
+
+std::optional<std::string> schema_unless_json(const schema_client::Encoded& encoded) {
+  const std::optional<serde::SchemaName> name = schema_client::schema_named_by(encoded);
+  if (!name) return std::nullopt;
+  const std::string bytes(base::as_text(encoded.bytes));
+  return walk_json(json_text_in(bytes)) ? std::nullopt : std::optional(serde::describe(*name));
+}
+
 }  // namespace
 
 std::optional<std::string> schema_to_decode(const Row& row, Column part) {
-  const schema_client::Encoded encoded{bytes_of(row, part), schema_header_of(row, part)};
-  const std::optional<serde::SchemaName> name = schema_client::schema_named_by(encoded);
-  if (!name || (part == kKey && schema_client::may_be_number(encoded))) {
-    return std::nullopt;
-  }
-  const std::string bytes(base::as_text(encoded.bytes));
-  return walk_json(json_text_in(bytes)) ? std::nullopt : std::optional(serde::describe(*name));
+  const schema_client::Encoded encoded = encoded_of(row, part);
+  if (part == kKey && schema_client::may_be_number(encoded)) return std::nullopt;
+  return schema_unless_json(encoded);
 }
 
 Result<void> Decoding::install() {
@@ -54,10 +61,14 @@ Result<unsigned> Decoding::note(const base::TopicName& topic, const Row& row, Co
     const bool plain =
         bytes.starts_with('{') || (!bytes.starts_with('\0') && row.record.header_count == 0);
     if (plain || functions_->has_warned(name)) return 0;
-    if (const std::optional<std::string> schema = schema_to_decode(row, part)) {
-      functions_->warn(name, fmt::format("the {0} at {1} seems to name the schema with the {2}; "
+    const schema_client::Encoded encoded = encoded_of(row, part);
+    if (const std::optional<std::string> schema = schema_unless_json(encoded)) {
+      const bool number = schema_client::may_be_number(encoded);
+      functions_->warn(name, fmt::format("the {0} at {1} {2} the schema with the {3}; {4}"
                                          "decode({0}) gives it as JSON",
-                                         name, place_of(topic, row), *schema));
+                                         name, place_of(topic, row),
+                                         number ? "is a Java long, or names" : "seems to name",
+                                         *schema, number ? "in that case " : ""));
     }
     return 0;
   }
@@ -130,6 +141,20 @@ Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
   return true;
 }
 
+// Of bytes that decode() passes unchanged. Any others that name a schema fail their record.
+void Decoding::warn_if_taken_for_number(std::string_view bytes) {
+  constexpr std::string_view kSubject = "long";
+  const schema_client::Encoded encoded{base::as_bytes(bytes), std::nullopt};
+  if (!schema_client::may_be_number(encoded) || functions_->has_warned(kSubject)) return;
+  const std::optional<serde::SchemaName> name = schema_client::schema_named_by(encoded);
+  if (!name) return;
+  functions_->warn(kSubject,
+                   fmt::format("decode() takes x'{}' for a Java long, and leaves it as it is; if "
+                               "it names the schema with the {}, the registry lacks that schema "
+                               "or the bytes do not fit it",
+                               base::to_hex(encoded.bytes), serde::describe(*name)));
+}
+
 Result<void> Decoding::decode(const Call& call) {
   sqlite3_value* argument = call.arguments[0];
   const int type = sqlite3_value_type(argument);
@@ -148,6 +173,7 @@ Result<void> Decoding::decode(const Call& call) {
     return std::unexpected(framed.error());
   }
   if (!*framed) {
+    warn_if_taken_for_number(bytes);
     sqlite3_result_value(call.result, argument);
     return {};
   }

@@ -41,6 +41,7 @@ class Decoding {
   [[nodiscard]] Result<std::vector<std::string>> headers_of(std::string_view bytes,
                                                             unsigned subtype);
   [[nodiscard]] Result<bool> to_json(std::string_view bytes, unsigned subtype);
+  void warn_if_taken_for_number(std::string_view bytes);
   [[nodiscard]] Result<void> decode(const Call& call);
 
   Functions* functions_;

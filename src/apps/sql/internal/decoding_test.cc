@@ -78,5 +78,22 @@ TEST(Decoding, IsSuggestedForBytesThatNameASchema) {
   EXPECT_SAYS(source.notices[0], "the schema with the GUID");
 }
 
+TEST(Decoding, WarnsOfEightBytesThatMayBeAJavaLong) {
+  const auto warnings = [](const std::string& key, const std::string& condition) {
+    auto source = testing::with_values({});
+    source.add("t", 0, key, "1");
+    source.add("t", 0, key, "2");
+    EXPECT_EQ(answer(source, "SELECT count(*) FROM t WHERE " + condition), "0");
+    EXPECT_LE(source.notices.size(), 1U);
+    return source.notices.empty() ? "" : source.notices[0];
+  };
+  const std::string key = serde::frame(7, "num");
+  EXPECT_SAYS(warnings(key, "key LIKE 'num'"), "is a Java long, or names the schema with the id 7");
+  EXPECT_SAYS(warnings(key, "decode(key) LIKE 'num'"), "takes x'00000000076e756d' for a Java long");
+  // No schema has the id 0.
+  EXPECT_EQ(warnings(serde::frame(0, "num"), "key LIKE 'num'"), "");
+  EXPECT_EQ(warnings(serde::frame(0, "num"), "decode(key) LIKE 'num'"), "");
+}
+
 }  // namespace
 }  // namespace moldau::sql::internal

@@ -107,6 +107,7 @@ class MemorySource final : public Source, public Observer {
     if (!framed) return false;
     if (decode_failure) return std::unexpected(*decode_failure);
     const std::string text(base::as_text(framed->payload));
+    if (text == "num") return false;  // as eight bytes that cannot be decoded
     if (text == "bad") return fail(ErrorKind::kRecord, "it does not fit");
     out += R"({"schema":")" + serde::describe(framed->schema) + R"(","text":")" + text + "\"}";
     return true;
