@@ -38,8 +38,10 @@ add_test_binary(moldau_test TIER unit
     group/group_changes_test.cc group/group_changes.cc
     moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
     sql/result_text_test.cc sql/result_text.cc
+    logs/grep_screen_test.cc logs/grep_screen.cc
     group/offsets_file_test.cc group/offsets_file.cc
   DEPS client survey logformat sim_runtime)
+target_link_libraries(moldau_test PRIVATE dep::re2)
 
 # What turns text into values.
 add_test_binary(moldau_rules_test TIER unit

@@ -57,6 +57,11 @@ std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(const s
   return std::unexpected("--grep is not a valid RE2 regular expression: " + compiled->error());
 }
 
+LogMatcher::LogMatcher(LogQuery query)
+    : query_(std::move(query)),
+      screen_(query_.grep != nullptr ? GrepScreen(*query_.grep) : GrepScreen()),
+      unmet_(query_.fields) {}
+
 bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds written) {
   const auto is_within = [this](logformat::Microseconds time) {
     return time >= query_.since && time < query_.until;
@@ -95,6 +100,8 @@ std::string LogMatcher::shown(const logformat::LogEntry& entry,
 }
 
 std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) {
+  // A line that does not match may still have a field that a warning would call missing.
+  if (unmet_.empty() && screen_.rules_out(value)) return {};
   constexpr std::int64_t kLatest = std::numeric_limits<std::int64_t>::max() / 1000 - 1;
   const logformat::Microseconds at = std::clamp<std::int64_t>(written.value(), 0, kLatest) * 1000;
   const auto greps = [this](std::string_view text) {

@@ -12,12 +12,9 @@
 #include <vector>
 
 #include "base/time.h"
+#include "cmd/moldau/logs/grep_screen.h"
 #include "logformat/log_line.h"
 #include "logformat/search.h"
-
-namespace re2 {
-class RE2;
-}
 
 namespace moldau::cmd {
 
@@ -49,7 +46,7 @@ struct FoundLine {
 
 class LogMatcher {
  public:
-  explicit LogMatcher(LogQuery query) : query_(std::move(query)), unmet_(query_.fields) {}
+  explicit LogMatcher(LogQuery query);
 
   // A value that is no log line is a message itself, of the record's time.
   [[nodiscard]] std::vector<FoundLine> match(std::string_view value, base::Timestamp written);
@@ -62,6 +59,7 @@ class LogMatcher {
                                   const logformat::FoundField& found) const;
 
   LogQuery query_;
+  GrepScreen screen_;
   std::vector<logformat::FieldTest> unmet_;  // whose field no line of the time span has had
   std::uint64_t in_span_ = 0;
   std::uint64_t unrated_ = 0;  // lines that were left out only because they have no severity

@@ -211,10 +211,14 @@ LogLine read_line_within(std::string_view value, std::size_t depth) {
   return line;
 }
 
+bool may_be_otlp(std::string_view value) {
+  return value.starts_with('\n') || value.substr(0, 32).contains("\"resourceLogs\"");
+}
+
 // Empty for any other value. Protobuf does not name its type, so each entry must have a time.
 std::vector<OtlpEntry> otlp_entries_in(std::string_view value) {
+  if (!may_be_otlp(value)) return {};
   const bool is_protobuf = value.starts_with('\n');
-  if (!is_protobuf && !value.substr(0, 32).contains("\"resourceLogs\"")) return {};
   auto logs = read_otlp({.body = value,
                          .encoding = is_protobuf ? OtlpEncoding::kProtobuf : OtlpEncoding::kJson,
                          .bytes_max = kUnpackedLogBytesMax});
@@ -288,6 +292,31 @@ std::optional<FoundField> find_in_line(const LogLine& line,
     return FoundField();
   }
   return std::nullopt;
+}
+
+bool has_words_verbatim(std::string_view value) {
+  if (may_be_otlp(value) || value.contains("\\u")) return false;
+  // journald's array of bytes begins before the next quote, also in JSON within a string.
+  constexpr std::string_view kName = "MESSAGE";
+  for (std::size_t at = value.find(kName); at != std::string_view::npos; at = value.find(kName)) {
+    value.remove_prefix(at + kName.size());
+    value.remove_prefix(std::min(value.size(), value.find_first_not_of('\\')));
+    if (value.starts_with('"') && value.substr(0, value.find('"', 1)).contains('[')) return false;
+  }
+  return true;
+}
+
+std::string_view longest_verbatim_word(std::string_view text) {
+  // What a short escape stands for, and what a reading may have other spaces around.
+  constexpr std::string_view kBreaks = "\"\\/\b\f\n\r\t{}[]:,";
+  std::string_view longest;
+  while (!text.empty()) {
+    std::string_view word = text.substr(0, text.find_first_of(kBreaks));
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    word.remove_prefix(std::min(word.size(), word.find_first_not_of(' ')));
+    if (word.size() > longest.size()) longest = word;
+  }
+  return longest;
 }
 
 }  // namespace moldau::logformat

@@ -49,4 +49,9 @@ struct FoundField {
 [[nodiscard]] std::optional<FoundField> find_in_line(
     const LogLine& line, const std::function<bool(std::string_view)>& test, bool across_fields);
 
+// These two let a search pass over a value unread. If has_words_verbatim() holds for the value, and
+// find_in_line() tests a text that has `text` in it, then the value's bytes have that word of it.
+[[nodiscard]] bool has_words_verbatim(std::string_view value);
+[[nodiscard]] std::string_view longest_verbatim_word(std::string_view text);
+
 }  // namespace moldau::logformat
