@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "base/json_escapes.h"
+#include "base/json_text.h"
 #include "base/result.h"
+#include "sql/internal/json_edit.h"
 #include "sql/internal/time_units.h"
 
 namespace moldau::sql::internal {
@@ -40,6 +43,27 @@ unsigned kind_of_json(std::string_view json) {
 // SQLite makes of these bytes what we would.
 bool needs_no_reading(std::string_view bytes) {
   return bytes.starts_with('{') && !bytes.contains('\\') && !bytes.contains('\0');
+}
+
+// An argument of json_set() as JSON. False where SQLite has a spelling or an error of its own.
+bool append_as_json(std::string& out, const Call& call, std::size_t argument) {
+  sqlite3_value* value = call.arguments[argument];
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_BLOB) return false;
+  if (type == SQLITE_FLOAT && !std::isfinite(sqlite3_value_double(value))) return false;
+  const std::string_view text = type == SQLITE_NULL ? "null" : call.text(argument);
+  if (type != SQLITE_TEXT) {
+    out += text;
+    return true;
+  }
+  if (sqlite3_value_subtype(value) == kJsonSubtype) {
+    // Whether a later path leads into it depends on SQLite's version.
+    if (argument + 1 < call.arguments.size() || text.contains('\\')) return false;
+    out += text;
+    return walk_json(text);
+  }
+  return std::ranges::none_of(text, [](unsigned char one) { return one < ' '; }) &&
+         base::append_json_string(out, text);
 }
 
 }  // namespace
@@ -257,9 +281,28 @@ Result<void> JsonFields::bind_document(sqlite3_stmt* statement, int at, std::str
   return {};
 }
 
+// json_set() without a second statement for each row, which costs as much as the work. False if the
+// call is not that simple.
+bool JsonFields::set_members(const Call& call) {
+  if (call.arguments.size() < 3 || call.arguments.size() % 2 == 0) return false;
+  edited_ = call.text(0);
+  for (std::size_t i = 1; i < call.arguments.size(); i += 2) {
+    scratch_.clear();
+    if (!append_as_json(scratch_, call, i + 1) ||
+        !set_json_member(edited_, call.text(i), scratch_, members_)) {
+      return false;
+    }
+  }
+  scratch_.clear();
+  append_plain_json(scratch_, edited_, Respell::kNames);
+  give_text(call.result, scratch_);
+  sqlite3_result_subtype(call.result, kJsonSubtype);
+  return true;
+}
+
 // SQLite's own function does the work, once the names in documents and paths have one spelling.
 Result<void> JsonFields::edit(std::string_view name, const Call& call) {
-  if (call.arguments.empty()) return {};
+  if (call.arguments.empty() || (name == "json_set" && set_members(call))) return {};
   const bool patch = name == "json_patch";
   const bool removes = name == "json_remove";
   std::string& expression = expression_.assign(name).append("(?");

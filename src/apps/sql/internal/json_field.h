@@ -92,6 +92,7 @@ class JsonFields {
   void give_json(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> give_number(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> extract(const Call& call);
+  [[nodiscard]] bool set_members(const Call& call);
   [[nodiscard]] Result<void> edit(std::string_view name, const Call& call);
   [[nodiscard]] Result<void> bind_document(sqlite3_stmt* statement, int at, std::string_view bytes);
   [[nodiscard]] Result<void> install_readers();
@@ -105,6 +106,9 @@ class JsonFields {
   bool news_ = false;
   std::string scratch_;
   std::string expression_;
+  // Of set_members(), kept for their memory.
+  std::string edited_;
+  JsonMembers members_;
 };
 
 // As json_type() names it.

@@ -1,4 +1,5 @@
 // The functions that read JSON: as SQLite's for plain documents, and by meaning for all others.
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
@@ -74,6 +75,41 @@ TEST(JsonField, IsTheSameHoweverTheWriterEscapedIt) {
       EXPECT_EQ(source.notices, std::vector<std::string>()) << columns;
     }
   }
+}
+
+TEST(JsonField, SetsMembersAsSqliteDoes) {
+  auto source = with_values({});
+  const Database plain = *open_database();
+  for (const char* document : {"{}", R"({"a":1,"a":2})", R"({ "a" : { "b" : "x\n y" } , "é" : [ 1 ] })",
+                               R"({"a":{}})", "[1]"}) {
+    for (const char* path : {"'$.a'", "'$.a.b'", "'$.a.c.d'", "'$.é'", "'$.x y'", "'$.é[0]'", "'$'",
+                             "'$.a', 1, '$.a'", "'$.n', json('{}'), '$.n.m'", "'$.n', 1, '$.m'"}) {
+      for (const char* value : {"-7", "0.1", "3.0", "1e300", "1e999", "NULL", "''", R"('"\é')",
+                                "char(8, 10)", "'[1]'", "json_array(1, 'a b')", "'5' -> '$'"}) {
+        const std::string query =
+            fmt::format("SELECT json_array(json_set('{}', {}, {}))", document, path, value);
+        const Statement own = *prepare(plain.get(), query);
+        ASSERT_EQ(sqlite3_step(own.get()), SQLITE_ROW) << query;
+        ASSERT_EQ(answer(source, query), column_text(own.get(), 0)) << query;
+      }
+    }
+  }
+}
+
+// As in SQLite 3.40, whose rows were released, but for its wrong index in the path of an element.
+TEST(JsonField, NumbersNodesAndPlacesTheRootOfATree) {
+  auto source = with_values({R"( {"x":"[", "a":[1,{"b":2}], "c":true})"});
+  const auto rows = [&](const std::string& table) {
+    return answer(source, "SELECT ifnull(j.key, '-'), id, ifnull(parent, '-'), fullkey, path "
+                          "FROM t, " + table + " j");
+  };
+  EXPECT_EQ(rows("json_each(t.value)"), "x|2|-|$.x|$;a|4|-|$.a|$;c|10|-|$.c|$");
+  EXPECT_EQ(rows("json_each(t.value, '$.a')"), "0|5|-|$.a[0]|$.a;1|6|-|$.a[1]|$.a");
+  EXPECT_EQ(rows("json_each(t.value, '$.c')"), "-|10|-|$.c|$.c");
+  EXPECT_EQ(rows("json_tree(t.value, '$.a')"),
+            "a|4|-|$.a|$;0|5|4|$.a[0]|$.a;1|6|4|$.a[1]|$.a;b|8|6|$.a[1].b|$.a[1]");
+  EXPECT_EQ(rows("json_tree(t.value, '$.\"a\"[#-1]')"), "-|6|-|$.a[1]|$.a;b|8|6|$.a[1].b|$.a[1]");
+  EXPECT_EQ(rows("json_tree(t.value, '$.c')"), "-|10|-|$.c|$");
 }
 
 TEST(JsonField, KeepsWhatIsNoCharacter) {

@@ -40,6 +40,8 @@ class JsonPass : public sqlite3_vtab_cursor {
 
   Result<void> begin(const Call& call) {
     levels_.clear();
+    above_ = 0;
+    nodes_.clear();
     current_ = {};
     count_ = 0;
     if (call.arguments.empty()) return std::unexpected(no_document_error());
@@ -54,7 +56,9 @@ class JsonPass : public sqlite3_vtab_cursor {
     const auto copy_of = [&](std::string_view part) {
       return std::string_view(bytes_.data() + (part.data() - document->bytes.data()), part.size());
     };
+    document_ = copy_of(document->root);
     current_ = copy_of(found);
+    if (table().descends) descend_to_root();
     if (table().descends || !is_container(current_)) return {};
     if (found.size() < document->root.size()) {
       descend();
@@ -73,19 +77,19 @@ class JsonPass : public sqlite3_vtab_cursor {
   void next() {
     ++count_;
     if (table().descends && is_container(current_)) return descend();
-    if (!levels_.empty()) ++levels_.back().at;
+    if (has_parent()) ++levels_.back().at;
     settle();
   }
 
-  Result<void> give(sqlite3_context* result, Part part) const {
+  Result<void> give(sqlite3_context* result, Part part) {
     if (part == Part::kValue || (part == Part::kAtom && !is_container(current_))) {
       return table().fields->give(result, current_, true);
     }
-    if (part == Part::kName && !levels_.empty()) give_name(result, levels_.back());
+    if (part == Part::kName && has_name()) give_name(result, levels_.back());
     if (part == Part::kType) give_text(result, json_type_of(current_));
-    if (part == Part::kId) sqlite3_result_int64(result, current_.data() - bytes_.data());
-    if (part == Part::kParent && table().descends && !levels_.empty()) {
-      sqlite3_result_int64(result, levels_.back().container.data() - bytes_.data());
+    if (part == Part::kId) sqlite3_result_int64(result, id_of(current_));
+    if (part == Part::kParent && table().descends && has_parent()) {
+      sqlite3_result_int64(result, id_of(levels_.back().container));
     }
     if (part == Part::kFullKey) give_text(result, path_through(levels_.size()));
     if (part == Part::kPath) give_text(result, path_through(std::max(levels_.size(), 1UZ) - 1));
@@ -101,6 +105,32 @@ class JsonPass : public sqlite3_vtab_cursor {
     std::size_t at = 0;
   };
 
+  [[nodiscard]] bool has_parent() const { return levels_.size() > above_; }
+
+  // SQLite 3.40 gives the first row of a tree a key only if it is a container within an object.
+  [[nodiscard]] bool has_name() const {
+    return has_parent() ||
+           (above_ > 0 && is_container(current_) && levels_.back().container[0] == '{');
+  }
+
+  // As SQLite 3.40 counts: the names and values that begin before it.
+  std::int64_t id_of(std::string_view value) {
+    if (nodes_.empty()) nodes_ = json_nodes_of(document_);
+    return std::ranges::lower_bound(nodes_, value.data()) - nodes_.begin();
+  }
+
+  // The paths of a tree lead from the top of the document, however its root was spelled.
+  void descend_to_root() {
+    for (std::string_view at = document_; at.data() != current_.data(); ++above_) {
+      Level& level = levels_.emplace_back(at);
+      std::ignore = walk_json(at, &level.members);
+      const auto behind = std::ranges::upper_bound(
+          level.members, current_.data(), {}, [](const auto& one) { return one.value.data(); });
+      level.at = static_cast<std::size_t>(behind - level.members.begin()) - 1;
+      at = level.members[level.at].value;
+    }
+  }
+
   void descend() {
     Level& level = levels_.emplace_back(current_, std::move(spare_));
     std::ignore = walk_json(current_, &level.members);
@@ -109,12 +139,12 @@ class JsonPass : public sqlite3_vtab_cursor {
 
   // Leaves the containers that are at their end.
   void settle() {
-    while (!levels_.empty() && levels_.back().at == levels_.back().members.size()) {
+    while (has_parent() && levels_.back().at == levels_.back().members.size()) {
       spare_ = std::move(levels_.back().members);
       levels_.pop_back();
-      if (!levels_.empty()) ++levels_.back().at;
+      if (has_parent()) ++levels_.back().at;
     }
-    current_ = levels_.empty() ? "" : levels_.back().members[levels_.back().at].value;
+    current_ = has_parent() ? levels_.back().members[levels_.back().at].value : "";
   }
 
   static void give_name(sqlite3_context* result, const Level& level) {
@@ -129,7 +159,7 @@ class JsonPass : public sqlite3_vtab_cursor {
   }
 
   [[nodiscard]] std::string path_through(std::size_t count) const {
-    std::string path = root_;
+    std::string path = table().descends ? "$" : root_;
     for (const Level& level : std::span(levels_).first(count)) {
       if (level.container[0] == '[') {
         path += "[" + std::to_string(level.at) + "]";
@@ -147,7 +177,10 @@ class JsonPass : public sqlite3_vtab_cursor {
 
   std::string bytes_;
   std::string root_;
+  std::string_view document_;
+  std::vector<const char*> nodes_;  // of the document, once an id is asked for
   std::vector<Level> levels_;
+  std::size_t above_ = 0;  // of the levels, those that lead to the root
   JsonMembers spare_;  // kept for its memory
   std::string_view current_;
   std::int64_t count_ = 0;
@@ -219,7 +252,7 @@ constexpr sqlite3_module kJsonModule{
       return static_cast<JsonPass*>(cursor)->at_end();
     },
     .xColumn = [](sqlite3_vtab_cursor* cursor, sqlite3_context* result, int column) -> int {
-      const auto& pass = *static_cast<JsonPass*>(cursor);
+      auto& pass = *static_cast<JsonPass*>(cursor);
       if (pass.at_end()) return SQLITE_OK;
       const Result<void> given = pass.give(result, static_cast<Part>(column));
       return given ? SQLITE_OK : pass.table().functions->report(pass.table(), given.error());

@@ -5,6 +5,7 @@
 #include <array>
 #include <charconv>
 #include <cstring>
+#include <utility>
 
 #include "base/json_escapes.h"
 #include "base/json_text.h"
@@ -169,9 +170,10 @@ void append_respelled(std::string& out, std::string_view text) {
 
 void append_plain_json(std::string& out, std::string_view value, Respell which) {
   const char* const end = value.data() + value.size();
-  for (const char* at = value.data(); at < end;) {
+  const char* run = value.data();  // from here on the bytes stay, and are copied at once
+  for (const char* at = run; at < end;) {
     if (*at != '"') {
-      if (!is_json_space(*at)) out += *at;
+      if (is_json_space(*at)) out.append(std::exchange(run, at + 1), at);
       ++at;
       continue;
     }
@@ -179,11 +181,22 @@ void append_plain_json(std::string& out, std::string_view value, Respell which) 
     const std::string_view string(at, after_string(at, escaped));
     at += string.size();
     if (escaped && (which == Respell::kAll || *after_space(at) == ':')) {
+      out.append(std::exchange(run, at), string.data());
       append_respelled(out, string);
-    } else {
-      out += string;
     }
   }
+  out.append(run, end);
+}
+
+std::vector<const char*> json_nodes_of(std::string_view value) {
+  std::vector<const char*> nodes;
+  const char* const end = value.data() + value.size();
+  for (const char* at = value.data(); at < end;) {
+    const bool starts = !is_json_space(*at) && !std::string_view("}],:").contains(*at);
+    if (starts) nodes.push_back(at);
+    at = starts && *at != '{' && *at != '[' ? after_value(at, 0, nullptr) : at + 1;
+  }
+  return nodes;
 }
 
 // --- Paths --------------------------------------------------------------------------------------

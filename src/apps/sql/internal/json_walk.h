@@ -26,6 +26,8 @@ using JsonMembers = std::vector<JsonMember>;
 [[nodiscard]] std::string_view json_text_in(std::string_view bytes);
 // Whether the text is one value. If so, `members` gets those of its top level.
 [[nodiscard]] bool walk_json(std::string_view text, JsonMembers* members = nullptr);
+// Where each name and each value within a well-formed value begins, and first that value itself.
+[[nodiscard]] std::vector<const char*> json_nodes_of(std::string_view value);
 
 enum class Respell : std::uint8_t { kNames, kAll };
 // A well-formed value without white space, and with one spelling for each string.
