@@ -80,8 +80,9 @@ TEST(JsonField, IsTheSameHoweverTheWriterEscapedIt) {
 TEST(JsonField, SetsMembersAsSqliteDoes) {
   auto source = with_values({});
   const Database plain = *open_database();
-  for (const char* document : {"{}", R"({"a":1,"a":2})", R"({ "a" : { "b" : "x\n y" } , "é" : [ 1 ] })",
-                               R"({"a":{}})", "[1]"}) {
+  for (const char* document :
+       {"{}", R"({"a":1,"a":2})", R"({ "a" : { "b" : "x\n y" } , "é" : [ 1 ] })", R"({"a":{}})",
+        "[1]"}) {
     for (const char* path : {"'$.a'", "'$.a.b'", "'$.a.c.d'", "'$.é'", "'$.x y'", "'$.é[0]'", "'$'",
                              "'$.a', 1, '$.a'", "'$.n', json('{}'), '$.n.m'", "'$.n', 1, '$.m'"}) {
       for (const char* value : {"-7", "0.1", "3.0", "1e300", "1e999", "NULL", "''", R"('"\é')",
@@ -100,8 +101,10 @@ TEST(JsonField, SetsMembersAsSqliteDoes) {
 TEST(JsonField, NumbersNodesAndPlacesTheRootOfATree) {
   auto source = with_values({R"( {"x":"[", "a":[1,{"b":2}], "c":true})"});
   const auto rows = [&](const std::string& table) {
-    return answer(source, "SELECT ifnull(j.key, '-'), id, ifnull(parent, '-'), fullkey, path "
-                          "FROM t, " + table + " j");
+    return answer(source,
+                  "SELECT ifnull(j.key, '-'), id, ifnull(parent, '-'), fullkey, path "
+                  "FROM t, " +
+                      table + " j");
   };
   EXPECT_EQ(rows("json_each(t.value)"), "x|2|-|$.x|$;a|4|-|$.a|$;c|10|-|$.c|$");
   EXPECT_EQ(rows("json_each(t.value, '$.a')"), "0|5|-|$.a[0]|$.a;1|6|-|$.a[1]|$.a");

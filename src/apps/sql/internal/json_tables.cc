@@ -181,7 +181,7 @@ class JsonPass : public sqlite3_vtab_cursor {
   std::vector<const char*> nodes_;  // of the document, once an id is asked for
   std::vector<Level> levels_;
   std::size_t above_ = 0;  // of the levels, those that lead to the root
-  JsonMembers spare_;  // kept for its memory
+  JsonMembers spare_;      // kept for its memory
   std::string_view current_;
   std::int64_t count_ = 0;
 };

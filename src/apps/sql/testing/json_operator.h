@@ -18,7 +18,8 @@ class JsonOperator final : private Observer {
         database_.get(),
         "SELECT json_array(?1 ->> ?2, ?1 -> ?2, json_extract(?1, ?2), json_extract(?1, ?2, '$.b'), "
         "json_type(?1, ?2), json_array_length(?1, ?2), json_valid(?1), json_remove(?1, '$.b.a'), "
-        "json_set(?1, '$.b.a', ?2, '$.z', 1e20, '$.a', json('[ 1 ]')), json_set(?1, '$.b.z', NULL), "
+        "json_set(?1, '$.b.a', ?2, '$.z', 1e20, '$.a', json('[ 1 ]')), json_set(?1, '$.b.z', "
+        "NULL), "
         "(SELECT json_group_array(json_array(value, type, atom)) FROM json_each(?1, ?2)), "
         "(SELECT json_group_array(json_array(key, type, atom, fullkey, path)) FROM "
         "json_tree(?1)))");

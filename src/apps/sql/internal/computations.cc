@@ -1,0 +1,155 @@
+#include "sql/internal/computations.h"
+
+#include <utility>
+
+namespace moldau::sql::internal {
+namespace {
+
+// An expression of more fields is taken for unknown.
+constexpr std::size_t kSignsMax = 16;
+
+// Empty if the text does not begin with a day.
+std::string example_of_time(const std::string& function, const std::string& format) {
+  if (function == "time") return "";
+  if (among(function, {"date", "current_date"})) return "2026-01-31";
+  if (function != "strftime") return "2026-01-31 12:00:00Z";
+  constexpr std::string_view kDay = "%Y-%m-%d";
+  return format.starts_with(kDay) ? "2026-01-31" + format.substr(kDay.size()) : "";
+}
+
+}  // namespace
+
+Origin Computations::as_number(const Origin& origin, unsigned unless) {
+  if (origin.sort == Sort::kDateText && origin.text != "strftime") {
+    findings_->doubt(
+        "arithmetic on a date's text sees only its first number; subtract the unixepoch() of "
+        "two dates, or give date() a modifier such as '-1 day'");
+  }
+  if (origin.sort == Sort::kBytes) {
+    findings_->doubt_bytes(origin, {.any = kOtherString},
+                "holds text that is no number, which counts as 0 or as the digits at its start; "
+                "a field of JSON is {0} ->> 'name'");
+  }
+  if (origin.sort == Sort::kJson)
+    findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
+  if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds};
+  if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
+  findings_->doubt_field(origin, kOtherString,
+              "holds text that is no number, which counts as 0 or as the digits at its start");
+  return {.sort = Sort::kWhole,
+          .signs = {
+              {origin.text, kInteger | kWholeString, unless | kLikeSeconds | kLikeMilliseconds}}};
+}
+
+void Computations::mean_division(const Origin& origin) {
+  if (origin.quotient) divisions_[*origin.quotient].meant = true;
+}
+
+Origin Computations::computed(char operation, const Origin& left, const Origin& right) {
+  const Origin a = as_number(left);
+  const Origin b = as_number(right);
+  if (operation == 'R') mean_division(a);
+  for (const auto& [x, y] : {std::pair(&left, &right), std::pair(&right, &left)}) {
+    // As in ms / 100 * 100.
+    if (operation == 'M' && x->quotient && y->number && !y->quotient &&
+        divisions_[*x->quotient].divisor == y->number) {
+      mean_division(*x);
+    }
+    if (operation != 'S') continue;
+    if (x->sort == Sort::kMilliseconds && !y->number) comparisons_->compare_time(*y, false);
+    if (x->sort == Sort::kSeconds && y->sort == Sort::kField) comparisons_->mix_units(*y, kLikeMilliseconds);
+  }
+  if (a.sort >= Sort::kSeconds || b.sort >= Sort::kSeconds) return computed_time(operation, a, b);
+  if (a.sort == Sort::kFraction || b.sort == Sort::kFraction) return {.sort = Sort::kFraction};
+  if (a.sort != Sort::kWhole || b.sort != Sort::kWhole) return {};
+  Origin result{.sort = Sort::kWhole, .signs = a.signs};
+  result.signs.insert(result.signs.end(), b.signs.begin(), b.signs.end());
+  if (result.signs.size() > kSignsMax) return {};
+  if (a.number && b.number && (operation == 'A' || operation == 'S')) {
+    result.number = *a.number + (operation == 'A' ? *b.number : -*b.number);
+  }
+  if (operation == 'D') {
+    result.quotient = divisions_.size();
+    divisions_.push_back({.signs = result.signs, .divisor = b.number});
+  }
+  return result;
+}
+
+Origin Computations::computed_time(char operation, const Origin& a, const Origin& b) {
+  const Origin& time = a.sort >= Sort::kSeconds ? a : b;
+  const Origin& other = a.sort >= Sort::kSeconds ? b : a;
+  const bool shifts = other.sort == Sort::kWhole && other.signs.empty() &&
+                      (operation == 'A' || (operation == 'S' && &time == &a));
+  if (shifts && !other.is_seconds()) return {.sort = time.sort};
+  if (other.number == 1000 && operation == (time.sort == Sort::kSeconds ? 'M' : 'D')) {
+    return {.sort = operation == 'M' ? Sort::kMilliseconds : Sort::kSeconds};
+  }
+  return {.sort = Sort::kFraction};
+}
+
+Origin Computations::cast(const Origin& origin, int affinity) {
+  if (affinity < kNumericAffinity) return {};
+  const Origin number = as_number(origin);
+  if (affinity == kIntegerAffinity) mean_division(number);
+  if (number.sort >= Sort::kSeconds) return number;
+  if (affinity == kRealAffinity) return {.sort = Sort::kFraction};
+  if (affinity != kIntegerAffinity) return number;
+  Origin whole{.sort = Sort::kWhole, .signs = number.signs};
+  for (Sign& sign : whole.signs) sign.any = kPresent;
+  return whole;
+}
+
+Origin Computations::called(const std::string& whole_name, const Origin& a, const Origin& b) {
+  const std::string name = whole_name.substr(0, whole_name.find('('));
+  if (among(name, {"->>", "->", "json_extract"})) return field(b, name == "->");
+  if (name == "decode") {
+    findings_->review.decodes = true;
+    findings_->review.paths.emplace_back(kDecodedField);
+    return {.sort = Sort::kJson, .text = std::string(kDecodedField)};
+  }
+  if (name == "json_array_length" && whole_name.ends_with("(2)")) field(b, false);
+  if (among(name, {"count", "length", "instr", "json_array_length"}))
+    return {.sort = Sort::kWhole};
+  if (name == "sum")
+    return {.sort = as_number(a).sort == Sort::kWhole ? Sort::kWhole : Sort::kFraction,
+            .signs = as_number(a, kReal).signs};
+  if (name == "abs") return as_number(a);
+  if (among(name, {"avg", "total", "round"})) {
+    as_number(a);
+    return {.sort = Sort::kFraction};
+  }
+  if (name == "min" || name == "max") {
+    comparisons_->order(a);
+    return a.number ? Origin() : a;
+  }
+  if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {
+    return {.sort = Sort::kSeconds, .text = name == "strftime" ? a.text : ""};
+  }
+  if (!among(name, {"date", "time", "datetime", "strftime", "time_bucket", "date_trunc",
+                    "current_date", "current_timestamp"})) {
+    return {};
+  }
+  if (!name.starts_with("current")) mean_division(name == "strftime" ? b : a);
+  return {.sort = Sort::kDateText, .text = name, .example = example_of_time(name, a.text)};
+}
+
+Origin Computations::field(const Origin& path, bool quoted) {
+  if (path.sort != Sort::kStringLiteral) return {};
+  findings_->review.paths.push_back(path.text);
+  findings_->doubt("no record that the query has looked into has the field " + excerpt_of(path.text) +
+            "; names count case, and a name with a dot is written '$.a.\"b.c\"'",
+        {{path.text, kSought, kPresent}});
+  return {.sort = quoted ? Sort::kJson : Sort::kField, .text = path.text};
+}
+
+void Computations::doubt_divisions() {
+    for (Division& division : divisions_) {
+      if (division.meant) continue;
+      findings_->doubt(
+          "/ drops the fraction when both numbers are whole: write 1.0 * a / b to keep it, or "
+          "CAST(a / b AS INTEGER) to say that this is meant",
+          std::move(division.signs));
+    }
+}
+
+}  // namespace moldau::sql::internal

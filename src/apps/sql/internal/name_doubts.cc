@@ -1,0 +1,71 @@
+// The doubts that only the words of a query show.
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "sql/internal/doubts.h"
+#include "sql/internal/tokens.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+// Whether the SELECT that has this alias groups by the bare name.
+bool groups_by(const std::vector<Token>& tokens, std::size_t alias) {
+  const int depth = tokens[alias].depth;
+  bool grouping = false;
+  for (std::size_t at = alias + 1; at + 1 < tokens.size() && tokens[at].depth >= depth; ++at) {
+    const Token& token = tokens[at];
+    if (token.depth > depth) continue;
+    if (token.is_one_of({"SELECT", "HAVING", "ORDER", "LIMIT", "WINDOW"})) return false;
+    grouping = grouping || token.is("GROUP");
+    const bool whole_term =
+        tokens[at - 1].is_one_of({"BY", ","}) &&
+        (tokens[at + 1].kind != Token::Kind::kSymbol || tokens[at + 1].is_one_of({",", ")", ";"}));
+    if (grouping && whole_term && token.has_name_of(tokens[alias])) return true;
+  }
+  return false;
+}
+
+// SQLite takes a type that it does not know for a number.
+std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
+  for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
+    if (!tokens[at].is("CAST") || !tokens[at + 1].is("(")) continue;
+    const auto as = std::find_if(
+        tokens.begin() + static_cast<std::ptrdiff_t>(at), tokens.end() - 1,
+        [&](const Token& one) { return one.is("AS") && one.depth == tokens[at].depth + 1; });
+    if (as != tokens.end() - 1 &&
+        as[1].is_one_of({"DATE", "TIME", "DATETIME", "TIMESTAMP", "TIMESTAMPTZ"})) {
+      return Doubt{.warning = fmt::format("SQLite has no type {}, and this CAST gives a number; "
+                                          "write date(x), time(x) or datetime(x)",
+                                          as[1].text)};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql) {
+  std::vector<Doubt> doubts;
+  const std::vector<Token> tokens = tokens_of(sql);
+  if (auto cast = doubt_about_casts(tokens)) doubts.push_back(std::move(*cast));
+  for (std::size_t at = 2; at < tokens.size() && doubts.size() < kWarningsMax; ++at) {
+    const Token& alias = tokens[at];
+    if (!tokens[at - 1].is("AS") || !alias.names_column() || tokens[at - 2].has_name_of(alias) ||
+        !groups_by(tokens, at)) {
+      continue;
+    }
+    // A column of the result cannot use an alias, so this compiles only if a table has the name.
+    std::string trial(sql);
+    trial.insert(static_cast<std::size_t>(tokens[at - 1].text.data() - sql.data()),
+                 fmt::format(" || {} ", alias.text));
+    if (!prepare(database, trial)) continue;
+    doubts.push_back(
+        {.warning = fmt::format("GROUP BY {0} means the table's column, and not what the query "
+                                "calls AS {0}; group by the column's number, or rename it",
+                                alias.text)});
+  }
+  return doubts;
+}
+
+}  // namespace moldau::sql::internal
