@@ -31,7 +31,7 @@ std::vector<std::string> words_needed_by(const re2::RE2& grep) {
   };
   std::vector<int> order(atoms.size());
   std::iota(order.begin(), order.end(), 0);
-  std::ranges::stable_sort(order, {}, [&](int atom) { return word_of(atom).size(); });
+  std::ranges::sort(order, {}, [&](int atom) { return word_of(atom).size(); });
   // Short words are in many lines. So as many as can be are taken for granted, while a match still
   // needs one of the others.
   std::vector<int> granted;

@@ -8,14 +8,15 @@ namespace moldau::sql::internal {
 
 void Comparisons::note_key(const Origin& origin, int affinity) {
   if (origin.sort != Sort::kBytes || origin.text != "key") return;
-  findings_->review.keys_as_numbers = findings_->review.keys_as_numbers || affinity >= kNumericAffinity;
+  findings_->review.keys_as_numbers =
+      findings_->review.keys_as_numbers || affinity >= kNumericAffinity;
 }
 
-void Comparisons::compare(const Origin& left, const Origin& right, int affinity, Relation relation) {
+void Comparisons::compare(const Origin& left, const Origin& right, int affinity,
+                          Relation relation) {
   const bool ordered = relation != Relation::kEqual;
   for (const auto& [a, b] : {std::pair(&left, &right), std::pair(&right, &left)}) {
-    compare_forms(*a, *b, ordered,
-                  relation == (a == &left ? Relation::kGreater : Relation::kLess));
+    compare_forms(*a, *b, ordered, relation == (a == &left ? Relation::kGreater : Relation::kLess));
     if (a->is_text_of_time() && affinity < kTextAffinity) compare_time_text(*a, *b);
     if (!ordered) note_key(*a, affinity);
     if (a->sort == Sort::kMilliseconds) compare_time(*b, true);
@@ -28,12 +29,12 @@ void Comparisons::compare(const Origin& left, const Origin& right, int affinity,
 
 void Comparisons::mix_units(const Origin& field, unsigned like) {
   findings_->doubt_field(field, like,
-              like == kLikeSeconds
-                  ? "looks like seconds since 1970, and is held against milliseconds"
-                  : "looks like milliseconds since 1970, and is held against seconds");
+                         like == kLikeSeconds
+                             ? "looks like seconds since 1970, and is held against milliseconds"
+                             : "looks like milliseconds since 1970, and is held against seconds");
   findings_->doubt_field(field, kLikeMicroseconds,
-              "looks like microseconds or nanoseconds since 1970, and is held against " +
-                  std::string(like == kLikeSeconds ? "milliseconds" : "seconds"));
+                         "looks like microseconds or nanoseconds since 1970, and is held against " +
+                             std::string(like == kLikeSeconds ? "milliseconds" : "seconds"));
 }
 
 void Comparisons::compare_time_text(const Origin& time, const Origin& other) {
@@ -42,17 +43,17 @@ void Comparisons::compare_time_text(const Origin& time, const Origin& other) {
         "a function of dates gives text, which is greater than any number that it is compared "
         "with; write unixepoch(...) or CAST(strftime(...) AS INTEGER)");
   } else if (other.sort == Sort::kField && time.sort == Sort::kSeconds) {
-    findings_->doubt_field(other, kAnyNumber,
-                "holds numbers, which are less than the text that strftime('%s') gives; write "
-                "unixepoch(...)");
+    findings_->doubt_field(
+        other, kAnyNumber,
+        "holds numbers, which are less than the text that strftime('%s') gives; write "
+        "unixepoch(...)");
   }
 }
 
 // Times are compared as text, so both must be written alike. `above`: the comparison is
 // time > other or time <= other.
 void Comparisons::compare_forms(const Origin& time, const Origin& other, bool ordered, bool above) {
-  constexpr std::string_view kHint =
-      "; times are compared as text, so put datetime() around both";
+  constexpr std::string_view kHint = "; times are compared as text, so put datetime() around both";
   const auto mixed = [&](const Origin& one, unsigned form, std::string_view what) {
     const std::string rest = std::string(what).append(kHint);
     if (one.sort == Sort::kField) findings_->doubt_field(one, form, "holds times " + rest);
@@ -60,13 +61,12 @@ void Comparisons::compare_forms(const Origin& time, const Origin& other, bool or
   };
   if (time.sort == Sort::kField && other.sort == Sort::kField) {
     findings_->doubt("the fields " + excerpt_of(time.text) + " and " + excerpt_of(other.text) +
-              " hold times with and without a T" + std::string(kHint),
-          {{time.text, kTimeAfterT}, {other.text, kTimeAfterSpace}});
+                         " hold times with and without a T" + std::string(kHint),
+                     {{time.text, kTimeAfterT}, {other.text, kTimeAfterSpace}});
   }
   if (other.example.empty()) return;
   const unsigned form = form_of_time(other.example);
-  if (form == kTimeAfterSpace)
-    mixed(time, kTimeAfterT, "with a T, held against one with a space");
+  if (form == kTimeAfterSpace) mixed(time, kTimeAfterT, "with a T, held against one with a space");
   if ((form & kTimeAfterT) != 0 && time.sort == Sort::kField) {
     mixed(time, kTimeAfterSpace, "with a space, held against one with a T");
   }
@@ -93,8 +93,9 @@ void Comparisons::compare_time(const Origin& other, bool with_text) {
         "the column timestamp counts milliseconds since 1970, and is held against what looks "
         "like microseconds");
   } else if (other.sort == Sort::kField && with_text) {
-    findings_->doubt_field(other, kOtherString,
-                "holds text, and is compared with milliseconds; write unixepoch(...) * 1000");
+    findings_->doubt_field(
+        other, kOtherString,
+        "holds text, and is compared with milliseconds; write unixepoch(...) * 1000");
   }
 }
 
@@ -132,22 +133,23 @@ void Comparisons::compare_field(const Origin& field, const Origin& other, bool o
   }
   if (other.is_number()) {
     findings_->doubt_field(field, ordered ? kAnyString : kNumericString,
-                "holds text, which is greater than any number that it is compared with; "
-                "CAST(... AS REAL) makes it a number");
+                           "holds text, which is greater than any number that it is compared with; "
+                           "CAST(... AS REAL) makes it a number");
   } else if (other.sort == Sort::kField) {
-    findings_->doubt(fmt::format("the field {} holds numbers as text, and is compared with numbers in {}, "
-                      "which no text equals; CAST(... AS INTEGER) makes them alike",
-                      excerpt_of(field.text), excerpt_of(other.text)),
-          {{field.text, kNumericString}, {other.text, kAnyNumber}});
+    findings_->doubt(
+        fmt::format("the field {} holds numbers as text, and is compared with numbers in {}, "
+                    "which no text equals; CAST(... AS INTEGER) makes them alike",
+                    excerpt_of(field.text), excerpt_of(other.text)),
+        {{field.text, kNumericString}, {other.text, kAnyNumber}});
     if (ordered) order(field);
   } else if (literal && among(other.text, {"true", "false", "True", "False", "TRUE", "FALSE"})) {
     findings_->doubt_field(field, kBoolean,
-                "holds true or false, and is compared with text; leave out "
-                "the quotes");
+                           "holds true or false, and is compared with text; leave out "
+                           "the quotes");
   } else if (literal ? ordered || is_numeric(other.text) : other.sort == Sort::kDateText) {
     findings_->doubt_field(field, kAnyNumber,
-                "holds numbers, which are less than any text that they are "
-                "compared with");
+                           "holds numbers, which are less than any text that they are "
+                           "compared with");
     if (ordered && is_numeric(other.text)) order(field, kNumericString);
   }
 }
@@ -155,23 +157,25 @@ void Comparisons::compare_field(const Origin& field, const Origin& other, bool o
 void Comparisons::order(const Origin& origin, unsigned any) {
   // Keys are names, whose order mostly only has to be the same each time.
   if (origin.sort == Sort::kBytes && origin.text == "value") {
-    findings_->doubt_bytes(origin, {.any = any, .none = kOtherString},
-                "is ordered as text, where '10' comes before '9'; CAST({0} AS REAL) orders "
-                "numbers by size");
+    findings_->doubt_bytes(
+        origin, {.any = any, .none = kOtherString},
+        "is ordered as text, where '10' comes before '9'; CAST({0} AS REAL) orders "
+        "numbers by size");
   }
   if (origin.sort == Sort::kJson) findings_->doubt(json_hint(origin), {{origin.text, kAnyNumber}});
   if (origin.sort != Sort::kField) return;
   findings_->doubt_field(origin, any,
-              "holds numbers as text, where '10' comes before '9'; "
-              "CAST(... AS REAL) orders them by size");
+                         "holds numbers as text, where '10' comes before '9'; "
+                         "CAST(... AS REAL) orders them by size");
   group(origin);
 }
 
 void Comparisons::group(const Origin& origin) {
   if (origin.sort != Sort::kField) return;
-  findings_->doubt("the field " + excerpt_of(origin.text) + " holds numbers both with and without quotes, " +
-            "and 7 is not '7'; CAST(... AS REAL) makes them alike",
-        {{origin.text, kNumericString}, {origin.text, kAnyNumber}});
+  findings_->doubt("the field " + excerpt_of(origin.text) +
+                       " holds numbers both with and without quotes, " +
+                       "and 7 is not '7'; CAST(... AS REAL) makes them alike",
+                   {{origin.text, kNumericString}, {origin.text, kAnyNumber}});
 }
 
 }  // namespace moldau::sql::internal

@@ -26,19 +26,21 @@ Origin Computations::as_number(const Origin& origin, unsigned unless) {
         "two dates, or give date() a modifier such as '-1 day'");
   }
   if (origin.sort == Sort::kBytes) {
-    findings_->doubt_bytes(origin, {.any = kOtherString},
-                "holds text that is no number, which counts as 0 or as the digits at its start; "
-                "a field of JSON is {0} ->> 'name'");
+    findings_->doubt_bytes(
+        origin, {.any = kOtherString},
+        "holds text that is no number, which counts as 0 or as the digits at its start; "
+        "a field of JSON is {0} ->> 'name'");
   }
   if (origin.sort == Sort::kJson)
     findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
   if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds};
   if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
-  findings_->doubt_field(origin, kOtherString,
-              "holds text that is no number, which counts as 0 or as the digits at its start");
-  return {.sort = Sort::kWhole,
-          .signs = {
-              {origin.text, kInteger | kWholeString, unless | kLikeSeconds | kLikeMilliseconds}}};
+  findings_->doubt_field(
+      origin, kOtherString,
+      "holds text that is no number, which counts as 0 or as the digits at its start");
+  return {
+      .sort = Sort::kWhole,
+      .signs = {{origin.text, kInteger | kWholeString, unless | kLikeSeconds | kLikeMilliseconds}}};
 }
 
 void Computations::mean_division(const Origin& origin) {
@@ -57,7 +59,8 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
     }
     if (operation != 'S') continue;
     if (x->sort == Sort::kMilliseconds && !y->number) comparisons_->compare_time(*y, false);
-    if (x->sort == Sort::kSeconds && y->sort == Sort::kField) comparisons_->mix_units(*y, kLikeMilliseconds);
+    if (x->sort == Sort::kSeconds && y->sort == Sort::kField)
+      comparisons_->mix_units(*y, kLikeMilliseconds);
   }
   if (a.sort >= Sort::kSeconds || b.sort >= Sort::kSeconds) return computed_time(operation, a, b);
   if (a.sort == Sort::kFraction || b.sort == Sort::kFraction) return {.sort = Sort::kFraction};
@@ -108,8 +111,7 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
     return {.sort = Sort::kJson, .text = std::string(kDecodedField)};
   }
   if (name == "json_array_length" && whole_name.ends_with("(2)")) field(b, false);
-  if (among(name, {"count", "length", "instr", "json_array_length"}))
-    return {.sort = Sort::kWhole};
+  if (among(name, {"count", "length", "instr", "json_array_length"})) return {.sort = Sort::kWhole};
   if (name == "sum")
     return {.sort = as_number(a).sort == Sort::kWhole ? Sort::kWhole : Sort::kFraction,
             .signs = as_number(a, kReal).signs};
@@ -136,20 +138,21 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
 Origin Computations::field(const Origin& path, bool quoted) {
   if (path.sort != Sort::kStringLiteral) return {};
   findings_->review.paths.push_back(path.text);
-  findings_->doubt("no record that the query has looked into has the field " + excerpt_of(path.text) +
-            "; names count case, and a name with a dot is written '$.a.\"b.c\"'",
-        {{path.text, kSought, kPresent}});
+  findings_->doubt("no record that the query has looked into has the field " +
+                       excerpt_of(path.text) +
+                       "; names count case, and a name with a dot is written '$.a.\"b.c\"'",
+                   {{path.text, kSought, kPresent}});
   return {.sort = quoted ? Sort::kJson : Sort::kField, .text = path.text};
 }
 
 void Computations::doubt_divisions() {
-    for (Division& division : divisions_) {
-      if (division.meant) continue;
-      findings_->doubt(
-          "/ drops the fraction when both numbers are whole: write 1.0 * a / b to keep it, or "
-          "CAST(a / b AS INTEGER) to say that this is meant",
-          std::move(division.signs));
-    }
+  for (Division& division : divisions_) {
+    if (division.meant) continue;
+    findings_->doubt(
+        "/ drops the fraction when both numbers are whole: write 1.0 * a / b to keep it, or "
+        "CAST(a / b AS INTEGER) to say that this is meant",
+        std::move(division.signs));
+  }
 }
 
 }  // namespace moldau::sql::internal

@@ -100,7 +100,7 @@ class Reviewer {
     if (among(code, {"Found", "NotFound", "SeekGE"})) {
       for (int i = 0; i < std::atoi(one.p4.c_str()); ++i) {
         comparisons_.compare(registers_[one.p3 + i], stored(one.p1, i), affinities_[one.p3 + i],
-                Relation::kEqual);
+                             Relation::kEqual);
       }
     }
   }
@@ -121,9 +121,9 @@ class Reviewer {
     const std::string& code = one.opcode;
     if (among(code, {"Eq", "Ne", "Lt", "Le", "Gt", "Ge"})) {
       comparisons_.compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,
-              among(code, {"Eq", "Ne"})   ? Relation::kEqual
-              : among(code, {"Lt", "Ge"}) ? Relation::kLess
-                                          : Relation::kGreater);
+                           among(code, {"Eq", "Ne"})   ? Relation::kEqual
+                           : among(code, {"Lt", "Ge"}) ? Relation::kLess
+                                                       : Relation::kGreater);
     } else if (among(code, {"Add", "Subtract", "Multiply", "Divide", "Remainder"})) {
       put(one.p3, computations_.computed(code[0], registers_[one.p2], registers_[one.p1]));
     } else if (among(code, {"Function", "PureFunc", "AggStep"})) {

@@ -59,7 +59,8 @@ struct Origin {
   }
 };
 
-[[nodiscard]] inline bool among(std::string_view word, std::initializer_list<std::string_view> words) {
+[[nodiscard]] inline bool among(std::string_view word,
+                                std::initializer_list<std::string_view> words) {
   return std::ranges::find(words, word) != words.end();
 }
 
