@@ -92,6 +92,9 @@ TEST(Avro, NamesTheFieldThatIsIncompatible) {
     return fmt::format(R"({{"type":"bytes","logicalType":"decimal","precision":{},"scale":{}}})",
                        precision, scale);
   };
+  const auto time = [](std::string_view name, std::string_view type = "long") {
+    return fmt::format(R"({{"type":"{}","logicalType":"{}"}})", type, name);
+  };
   const auto legs = [](std::string_view type) {
     return fmt::format(R"(["null",{{"type":"array","items":{}}}])", with_field(type));
   };
@@ -104,6 +107,12 @@ TEST(Avro, NamesTheFieldThatIsIncompatible) {
       {record("", "S"), record(""), "alias"},
       {decimal(9, 2), decimal(8, 2), ""},
       {decimal(9, 3), decimal(9, 2), "decimal(9, 3) cannot read"},
+      {time("timestamp-micros"), time("timestamp-millis"), "timestamp-micros would misread"},
+      {time("time-micros"), time("timestamp-micros"), "would misread"},
+      {time("timestamp-millis"), time("date", "int"), "misread the writer's date"},
+      {time("local-timestamp-millis"), time("timestamp-millis"), ""},
+      {time("timestamp-millis"), "\"long\"", ""},
+      {"\"long\"", time("date", "int"), ""},
   };
   for (const auto& [reader, writer, part] : cases) {
     EXPECT_TRUE(says(verdict(schema(reader), schema(writer)), part)) << reader;

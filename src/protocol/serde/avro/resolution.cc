@@ -24,6 +24,17 @@ Error mismatch(const Type& reader, const Type& writer) {
                described(writer), renamed ? " Give it the writer's name as an alias." : "");
 }
 
+// Java's readers take the stored number in the unit of their own schema. A timestamp may become
+// local or cease to be, which leaves its date and time as they are.
+bool misreads_time(const Type& reader, const Type& writer) {
+  const auto meaning = [](const Type& type) {
+    return type.logical == Logical::kLocalTimestamp ? Logical::kTimestamp : type.logical;
+  };
+  return (writer.kind == Kind::kInt || writer.kind == Kind::kLong) &&
+         reader.logical != Logical::kNone && writer.logical != Logical::kNone &&
+         (meaning(reader) != meaning(writer) || reader.scale != writer.scale);
+}
+
 class Resolution {
  public:
   explicit Resolution(Steps& steps) : verdicts_(steps) {}
@@ -59,6 +70,11 @@ class Resolution {
       found.push_back(
           error("The reader's decimal({}, {}) cannot read the writer's decimal({}, {}).",
                 reader.precision, reader.scale, writer.precision, writer.scale));
+    }
+    if (misreads_time(reader, writer)) {
+      found.push_back(error("The reader's {} would misread the writer's {}. Add a new field.",
+                            reader.source->find("logicalType")->text,
+                            writer.source->find("logicalType")->text));
     }
     return found;
   }
