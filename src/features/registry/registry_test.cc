@@ -306,6 +306,16 @@ TEST_F(RegistryTest, AnInheritedKeyIsDeletedInEachOfItsSpellings) {
   EXPECT_EQ(call("GET /subjects/a/versions?deleted=true"), "[2]");
 }
 
+TEST_F(RegistryTest, ASchemaThatWasStoredWithSortedKeysIsFound) {
+  constexpr std::string_view kJson = R"("schemaType":"JSON")";
+  write({Key{KeyKind::kSchema, "a", 1}.text(), body(R"({"a":1,"b":2,"type":"int"})", R"("id":5)")});
+  write({Key{KeyKind::kSchema, "j", 1}.text(),
+         body(R"({"title":"J","type":"object"})", R"("id":6,)" + std::string(kJson))});
+  EXPECT_EQ(at(call("POST /subjects/a", body(R"({"type":"int","b":2,"a":1})")), "id"), "5");
+  EXPECT_EQ(add("j", R"({"type":"object","title":"J"})", kJson), "6");
+  EXPECT_EQ(add("j", R"({"type":"object","title":"K"})", kJson), "7");
+}
+
 TEST_F(RegistryTest, AReplayTakesAnyLog) {
   const auto key = [](const std::string& subject) {
     return Key{KeyKind::kSchema, subject, 1}.text();

@@ -118,9 +118,8 @@ Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& 
   return text == candidate.given.text;
 }
 
-// The versions with the candidate's schema, whatever their metadata and rules. The newest is first.
-Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate,
-                                         bool with_deleted) {
+Result<std::vector<Place>> versions_with_text(Turn& turn, const Candidate& candidate,
+                                              bool with_deleted) {
   std::vector<Place> places;
   const Versions* versions = turn.state.versions(turn.call.subject);
   if (versions == nullptr) return places;
@@ -132,6 +131,18 @@ Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate,
     }
   }
   return places;
+}
+
+// The versions with the candidate's schema, whatever their metadata and rules. The newest is first.
+Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate,
+                                         bool with_deleted) {
+  std::vector<Place> places = TRY(versions_with_text(turn, candidate, with_deleted));
+  if (!places.empty() || candidate.schema->format() == serde::Format::kProtobuf) return places;
+  // Karapace stores JSON with sorted keys, and its clients go on sending their own order.
+  Candidate sorted = candidate;
+  sorted.given.text = candidate.schema->text(serde::TextForm::kNormalized);
+  if (sorted.given.text == candidate.given.text) return places;
+  return versions_with_text(turn, sorted, with_deleted);
 }
 
 const Place* with_contract_of(const std::vector<Place>& places, const Definition& wanted) {
