@@ -128,7 +128,7 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
         us.link_from(eu, "_schemas")
         us.wait_for_state("eu", "_schemas", "mirroring")
         add(eu[1], 2)
-        us.wait("it follows", lambda: ok(us[1], "GET", "/subjects") == ["s1", "s2"])
+        us.wait("it follows", lambda: call(us[1], "GET", "/subjects")[1] == ["s1", "s2"])
         expect_equal(add(us[1], 2), 2)
         status, error = call(us[1], "POST", "/subjects/new/versions", {"schema": '"int"'})
         expect(status == 422 and "read-only" in error["message"], error)
@@ -152,6 +152,20 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
         eu.wait("the old writer has the new history",
                 lambda: call(eu[1], "GET", "/subjects")[1] == ["s1", "s2", "s4", "s5"])
         expect_equal(call(eu[1], "GET", f"/schemas/ids/{lost}")[0], 404)
+
+
+@thorough
+def test_a_mirror_that_is_not_whole_calls_no_schema_unknown(folder):
+    with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
+        # Each of these fills a fetch, and costs the link minutes.
+        for number in range(1, 5):
+            register(eu[1], f"s{number}", {"type": "int", "x": str(number) * 1_000_000})
+        us.link_from(eu, "_schemas", "--bytes-per-second", 1000)
+        us.wait("the first is served", lambda: call(us[1], "GET", "/schemas/ids/1")[0] == 200)
+        status, error = call(us[1], "GET", "/schemas/ids/4")
+        expect(status == 503 and "not whole" in error["message"], f"{status} {error}"[:300])
+        us.run("link", "failover", "eu")
+        us.wait("it is unknown", lambda: call(us[1], "GET", "/schemas/ids/4")[0] == 404)
 
 
 @thorough

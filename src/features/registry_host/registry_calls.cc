@@ -1,11 +1,14 @@
 // How the leader serves a call.
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "apis/on_partition.h"
+#include "config/link_filling.h"
+#include "metadata/schemas_topic.h"
 #include "registry_host/registry_leader.h"
 #include "rt/work.h"
 
@@ -14,6 +17,15 @@ namespace {
 
 // Below the silence after which a broker gives up its connection. That broker asks again.
 constexpr base::Duration kLeaderPatience = std::chrono::seconds(4);
+
+// Whether no record that has yet to arrive can prove the response wrong.
+bool holds_for_part_of_log(const registry::Call& call, const RegistryReply& reply) {
+  using enum registry::Route;
+  constexpr std::array kRoutes{kRoot,       kTypes,  kContexts, kSchema,
+                               kSchemaText, kLookUp, kMode,     kRegister};
+  return reply.failed() || !reply.change.empty() ||
+         (reply.response.status == 200 && std::ranges::find(kRoutes, call.route) != kRoutes.end());
+}
 
 }  // namespace
 
@@ -24,7 +36,18 @@ rt::Task<RegistryReply> RegistryLeader::serve(ApiContext* shard, const RegistryQ
                     .term = term_,
                     .deadline = shard->loop().now() + kLeaderPatience};
   if (!leads()) co_return not_ready(visit);
-  if (question->call.changes()) co_return co_await change(visit);
+  // Asked first: the mark may go while the call waits for a replay that ends too early.
+  const bool filling = config::is_filling(
+      shard->image()->configs(metadata::ResourceType::kTopic, metadata::kSchemasTopic));
+  RegistryReply reply = co_await (question->call.changes() ? change(visit) : read(visit));
+  if (!filling || holds_for_part_of_log(question->call, reply)) co_return reply;
+  co_return not_done(
+      "The topic _schemas is a mirror that is not whole yet. Run moldau link describe to see how "
+      "far it is.");
+}
+
+rt::Task<RegistryReply> RegistryLeader::read(Visit visit) {
+  const RegistryQuestion* question = visit.question;
   // A new leader's high watermark lags behind what the old one has acknowledged.
   const replica::Replica& replica = *partition_->replica();
   const base::Offset end =
@@ -34,7 +57,7 @@ rt::Task<RegistryReply> RegistryLeader::serve(ApiContext* shard, const RegistryQ
   // What an id means is the same under every leader.
   const bool found_by_id =
       question->call.route == registry::Route::kSchema && outcome.response.status == 200;
-  RegistryReply reply = reply_of(*shard, *question, outcome);
+  RegistryReply reply = reply_of(*visit.shard, *question, outcome);
   if (found_by_id) co_return reply;
   co_return co_await confirmed(visit, std::move(reply));
 }

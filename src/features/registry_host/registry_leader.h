@@ -89,6 +89,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
       const std::vector<registry::Record>& records);
 
   // --- registry_calls.cc: requests
+  rt::Task<RegistryReply> read(Visit visit);
   rt::Task<bool> wait_for_replay(Visit visit, base::Offset end);
   // A sentence, or empty while the ISR is large enough for a commit.
   [[nodiscard]] std::string lack_of_replicas() const;
