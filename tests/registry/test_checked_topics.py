@@ -123,6 +123,25 @@ def test_a_costly_check_leaves_the_loop_and_has_a_limit(folder):
 
 
 @thorough
+def test_a_batch_cannot_hold_more_parsed_schemas_than_the_memory_limit_allows(folder):
+    with registry_cluster(folder, 1, {"moldau.memory.limit.bytes": 256 << 20}) as cluster:
+        node = cluster[1]
+        create(cluster, "t", value="id")
+        ok(node, "PUT", "/config", {"compatibility": "NONE"})
+        # Each has 40 KB of text, and takes several MB when it is parsed.
+        records = [framed(register(node, "t-value", {"title": str(number), "allOf": [{}] * 10_000},
+                                   "JSON"), b"1") for number in range(12)]
+        outcome = produce(node, "t", *records)
+        expect(outcome.error == NOT_ENOUGH_REPLICAS and "fewer schemas" in outcome.message,
+               f"{outcome}")
+        for offset, record in enumerate(records):
+            expect_stored(produce(node, "t", record), offset)
+        large = {"schemaType": "JSON", "schema": json.dumps({"allOf": [{}] * 49_000})}
+        error = call(node, "POST", "/subjects/t-value/versions", large)[1]
+        expect("more memory" in error.get("message", ""), error)
+
+
+@thorough
 def test_a_link_neither_copies_the_demand_nor_has_to_meet_it(folder):
     with with_registry(Region(folder, "eu")) as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1, "--config", "retention.ms=987654321")

@@ -316,6 +316,22 @@ TEST_F(RegistryTest, ASchemaThatWasStoredWithSortedKeysIsFound) {
   EXPECT_EQ(add("j", R"({"type":"object","title":"K"})", kJson), "7");
 }
 
+TEST_F(RegistryTest, AParsedSchemaHasALimitWithItsReferences) {
+  const auto parts = [](int count) {
+    std::string text = R"({"allOf":[{})";
+    for (int i = 0; i < count; ++i) text += ",{}";
+    return text + "]}";
+  };
+  const std::string type = R"("schemaType":"JSON")";
+  circumstances_.built_bytes_max = (*serde::parse(serde::Format::kJson, parts(1500)))->heap_bytes();
+  EXPECT_EQ(add("a", parts(1000), type), "1");
+  EXPECT_EQ(add("b", parts(2000), type), "42209");
+  EXPECT_EQ(
+      add("b", parts(1000), type + R"(,"references":[{"name":"a","subject":"a","version":1}])"),
+      "42209");
+  EXPECT_EQ(add("b", R"("int")" + std::string(100'000, ' ')), "42209");
+}
+
 TEST_F(RegistryTest, AReplayTakesAnyLog) {
   const auto key = [](const std::string& subject) {
     return Key{KeyKind::kSchema, subject, 1}.text();

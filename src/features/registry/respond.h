@@ -32,6 +32,8 @@ struct Circumstances {
   // Why the log takes no records, as a sentence; empty if it does.
   std::string read_only;
   std::size_t bytes_max = SIZE_MAX;  // for State::bytes()
+  // The memory of one parsed schema with all that it refers to.
+  std::size_t built_bytes_max = SIZE_MAX;
   std::uint64_t chance = 0;
   // The filter of lists; empty for all. A call that is_heavy() does not use it.
   std::function<bool(std::string_view subject)> may_see;

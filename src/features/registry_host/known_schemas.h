@@ -3,13 +3,16 @@
 // an import or after records were lost, so nothing is trusted for long. Any loop.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <memory>
 
 #include "apis/feature.h"
 #include "registry_host/registry_router.h"
 #include "registry_host/schema_cache.h"
 #include "registry_host/schema_lookup.h"
+#include "rt/sync.h"
 
 namespace moldau::broker {
 
@@ -33,11 +36,16 @@ class KnownSchemas final : public SchemaLookup {
 
  private:
   rt::Task<> keep(rt::Loop* loop, SchemaCache* cache, CachedSchema entry);
+  // On loop 0, one at a time: the partitions of a topic all meet a new schema at once.
+  rt::Task<std::expected<KnownSchemaPtr, std::string>> parse_and_keep(CachedSchema entry);
 
   BrokerServices* broker_;
   PerLoop<RegistryRouter>* routers_;
   SchemaCache parsed_;
   SchemaCache responses_;
+  rt::Mutex parsing_;
+  // Of all parsed schemas, also those that have left the cache and that a batch still holds.
+  std::shared_ptr<std::atomic<std::size_t>> alive_bytes_;
 };
 
 }  // namespace moldau::broker

@@ -9,6 +9,7 @@
 #include "apis/on_partition.h"
 #include "config/link_filling.h"
 #include "metadata/schemas_topic.h"
+#include "registry_host/registry_host.h"
 #include "registry_host/registry_leader.h"
 #include "rt/work.h"
 
@@ -101,10 +102,12 @@ RegistryReply RegistryLeader::not_ready(const Visit& visit) const {
 rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
   const RegistryQuestion* question = visit.question;
   const std::shared_ptr<const registry::State> state = state_;
-  registry::Circumstances circumstances{.read_only = read_only(),
-                                        .bytes_max = status_->bytes_max,
-                                        .chance = replicas_->loop().rng().next(),
-                                        .may_see = {}};
+  registry::Circumstances circumstances{
+      .read_only = read_only(),
+      .bytes_max = status_->bytes_max,
+      .built_bytes_max = built_schema_bytes_max(visit.shard->broker()),
+      .chance = replicas_->loop().rng().next(),
+      .may_see = {}};
   const auto respond = [&state, question, &circumstances] {
     return registry::respond(*state, question->call, question->body.text(), circumstances);
   };

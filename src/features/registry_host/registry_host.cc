@@ -218,12 +218,19 @@ rt::Task<MetricFamilies> SchemaRegistry::metrics() {
   co_return families;
 }
 
+std::size_t registry_share(const BrokerServices& broker) {
+  return static_cast<std::size_t>(
+      config::limit_for(broker.config().layers, config::MemoryUse::kSchemas, kRegistryBytesMax));
+}
+
 }  // namespace
 
+std::size_t built_schema_bytes_max(const BrokerServices& broker) {
+  return 2 * registry_share(broker);
+}
+
 std::unique_ptr<Feature> make_schema_registry(BrokerServices& broker) {
-  const std::int64_t bytes_max =
-      config::limit_for(broker.config().layers, config::MemoryUse::kSchemas, kRegistryBytesMax);
-  return std::make_unique<SchemaRegistry>(broker, static_cast<std::size_t>(bytes_max));
+  return std::make_unique<SchemaRegistry>(broker, registry_share(broker));
 }
 
 }  // namespace moldau::broker

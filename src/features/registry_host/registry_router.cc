@@ -7,6 +7,7 @@
 #include "apis/forward.h"
 #include "apis/on_partition.h"
 #include "metadata/schemas_topic.h"
+#include "registry_host/registry_host.h"
 #include "registry_host/registry_leader.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
@@ -128,8 +129,11 @@ rt::Task<RegistryReply> RegistryRouter::without_topic(const RegistryQuestion* qu
   if (!current || shard_->image()->topic(metadata::kSchemasTopic) != nullptr) {
     co_return not_done("The broker's metadata is behind the controller's.");
   }
-  registry::Outcome outcome = co_await rt::run_work(loop, [question] {
-    return registry::respond(registry::State(), question->call, question->body.text(), {});
+  registry::Circumstances circumstances;
+  circumstances.built_bytes_max = built_schema_bytes_max(broker);
+  registry::Outcome outcome = co_await rt::run_work(loop, [question, &circumstances] {
+    return registry::respond(registry::State(), question->call, question->body.text(),
+                             circumstances);
   });
   RegistryReply reply = reply_of(*shard_, *question, outcome);
   if (reply.fate != Fate::kDecided || outcome.records.empty()) co_return reply;

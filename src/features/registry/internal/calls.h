@@ -18,7 +18,7 @@ struct Turn {
   std::string_view body;
   const Circumstances& circumstances;
   Outcome& outcome;
-  ParsedSchemas parsed{state};
+  ParsedSchemas parsed{state, circumstances.built_bytes_max};
 };
 
 using Body = Result<std::string>;

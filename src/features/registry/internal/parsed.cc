@@ -56,17 +56,37 @@ Result<serde::SchemaPtr> ParsedSchemas::of(const Stored& stored) { return of(sto
 
 Result<serde::SchemaPtr> ParsedSchemas::of(const Definition& definition) {
   const std::vector<const Stored*> closure = TRY(closure_of(*state_, definition));
-  for (const Stored* stored : closure) {
-    if (referred_to_.contains(stored)) continue;
-    auto schema = after_its_references(stored->definition);
-    if (!schema) {
-      return refuse(schema.error().code,
-                    fmt::format("In the schema with id {}, which it refers to: {}", stored->id,
-                                schema.error().message));
-    }
-    referred_to_.emplace(stored, std::move(*schema));
+  if (referred_to_bytes_ > built_bytes_max_) {
+    referred_to_.clear();
+    referred_to_bytes_ = 0;
   }
-  return after_its_references(definition);
+  std::size_t built_bytes = 0;
+  for (const Stored* stored : closure) {
+    if (!referred_to_.contains(stored)) {
+      auto schema = after_its_references(stored->definition);
+      if (!schema) {
+        return refuse(schema.error().code,
+                      fmt::format("In the schema with id {}, which it refers to: {}", stored->id,
+                                  schema.error().message));
+      }
+      const std::size_t heap_bytes = (*schema)->heap_bytes();
+      referred_to_.emplace(stored, Built{.schema = std::move(*schema), .heap_bytes = heap_bytes});
+      referred_to_bytes_ += heap_bytes;
+    }
+    built_bytes += referred_to_[stored].heap_bytes;
+    TRY(check_built(built_bytes));
+  }
+  serde::SchemaPtr schema = TRY(after_its_references(definition));
+  TRY(check_built(built_bytes + schema->heap_bytes()));
+  return schema;
+}
+
+Result<void> ParsedSchemas::check_built(std::size_t bytes) const {
+  if (bytes <= built_bytes_max_) return {};
+  return refuse(Code::kSchemaTooLarge,
+                fmt::format("The schema and its references take more than {} bytes when they are "
+                            "parsed. Simplify them, or give the brokers more memory.",
+                            built_bytes_max_));
 }
 
 Result<serde::SchemaPtr> ParsedSchemas::after_its_references(const Definition& definition) {
@@ -86,7 +106,7 @@ Result<serde::SchemaPtr> ParsedSchemas::after_its_references(const Definition& d
   std::vector<serde::Reference> references;
   for (const Reference& reference : definition.references) {
     const Stored* stored = state_->version(reference.subject, reference.version)->schema.get();
-    references.push_back({.name = reference.name, .schema = referred_to_[stored]});
+    references.push_back({.name = reference.name, .schema = referred_to_[stored].schema});
   }
   auto schema = serde::parse(*format, definition.text, references);
   if (!schema) return refuse(Code::kInvalidSchema, schema.error().text());

@@ -17,17 +17,27 @@ namespace moldau::registry {
 
 class ParsedSchemas {
  public:
-  explicit ParsedSchemas(const State& state) : state_(&state) {}
+  ParsedSchemas(const State& state, std::size_t built_bytes_max)
+      : state_(&state), built_bytes_max_(built_bytes_max) {}
 
-  // The code is kOverLimit when the call has parsed too much, and else kInvalidSchema.
+  // The code is kOverLimit when the call has parsed too much, kSchemaTooLarge when the schema takes
+  // more than `built_bytes_max` with its references, and else kInvalidSchema.
   [[nodiscard]] Result<serde::SchemaPtr> of(const Stored& stored);
   [[nodiscard]] Result<serde::SchemaPtr> of(const Definition& definition);
 
  private:
   [[nodiscard]] Result<serde::SchemaPtr> after_its_references(const Definition& definition);
+  [[nodiscard]] Result<void> check_built(std::size_t bytes) const;
+
+  struct Built {
+    serde::SchemaPtr schema;
+    std::size_t heap_bytes = 0;
+  };
 
   const State* state_;
-  std::map<const Stored*, serde::SchemaPtr> referred_to_;
+  std::size_t built_bytes_max_;
+  std::map<const Stored*, Built> referred_to_;
+  std::size_t referred_to_bytes_ = 0;
   std::size_t bytes_ = 0;
 };
 

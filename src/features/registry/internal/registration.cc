@@ -17,6 +17,8 @@ constexpr std::int32_t kNumberMax = std::numeric_limits<std::int32_t>::max();
 // since a short text can bring in large references.
 constexpr serde::Steps kComparedStepsMax = 50'000'000;
 constexpr std::size_t kBuiltBytesPerStep = 256;
+// What a text of many small values takes, which is known only once it has been parsed.
+constexpr std::size_t kBuiltBytesPerTextByte = 64;
 
 struct Candidate {
   Definition given;  // with the text in `form`
@@ -44,6 +46,15 @@ Result<void> resolve_references(Turn& turn, Definition& definition) {
   return {};
 }
 
+Result<void> check_affordable(const Turn& turn, const Definition& definition) {
+  const std::size_t most = turn.circumstances.built_bytes_max / kBuiltBytesPerTextByte;
+  if (definition.text.size() <= most || most >= serde::kSchemaBytesMax) return {};
+  return refuse(Code::kSchemaTooLarge,
+                fmt::format("The schema has {} bytes, and the broker's memory limit allows {}. "
+                            "Shorten it, or give the brokers more memory.",
+                            definition.text.size(), most));
+}
+
 Result<Candidate> candidate_of(Turn& turn) {
   const json::object body = TRY(body_of(turn));
   auto read = read_definition(body);
@@ -52,6 +63,7 @@ Result<Candidate> candidate_of(Turn& turn) {
   TRY(check_rule_set(field(body, "ruleSet")));
   Candidate candidate;
   Definition& given = candidate.given = std::move(*read);
+  TRY(check_affordable(turn, given));
   TRY(resolve_references(turn, given));
   const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
   const Definition* before = latest == nullptr ? nullptr : &latest->schema->definition;
@@ -72,6 +84,7 @@ Result<Candidate> candidate_of(Turn& turn) {
   }
   auto schema = turn.parsed.of(given);
   if (!schema) {
+    if (schema.error().code == Code::kSchemaTooLarge) return std::unexpected(schema.error());
     return refuse(schema.error().code, fmt::format("The {:.40} schema is invalid. {}", given.type,
                                                    schema.error().message));
   }
