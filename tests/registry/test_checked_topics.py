@@ -182,6 +182,16 @@ def test_an_imported_schema_with_a_remote_ref_is_found_and_gets_versions(folder)
 
 
 @thorough
+def test_a_demand_without_a_registry_is_explained(folder):
+    with Cluster(folder, 1) as cluster:
+        create(cluster, "t", value="id")
+        cluster.wait("the check tells it",
+                     lambda: "topic t cannot check" in cluster.run("check", status=None).stdout)
+        cluster.wait("the producer tells it", lambda: "registry is off" in cluster.run(
+            "produce", "t", "--timeout", 2, text="\0\0\0\0\1\n", status=1).stderr)
+
+
+@thorough
 def test_a_deleted_subject_stops_counting(folder):
     with registry_cluster(folder) as cluster:
         create(cluster, "t", value="id")

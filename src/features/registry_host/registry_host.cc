@@ -4,8 +4,10 @@
 
 #include <utility>
 
+#include "config/link_settings.h"
 #include "config/memory_budget.h"
 #include "controller_server/admin_changes.h"
+#include "metadata/moldau_version.h"
 #include "metadata/schemas_topic.h"
 #include "registry_host/known_schemas.h"
 #include "registry_host/produce_checks.h"
@@ -69,6 +71,26 @@ void leave_traces(ApiContext& shard, const RequestContext& context,
   tell(shard.admin_log(), context, changes);
 }
 
+// Why some topic takes no records; empty if there is none.
+std::string demand_without_registry(const metadata::Image& image) {
+  if (image.feature_level(metadata::kMoldauVersionFeature) < metadata::kSchemaChecksLevel ||
+      metadata::registry_is_on(image)) {
+    return {};
+  }
+  for (const auto& [resource, values] : image.configs()) {
+    for (const char* key : {"moldau.schema.value", "moldau.schema.key"}) {
+      const std::string_view demand = config::text_at(*values, key);
+      if (resource.type != metadata::ResourceType::kTopic || demand.empty() || demand == "none")
+        continue;
+      return "It is off, so the topic " + resource.name +
+             " cannot check records, and takes none. Set moldau.registry.listener on the brokers, "
+             "or unset " +
+             key + ".";
+    }
+  }
+  return {};
+}
+
 class SchemaRegistry final : public Feature {
  public:
   SchemaRegistry(BrokerServices& broker, std::size_t bytes_max)
@@ -100,6 +122,9 @@ class SchemaRegistry final : public Feature {
   void check_health(Health& health) const override {
     if (const auto problem = status_->problem.load()) {
       health.add(HealthKind::kRegistryFailed, metadata::kSchemasTopic, *problem);
+    }
+    if (const std::string why = demand_without_registry(*broker_->image()); !why.empty()) {
+      health.add(HealthKind::kRegistryFailed, metadata::kSchemasTopic, why);
     }
   }
   rt::Task<MetricFamilies> metrics() override;

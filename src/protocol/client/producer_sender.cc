@@ -436,6 +436,13 @@ void Producer::retry(Item& item) {
   }
   ask_metadata(partition.topic->name);
   postpone(partition);
+  // The time runs out during the pause, and a bare timeout would hide the leader's reason.
+  if (error.code == wire::ErrorCode::kNotEnoughReplicas &&
+      std::max(batch.opened, partition.stalled_since.value_or(batch.opened)) +
+              options_.delivery_timeout <=
+          partition.not_before) {
+    complete(partition, batch, std::unexpected(error));
+  }
 }
 
 void Producer::complete(Partition& partition, Batch& batch,
