@@ -151,6 +151,8 @@ TEST_F(RegistryTest, BadCallsGetConfluentsCodes) {
   EXPECT_EQ(add("b", kOne, R"("ruleSet":{"domainRules":[{"name":"r","mode":"X"}]})"), "42210");
   EXPECT_EQ(add(std::string(kSubjectBytesMax + 1, 's'), kOne), "42208");
   EXPECT_EQ(call("PUT /config", R"({"compatibility":"SOME"})"), "42203");
+  EXPECT_EQ(call("PUT /config", R"({"compatibilityGroup":")" + std::string(40'000, 'g') + "\"}"),
+            "42290");
   EXPECT_EQ(call("PUT /mode", R"({"mode":"SOME"})"), "42204");
   EXPECT_EQ(call("PUT /mode", "\xef\xbb\xbf{\"mode\":\"readonly\"}\r\n"), R"({"mode":"READONLY"})");
 }

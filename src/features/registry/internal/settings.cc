@@ -15,6 +15,8 @@ constexpr std::array<std::string_view, 7> kLevels{
     "FULL", "FULL_TRANSITIVE"};
 constexpr std::array<std::string_view, 4> kModes{"READWRITE", "READONLY", "READONLY_OVERRIDE",
                                                  "IMPORT"};
+// Outcome::change quotes it, and goes from the leader to other brokers in one of Kafka's strings.
+constexpr std::size_t kGroupNameBytesMax = 1024;
 
 json::object stored_config(const State& state, std::string_view subject) {
   json::object config;
@@ -67,6 +69,11 @@ Result<json::object> config_fields(const json::object& body) {
   }
   if (!text_at(body, "alias").value_or("").empty()) {
     return refuse(Code::kNotPermitted, "This registry has no aliases of subjects.");
+  }
+  if (text_at(body, "compatibilityGroup").value_or("").size() > kGroupNameBytesMax) {
+    return refuse(
+        Code::kOverLimit,
+        fmt::format("The field compatibilityGroup has at most {} bytes.", kGroupNameBytesMax));
   }
   for (const auto& entry : body) {
     const std::string_view name = view_of(entry.key());
