@@ -5,6 +5,7 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/text_format.h>
+#include <iterator>
 #include <limits>
 #include <memory>
 #include <set>
@@ -54,6 +55,22 @@ std::string range_text(int first, int last, int most) {
 // The parser makes a message for such a field, in the field's place among the messages.
 bool declares_type(const Field& field) {
   return field.is_map() || field.type() == Field::TYPE_GROUP;
+}
+
+// Other registries store a oneof behind the plain fields, and a client's own order must find that
+// schema. One with a group stays, since the group's place gives messages their indexes.
+void move_oneofs_behind(std::vector<const Field*>& fields) {
+  std::set<const pb::OneofDescriptor*> staying{nullptr};
+  for (const Field* field : fields) {
+    if (declares_type(*field)) staying.insert(field->real_containing_oneof());
+  }
+  const auto moves = [&staying](const Field* field) {
+    return !staying.contains(field->real_containing_oneof());
+  };
+  std::vector<const Field*> moved;
+  std::ranges::copy_if(fields, std::back_inserter(moved), moves);
+  std::erase_if(fields, moves);
+  fields.insert(fields.end(), moved.begin(), moved.end());
 }
 
 // The messages of one scope, in the order of their indexes.
@@ -170,7 +187,11 @@ class TextWriter {
                                   literal(file->name())));
     }
     if (normalized_) std::ranges::sort(lines);
-    for (const std::string& text : lines) line(text);
+    for (const bool is_public : {false, true}) {
+      for (const std::string& text : lines) {
+        if (text.starts_with("import public ") == is_public) line(text);
+      }
+    }
   }
 
   static Declared declared_among(std::vector<const pb::Descriptor*> types,
@@ -295,6 +316,7 @@ class TextWriter {
     std::vector<const Field*> fields;
     for (int i = 0; i < type.field_count(); ++i) fields.push_back(type.field(i));
     if (normalized_) std::ranges::sort(fields, {}, &Field::number);
+    move_oneofs_behind(fields);
     std::vector<const Field*> extensions;
     for (int i = 0; i < type.extension_count(); ++i) extensions.push_back(type.extension(i));
     std::vector<const pb::Descriptor*> nested;

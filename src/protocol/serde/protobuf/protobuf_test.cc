@@ -68,13 +68,13 @@ message Bet {
 
   map<int32, bool> flags = 4;
   repeated Bet.Leg legs = 5;
+  google.protobuf.Timestamp placed = 8;
+  State state = 9;
+  repeated sint32 deltas = 10;
   oneof pay {
     string card = 6;
     uint64 wallet = 7;
   }
-  google.protobuf.Timestamp placed = 8;
-  State state = 9;
-  repeated sint32 deltas = 10;
 }
 
 enum State {
@@ -104,6 +104,16 @@ TEST(ProtobufText, HasOneSpelling) {
   EXPECT_EQ(canonical(proto3("package p; message A { repeated .p.A.MEntry m = 1; message MEntry {"
                              "option map_entry = true; string key = 1; .p.A value = 2; } }")),
             text);
+}
+
+TEST(ProtobufText, IsTheSameWhereOtherRegistriesMoveOneofsAndPublicImports) {
+  const std::string open = "import public 'google/type/money.proto';";
+  const std::string plain = "import 'google/type/date.proto';";
+  EXPECT_EQ(canonical(proto3(open + plain + "message A { oneof o { bool a = 1; } bool b = 2; }")),
+            canonical(proto3(plain + open + "message A { bool b = 2; oneof o { bool a = 1; } }")));
+  const SchemaPtr grouped = proto(
+      canonical("message A { oneof o { group G = 1 {} } message B {} optional group H = 2 {} }"));
+  EXPECT_EQ(grouped->record_name(base::as_bytes("\x04\x00\x00"s)).value_or("none"), "A.G");
 }
 
 TEST(ProtobufText, KeepsNewerOptionsAndThoseOfConfluentWithoutTheirImport) {
@@ -217,8 +227,9 @@ TEST(ProtobufRecords, HaveTheirDefaultsAndTheSchemasNames) {
             R"({"bet_id":0,"by_name":{},"flags":{},"legs":[],"state":"OPEN","deltas":[]})");
   const std::string json =
       R"({"bet_id":-9223372036854775808,"note":"","by_name":{"a\"":{"odds":1.1,"event":"é"}},)"
-      R"("flags":{"-1":false},"legs":[{"odds":"NaN","event":""}],"wallet":18446744073709551615,)"
-      R"("placed":"1969-12-31T23:59:59.500000Z","state":7,"deltas":[-1,0,2147483647]})";
+      R"("flags":{"-1":false},"legs":[{"odds":"NaN","event":""}],)"
+      R"("placed":"1969-12-31T23:59:59.500000Z","state":7,"deltas":[-1,0,2147483647],)"
+      R"("wallet":18446744073709551615})";
   EXPECT_EQ(decoded(*schema, encoded(*schema, json)), json);
   EXPECT_EQ(encoded(*schema, R"({"state":"WON","betId":"150","remark":null,"deltas":[-1,1]})"),
             "\x00\x08\x96\x01\x48\x01\x52\x02\x01\x02"s);
