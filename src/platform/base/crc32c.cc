@@ -164,6 +164,13 @@ MOLDAU_CRC_TARGET std::uint32_t by_hardware(std::uint32_t start, const std::byte
   }
   for (; size >= 8; size -= 8, from += 8) crc = _mm_crc32_u64(crc, load64(from));
   auto narrow = static_cast<std::uint32_t>(crc);
+  if (size >= 4) {
+    std::uint32_t word = 0;
+    std::memcpy(&word, from, sizeof word);
+    narrow = _mm_crc32_u32(narrow, word);
+    size -= 4;
+    from += 4;
+  }
   for (; size > 0; --size, ++from) {
     narrow = _mm_crc32_u8(narrow, std::to_integer<unsigned char>(*from));
   }

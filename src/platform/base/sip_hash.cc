@@ -36,19 +36,24 @@ struct SipState {
   [[nodiscard]] std::uint64_t result() const { return v0 ^ v1 ^ v2 ^ v3; }
 };
 
+std::uint64_t load_word(Bytes bytes) { return std::byteswap(load_be<std::uint64_t>(bytes.data())); }
+
 // The state whose result is the low half.
 [[gnu::always_inline]] inline SipState absorb(const SipKey& key, Bytes bytes) {
   SipState state{.v0 = key.low ^ 0x736f6d6570736575ULL,
                  .v1 = key.high ^ 0x646f72616e646f6dULL ^ 0xEE,
                  .v2 = key.low ^ 0x6c7967656e657261ULL,
                  .v3 = key.high ^ 0x7465646279746573ULL};
+  Bytes rest = bytes;
+  for (; rest.size() >= 8; rest = rest.subspan(8)) state.add(load_word(rest));
   // The length's lowest byte is the last word's highest.
   std::uint64_t last = std::uint64_t{bytes.size()} << 56;
-  for (; bytes.size() >= 8; bytes = bytes.subspan(8)) {
-    state.add(std::byteswap(load_be<std::uint64_t>(bytes.data())));
-  }
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    last |= std::to_integer<std::uint64_t>(bytes[i]) << (8 * i);
+  if (bytes.size() < 8) {
+    for (std::size_t i = 0; i < rest.size(); ++i) {
+      last |= std::to_integer<std::uint64_t>(rest[i]) << (8 * i);
+    }
+  } else if (!rest.empty()) {
+    last |= load_word(bytes.last(8)) >> (64 - (8 * rest.size()));
   }
   state.add(last);
   state.v2 ^= 0xEE;
