@@ -104,12 +104,16 @@ internal::RunSite KeyIndex::site() {
           }};
 }
 
-bool KeyIndex::is_full(const internal::KeyTable& table) const {
+std::size_t KeyIndex::table_entries_max() const {
   const std::size_t least = share_->limits.entries_max / (kLoopEntriesMax / kTableEntriesMin) + 1;
-  const std::size_t entries = std::clamp(share_->limits.entries_max / share_->indexes,
-                                         std::min(least, kTableEntriesMin), kTableEntriesMax);
+  return std::clamp(share_->limits.entries_max / share_->indexes, std::min(least, kTableEntriesMin),
+                    kTableEntriesMax);
+}
+
+bool KeyIndex::is_full(const internal::KeyTable& table) const {
   const auto segment = static_cast<std::size_t>(log_->options().segment_bytes);
-  return table.size() >= entries || table.log_bytes() >= std::min(segment, kTableLogBytesMax);
+  return table.size() >= table_entries_max() ||
+         table.log_bytes() >= std::min(segment, kTableLogBytesMax);
 }
 
 internal::Coverage KeyIndex::coverage_of(base::Offset from, base::Offset upto) const {
@@ -261,14 +265,13 @@ rt::Task<KeyIndex::Result<internal::ScannedKeys>> KeyIndex::read_keys(base::Offs
   if (!read) co_return std::unexpected(read.error());
   // Compaction has left nothing there.
   if (read->batches.empty()) co_return internal::ScannedKeys{.entries = {}, .upto = upto};
-  auto plain = internal::plain_batches_in(read->batches);
-  const base::SharedBytes batches = plain ? base::SharedBytes() : read->batches.flatten();
-  const auto scan = [plain = std::move(plain), batches, from, seed = seed_] {
-    return plain ? internal::scan_keys(*plain, from, seed, kTableEntriesMax)
-                 : internal::scan_keys(batches, from, seed, kTableEntriesMax);
+  const auto batches = internal::batches_in(read->batches);
+  if (!batches) co_return storage::error(batches.error());
+  const auto scan = [all = std::span(*batches), from, seed = seed_] {
+    return internal::scan_keys(all, from, seed, kTableEntriesMax);
   };
   record::Result<internal::ScannedKeys> scanned;
-  if (read->batches.size() > 4 * kKeysReadBytes || internal::has_compressed(batches)) {
+  if (read->batches.size() > 4 * kKeysReadBytes || internal::has_compressed(*batches)) {
     scanned = co_await rt::run_work(*share_->loop, scan);
   } else {
     scanned = scan();
@@ -296,6 +299,9 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
   if (is_full(*table_)) {
     share_->sealed_entries += table_->size();
     sealed_.push_back(std::exchange(table_, std::make_shared<internal::KeyTable>()));
+    // It will be as large, and its last piece goes beyond the limit.
+    const std::size_t expected = std::min(sealed_.back()->size(), table_entries_max());
+    table_->reserve(expected + (expected / 8));
     runs_changed_.notify_all();
   }
   co_return Result<void>();

@@ -107,6 +107,7 @@ class KeyIndex {
   void forget();
   [[nodiscard]] bool is_outdated(std::uint64_t generation);
   [[nodiscard]] internal::RunSite site();
+  [[nodiscard]] std::size_t table_entries_max() const;
   [[nodiscard]] bool is_full(const internal::KeyTable& table) const;
   [[nodiscard]] internal::Coverage coverage_of(base::Offset from, base::Offset upto) const;
   rt::Task<> follow();

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/result.h"
 #include "base/varint.h"
@@ -19,12 +18,16 @@ namespace {
 // A smaller batch is read whole at no greater cost than one of its records.
 constexpr std::size_t kPlacedBatchBytesMin = 4096;
 
-// `body` is that of the reader's batch.
-record::Result<void> scan_plain(record::RecordReader reader, const record::BatchHeader& header,
-                                base::Bytes body, base::Offset from, const base::SipKey& seed,
-                                std::vector<KeyEntry>& entries) {
+record::Result<void> scan_plain(const ReadBatch& batch, base::Offset from, const base::SipKey& seed,
+                                record::CodecContexts& contexts, std::vector<KeyEntry>& entries) {
+  using record::RecordReader;
+  const record::BatchHeader& header = batch.header;
+  auto reader =
+      TRY(batch.whole ? RecordReader::open(*batch.whole, contexts)
+                      : RecordReader::open({.header = header, .body = batch.body}, contexts));
   const bool placed = header.magic == record::kMagic2 && header.size() >= kPlacedBatchBytesMin &&
                       header.record_count > 1;
+  const base::Bytes body = batch.body.span();
   std::size_t position = 0;
   for (record::RecordView one; TRY(reader.next(one)); position += one.size) {
     if (!one.key || one.offset < from) continue;
@@ -33,7 +36,7 @@ record::Result<void> scan_plain(record::RecordReader reader, const record::Batch
       place = {.position = static_cast<std::uint32_t>(position),
                .check = base::crc32c(body.subspan(position, one.size)) & RecordPlace::kMask};
     }
-    entries.emplace_back(key_hash(seed, *one.key), one.offset, one.timestamp, place);
+    entries.emplace_back() = KeyEntry(key_hash(seed, *one.key), one.offset, one.timestamp, place);
   }
   return {};
 }
@@ -48,6 +51,20 @@ record::Result<void> scan_compressed(const record::BatchView& batch, base::Offse
     entries.emplace_back(key_hash(seed, *one.key), one.offset, one.timestamp, std::nullopt);
   }
   return {};
+}
+
+// Nothing unless each batch is a header and an uncompressed body.
+std::optional<std::vector<ReadBatch>> plain_batches_in(const base::ByteChain& chain) {
+  std::vector<ReadBatch> batches;
+  for (auto parts = chain.parts(); !parts.empty(); parts = parts.subspan(2)) {
+    if (parts.size() < 2 || parts[0].size() != record::kBatchHeaderBytes) return std::nullopt;
+    const auto header = record::parse_header(parts[0].span());
+    if (!header || header->body_size() != parts[1].size() || header->attributes.compressed()) {
+      return std::nullopt;
+    }
+    batches.push_back({.header = *header, .body = parts[1], .whole = std::nullopt});
+  }
+  return batches;
 }
 
 // Copies, so that a response does not keep the whole batch.
@@ -73,71 +90,43 @@ std::uint64_t key_hash(const base::SipKey& seed, base::Bytes key) {
   return base::sip_hash_low(seed, key) >> (64 - kHashBits);
 }
 
-bool has_compressed(const base::SharedBytes& batches) {
-  record::BatchIterator all(batches);
-  while (const auto batch = all.next().value_or(std::nullopt)) {
-    if (batch->header().attributes.compressed()) return true;
-  }
-  return false;
-}
-
-record::Result<ScannedKeys> scan_keys(const base::SharedBytes& batches, base::Offset from,
-                                      const base::SipKey& seed, std::size_t entries_max) {
-  ScannedKeys scanned{.entries = {}, .upto = from};
-  record::CodecContexts contexts;
-  record::BatchIterator all(batches);
-  while (scanned.entries.size() < entries_max) {
-    const std::optional<record::BatchView> batch = TRY(all.next());
-    if (!batch) break;
-    const record::BatchHeader& header = batch->header();
-    if (header.attributes.control()) {
-      const auto marker = record::read_end_txn(header, batch->body()).value_or(std::nullopt);
-      scanned.has_abort = scanned.has_abort || (marker && !marker->committed);
-    } else if (header.attributes.compressed()) {
-      TRY(scan_compressed(*batch, from, seed, contexts, scanned.entries));
-    } else {
-      const base::SharedBytes body = batch->body();
-      auto reader = TRY(record::RecordReader::open(*batch, contexts));
-      TRY(scan_plain(std::move(reader), header, body.span(), from, seed, scanned.entries));
-    }
-    scanned.upto = header.next_offset();
-    scanned.bytes = all.position();
-  }
-  return scanned;
-}
-
-std::optional<std::vector<record::StoredBatch>> plain_batches_in(const base::ByteChain& chain) {
-  std::vector<record::StoredBatch> batches;
-  for (auto parts = chain.parts(); !parts.empty(); parts = parts.subspan(2)) {
-    if (parts.size() < 2 || parts[0].size() != record::kBatchHeaderBytes) return std::nullopt;
-    const auto header = record::parse_header(parts[0].span());
-    if (!header || header->magic != record::kMagic2 || header->body_size() != parts[1].size() ||
-        header->attributes.compressed() || header->attributes.control()) {
-      return std::nullopt;
-    }
-    batches.push_back({.header = *header, .body = parts[1]});
+record::Result<std::vector<ReadBatch>> batches_in(const base::ByteChain& chain) {
+  if (auto plain = plain_batches_in(chain)) return std::move(*plain);
+  std::vector<ReadBatch> batches;
+  record::BatchIterator all(chain.flatten());
+  while (const std::optional<record::BatchView> batch = TRY(all.next())) {
+    batches.push_back({.header = batch->header(), .body = batch->body(), .whole = batch});
   }
   return batches;
 }
 
-record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batches,
-                                      base::Offset from, const base::SipKey& seed,
-                                      std::size_t entries_max) {
+bool has_compressed(std::span<const ReadBatch> batches) {
+  return std::ranges::any_of(
+      batches, [](const ReadBatch& batch) { return batch.header.attributes.compressed(); });
+}
+
+record::Result<ScannedKeys> scan_keys(std::span<const ReadBatch> batches, base::Offset from,
+                                      const base::SipKey& seed, std::size_t entries_max) {
   ScannedKeys scanned{.entries = {}, .upto = from};
   std::size_t records = 0;
-  for (const record::StoredBatch& batch : batches) {
+  for (const ReadBatch& batch : batches) {
     records += static_cast<std::size_t>(batch.header.record_count);
   }
   scanned.entries.reserve(std::min(records, entries_max));
   record::CodecContexts contexts;
-  for (const record::StoredBatch& plain : batches) {
+  for (const ReadBatch& batch : batches) {
     if (scanned.entries.size() >= entries_max) break;
-    ASSERT(!plain.header.attributes.compressed());
-    auto reader = TRY(record::RecordReader::open(plain, contexts));
-    TRY(scan_plain(std::move(reader), plain.header, plain.body.span(), from, seed,
-                   scanned.entries));
-    scanned.upto = plain.header.next_offset();
-    scanned.bytes += plain.size();
+    const record::BatchHeader& header = batch.header;
+    if (header.attributes.control()) {
+      const auto marker = record::read_end_txn(header, batch.body).value_or(std::nullopt);
+      scanned.has_abort = scanned.has_abort || (marker && !marker->committed);
+    } else if (batch.whole && header.attributes.compressed()) {
+      TRY(scan_compressed(*batch.whole, from, seed, contexts, scanned.entries));
+    } else {
+      TRY(scan_plain(batch, from, seed, contexts, scanned.entries));
+    }
+    scanned.upto = header.next_offset();
+    scanned.bytes += header.size();
   }
   return scanned;
 }

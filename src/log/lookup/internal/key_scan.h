@@ -28,19 +28,21 @@ struct ScannedKeys {
   bool has_abort = false;  // a marker
 };
 
+struct ReadBatch {
+  record::BatchHeader header;
+  base::SharedBytes body;
+  std::optional<record::BatchView> whole;  // always of a compressed one, and of an old format
+};
+
+// The tail cache gives each batch as a header and a body, which are not copied unless one of the
+// batches is compressed.
+[[nodiscard]] record::Result<std::vector<ReadBatch>> batches_in(const base::ByteChain& chain);
+
 // Whether scanning them needs a codec, and so may take long.
-[[nodiscard]] bool has_compressed(const base::SharedBytes& batches);
+[[nodiscard]] bool has_compressed(std::span<const ReadBatch> batches);
 
 // Of records from `from` on. It ends after the batch that makes it `entries_max`.
-[[nodiscard]] record::Result<ScannedKeys> scan_keys(const base::SharedBytes& batches,
-                                                    base::Offset from, const base::SipKey& seed,
-                                                    std::size_t entries_max);
-
-// The tail cache gives each batch as a header and a body, which need no copy to be scanned. Nothing
-// unless all batches are such, and hold uncompressed records.
-[[nodiscard]] std::optional<std::vector<record::StoredBatch>> plain_batches_in(
-    const base::ByteChain& chain);
-[[nodiscard]] record::Result<ScannedKeys> scan_keys(std::span<const record::StoredBatch> batches,
+[[nodiscard]] record::Result<ScannedKeys> scan_keys(std::span<const ReadBatch> batches,
                                                     base::Offset from, const base::SipKey& seed,
                                                     std::size_t entries_max);
 

@@ -16,6 +16,7 @@ class KeyTable {
  public:
   // `coverage` follows the table's, and `log_bytes` is the size of its batches.
   void add(const Coverage& coverage, const std::vector<KeyEntry>& entries, std::size_t log_bytes);
+  void reserve(std::size_t entries) { entries_.reserve(entries); }
 
   [[nodiscard]] std::optional<KeyEntry> newest(const Probe& probe);
   // In the order of a run.
