@@ -3,9 +3,47 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
+#include <iterator>
+#include <numeric>
+#include <ranges>
+#include <span>
 
 namespace moldau::lookup::internal {
+namespace {
+
+// The entries' indexes, by the first two digits of their hashes and then the newest first. A radix
+// sort: it moves no entry, and its counters fit the processor's first cache.
+std::vector<std::uint32_t> order_by_two_digits(std::span<const KeyEntry> entries, int digit_bits) {
+  struct Item {
+    std::uint32_t high = 0;
+    std::uint32_t index = 0;
+  };
+  const std::size_t values = std::size_t{1} << digit_bits;
+  const auto high = [digit_bits](const KeyEntry& entry) {
+    return static_cast<std::uint32_t>(entry.hash() >> (kHashBits - digit_bits));
+  };
+  const auto low = [digit_bits, values](const KeyEntry& entry) {
+    return entry.hash() >> (kHashBits - (2 * digit_bits)) & (values - 1);
+  };
+  std::vector<std::uint32_t> low_ends(values, 0);
+  std::vector<std::uint32_t> high_begins(values, 0);
+  for (const KeyEntry& entry : entries) {
+    ++low_ends[low(entry)];
+    ++high_begins[high(entry)];
+  }
+  std::inclusive_scan(low_ends.begin(), low_ends.end(), low_ends.begin());
+  std::exclusive_scan(high_begins.begin(), high_begins.end(), high_begins.begin(), 0U);
+  std::vector<Item> by_low(entries.size());
+  // Each bucket fills from its end, which puts its newest entry first.
+  for (std::uint32_t i = 0; i < entries.size(); ++i) {
+    by_low[--low_ends[low(entries[i])]] = {.high = high(entries[i]), .index = i};
+  }
+  std::vector<std::uint32_t> order(entries.size());
+  for (const Item item : by_low) order[high_begins[item.high]++] = item.index;
+  return order;
+}
+
+}  // namespace
 
 void KeyTable::add(const Coverage& coverage, const std::vector<KeyEntry>& entries,
                    std::size_t log_bytes) {
@@ -37,27 +75,26 @@ std::optional<KeyEntry> KeyTable::newest(const Probe& probe) {
   return std::nullopt;
 }
 
-// Hashes are spread evenly, so one pass by their first bits leaves little to sort.
+// Hashes are spread evenly, so their first bits leave little to sort.
 std::vector<KeyEntry> KeyTable::sorted() const {
-  constexpr std::uint32_t kInsertedEntriesMax = 16;
-  const int bits = static_cast<int>(std::bit_width(entries_.size()));
-  const int shift = kHashBits - bits;
-  std::vector<std::uint32_t> begins((std::size_t{1} << bits) + 1, 0);
-  for (const KeyEntry& entry : entries_) ++begins[entry.hash() >> shift];
-  for (std::size_t i = 1; i < begins.size(); ++i) begins[i] += begins[i - 1];
-  std::vector<KeyEntry> all(entries_.size());
-  // Each bucket fills from its end, which puts its newest entry first.
-  for (const KeyEntry& entry : entries_) all[--begins[entry.hash() >> shift]] = entry;
+  // So many bits more than tell the entries apart, in two digits.
+  constexpr int kSpareBits = 4;
+  constexpr int kDigitBitsMax = 12;
+  const int bits = static_cast<int>(std::bit_width(entries_.size())) + kSpareBits;
+  const int digit_bits = std::min((bits + 1) / 2, kDigitBitsMax);
+  const std::vector<std::uint32_t> order = order_by_two_digits(entries_, digit_bits);
+  const auto gathered = std::views::transform(
+      order, [this](std::uint32_t at) -> const KeyEntry& { return entries_[at]; });
+  std::vector<KeyEntry> all(gathered.begin(), gathered.end());
   const auto in_order = [](const KeyEntry& a, const KeyEntry& b) { return a.comes_before(b); };
-  for (std::size_t i = 0; i + 1 < begins.size(); ++i) {
-    if (begins[i + 1] - begins[i] <= kInsertedEntriesMax) continue;
-    std::sort(all.begin() + begins[i], all.begin() + begins[i + 1], in_order);
-  }
-  // No entry leaves its bucket, and the large ones are in order.
-  for (std::size_t i = 1; i < all.size(); ++i) {
-    for (std::size_t at = i; at > 0 && in_order(all[at], all[at - 1]); --at) {
-      std::swap(all[at], all[at - 1]);
-    }
+  const int shift = kHashBits - (2 * digit_bits);
+  for (auto at = all.begin(); (at = std::is_sorted_until(at, all.end(), in_order)) != all.end();) {
+    const auto differs = [shift, digits = at->hash() >> shift](const KeyEntry& entry) {
+      return entry.hash() >> shift != digits;
+    };
+    const auto first = std::find_if(std::make_reverse_iterator(at), all.rend(), differs).base();
+    at = std::find_if(at, all.end(), differs);
+    std::sort(first, at, in_order);
   }
   return all;
 }

@@ -2,10 +2,13 @@
 #include "lookup/internal/run_format.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstring>
 #include <numeric>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/crc32c.h"
 
 namespace moldau::lookup::internal {
@@ -68,6 +71,33 @@ std::size_t filter_line(std::uint64_t hash, std::size_t words) {
 std::uint64_t filter_bits(std::uint64_t hash) {
   hash *= 0x9E3779B97F4A7C15ULL;
   return (hash ^ hash >> 32) * 0xD6E8FEB86659FD93ULL;
+}
+
+// 0 or 1 for each bit of a line.
+using LineFlags = std::array<std::uint8_t, kLineBits>;
+
+void set_flagged_bits(const LineFlags& flags, std::span<std::uint64_t, kLineWords> line) {
+  static_assert(std::endian::native == std::endian::little);
+  // The product's highest byte has the lowest bit of each of eight bytes.
+  constexpr std::uint64_t kGather = 0x0102040810204080ULL;
+  for (std::size_t word = 0; word < kLineWords; ++word) {
+    std::uint64_t bits = 0;
+#pragma clang loop unroll(full)
+    for (std::size_t bit = 0; bit < 64; bit += 8) {
+      std::uint64_t eight = 0;
+      std::memcpy(&eight, &flags[(64 * word) + bit], sizeof eight);
+      bits |= (eight * kGather >> 56) << bit;
+    }
+    line[word] |= bits;
+  }
+}
+
+// In pairs, so that few comparisons wait for each other.
+std::uint64_t least_of(const std::array<std::uint64_t, kMergedRuns>& all) {
+  static_assert(kMergedRuns == 8);
+  const auto less = [](std::uint64_t a, std::uint64_t b) { return b < a ? b : a; };
+  return less(less(less(all[0], all[1]), less(all[2], all[3])),
+              less(less(all[4], all[5]), less(all[6], all[7])));
 }
 
 template <class T>
@@ -194,44 +224,52 @@ RunBuilder::RunBuilder(base::TopicIdPartition log, const Coverage& coverage,
   summary_.log = log;
   summary_.coverage = coverage;
   summary_.filter.assign(filter_bytes(hashes_max) / sizeof(std::uint64_t), 0);
-  block_.reserve(kBlockEntries);
+  block_.resize(kBlockEntries);
 }
 
 void RunBuilder::reserve(std::size_t entries) {
   bytes_.reserve(bytes_.size() + (entries / kBlockEntries + 2) * kBlockBytes);
 }
 
-void RunBuilder::add(const KeyEntry& entry) {
-  if (std::exchange(last_hash_, entry.hash()) != entry.hash()) {
-    ++summary_.hashes;
-    const auto line = std::span(summary_.filter)
-                          .subspan(filter_line(last_hash_, summary_.filter.size()))
-                          .first<kLineWords>();
-    std::uint64_t bits = filter_bits(last_hash_);
+// Neighbours have their bits in one line. Set one by one, each would wait for the one before it; so
+// they are gathered as bytes, which needs no read.
+void RunBuilder::add_to_filter(std::span<const KeyEntry> block) {
+  const std::span<std::uint64_t> filter(summary_.filter);
+  std::uint64_t last = last_hash_;
+  std::uint64_t hashes = 0;
+  for (auto entry = block.begin(), end = block.end(); entry != end;) {
+    const std::size_t line = filter_line(entry->hash(), filter.size());
+    LineFlags flags{};
+    for (; entry != end && filter_line(entry->hash(), filter.size()) == line; ++entry) {
+      hashes += std::exchange(last, entry->hash()) != entry->hash() ? 1U : 0U;
+      std::uint64_t bits = filter_bits(last);
 #pragma clang loop unroll(full)
-    for (int i = 0; i < kFilterProbes; ++i, bits <<= 9) {
-      line[bits >> 61] |= std::uint64_t{1} << (bits >> 55 & 63);
+      for (int i = 0; i < kFilterProbes; ++i, bits <<= 9) flags[bits >> 55] = 1;
     }
+    set_flagged_bits(flags, filter.subspan(line).first<kLineWords>());
   }
-  block_.push_back(entry);
-  if (block_.size() == kBlockEntries) end_block();
+  last_hash_ = last;
+  summary_.hashes += hashes;
 }
 
 void RunBuilder::end_block() {
-  const base::Bytes content = std::as_bytes(std::span(block_));
+  const auto block = std::span<const KeyEntry>(block_).first(std::exchange(filled_, 0));
+  add_to_filter(block);
+  const base::Bytes content = std::as_bytes(block);
   const std::uint32_t check =
       base::crc32c(content, static_cast<std::uint32_t>(summary_.fences.size()));
   bytes_.append(content);
   bytes_.append(std::as_bytes(std::span(&check, 1)));
-  summary_.fences.push_back({.hash = block_.front().hash(),
-                             .offset = block_.front().offset().value(),
-                             .time_min = std::ranges::min(block_, {}, &KeyEntry::time).time()});
-  summary_.entries += block_.size();
-  block_.clear();
+  std::uint64_t time_min = block.front().time();
+  for (const KeyEntry& entry : block) time_min = std::min(time_min, entry.time());
+  summary_.fences.push_back({.hash = block.front().hash(),
+                             .offset = block.front().offset().value(),
+                             .time_min = time_min});
+  summary_.entries += block.size();
 }
 
 void RunBuilder::finish() {
-  if (!block_.empty()) end_block();
+  if (filled_ > 0) end_block();
   summary_.fences.shrink_to_fit();
   const base::Bytes fences = std::as_bytes(std::span(summary_.fences));
   const base::Bytes filter = std::as_bytes(std::span(summary_.filter));
@@ -269,7 +307,7 @@ void RunMerger::feed(std::size_t input, base::SharedBytes blocks, std::size_t fi
 }
 
 std::optional<std::size_t> RunMerger::merge() {
-  std::vector<Input*> open;
+  ASSERT(inputs_.size() <= kMergedRuns);
   std::size_t waiting = 0;
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     Input& one = inputs_[i];
@@ -279,32 +317,46 @@ std::optional<std::size_t> RunMerger::merge() {
       const base::SharedBytes blocks = std::exchange(one.blocks, {});
       if (!decode_blocks(blocks.span(), one.first, one.entries)) return i;
     }
-    if (one.next < one.entries.size()) open.push_back(&one);
     waiting += one.entries.size() - one.next;
   }
   builder_.reserve(waiting);
-  // Of equal hashes the newer run's come first.
-  std::ranges::reverse(open);
-  std::vector<std::uint64_t> heads;
-  heads.reserve(open.size());
-  for (const Input* one : open) heads.push_back(one->entries[one->next].hash());
-  while (!open.empty()) {
-    std::size_t least = 0;
-    for (std::size_t i = 1; i < heads.size(); ++i) least = heads[i] < heads[least] ? i : least;
-    Input& one = *open[least];
-    const KeyEntry& entry = one.entries[one.next++];
-    if (entry.offset() >= from_) builder_.add(entry);
-    if (one.next < one.entries.size()) {
-      heads[least] = one.entries[one.next].hash();
-      continue;
-    }
-    if (!one.ended) return std::nullopt;
-    open.erase(open.begin() + static_cast<std::ptrdiff_t>(least));
-    heads.erase(heads.begin() + static_cast<std::ptrdiff_t>(least));
-  }
+  if (!merge_decoded()) return std::nullopt;
   builder_.finish();
   done_ = true;
   return std::nullopt;
+}
+
+// False when an input is wanted.
+bool RunMerger::merge_decoded() {
+  // A head is an input's next hash and then its rank: of equal hashes the newer run's come first.
+  constexpr std::uint64_t kEnded = ~std::uint64_t{0};
+  std::array<std::uint64_t, kMergedRuns> heads{};
+  std::array<std::span<const KeyEntry>, kMergedRuns> left;
+  const auto head_of = [&left](std::size_t rank) {
+    return left[rank].empty() ? kEnded : (left[rank].front().hash() * kMergedRuns) + rank;
+  };
+  const auto input = [this](std::size_t rank) -> Input& {
+    return inputs_[inputs_.size() - 1 - rank];
+  };
+  for (std::size_t rank = 0; rank < kMergedRuns; ++rank) {
+    if (rank < inputs_.size()) {
+      left[rank] = std::span(input(rank).entries).subspan(input(rank).next);
+    }
+    heads[rank] = head_of(rank);
+  }
+  std::uint64_t least = least_of(heads);
+  for (; least != kEnded; least = least_of(heads)) {
+    const std::size_t rank = least % kMergedRuns;
+    const KeyEntry& entry = left[rank].front();
+    left[rank] = left[rank].subspan(1);
+    heads[rank] = head_of(rank);
+    if (entry.offset() >= from_) builder_.add(entry);
+    if (left[rank].empty() && !input(rank).ended) break;
+  }
+  for (std::size_t rank = 0; rank < inputs_.size(); ++rank) {
+    input(rank).next = input(rank).entries.size() - left[rank].size();
+  }
+  return least == kEnded;
 }
 
 // An entry is written again only when its run at least triples.

@@ -92,7 +92,10 @@ class RunBuilder {
   RunBuilder(base::TopicIdPartition log, const Coverage& coverage, std::uint64_t hashes_max);
 
   // In the order of a run.
-  void add(const KeyEntry& entry);
+  void add(const KeyEntry& entry) {
+    block_[filled_++] = entry;
+    if (filled_ == kBlockEntries) end_block();
+  }
   void finish();
   // The next bytes of the file.
   [[nodiscard]] base::SharedBytes take_bytes() { return bytes_.freeze(); }
@@ -102,9 +105,11 @@ class RunBuilder {
 
  private:
   void end_block();
+  void add_to_filter(std::span<const KeyEntry> block);
 
   RunSummary summary_;
   std::vector<KeyEntry> block_;
+  std::size_t filled_ = 0;  // of block_
   std::uint64_t last_hash_ = ~std::uint64_t{0};
   base::ByteBuffer bytes_;
 };
@@ -112,7 +117,7 @@ class RunBuilder {
 // Makes one run of several, piece by piece.
 class RunMerger {
  public:
-  // Entries below the builder's coverage are left out.
+  // Of kMergedRuns inputs at most. Entries below the builder's coverage are left out.
   RunMerger(RunBuilder builder, base::Offset from, std::size_t inputs)
       : builder_(std::move(builder)), from_(from), inputs_(inputs) {}
 
@@ -133,6 +138,8 @@ class RunMerger {
     std::size_t next = 0;
     bool ended = false;
   };
+
+  [[nodiscard]] bool merge_decoded();
 
   RunBuilder builder_;
   base::Offset from_;

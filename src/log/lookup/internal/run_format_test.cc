@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
+#include "base/sip_hash.h"
 #include "lookup/internal/key_table.h"
 
 namespace moldau::lookup::internal {
@@ -101,6 +102,28 @@ TEST(RunFormat, TableAndRunFindWhatAScanFinds) {
     ASSERT_EQ(table.newest(probe), wanted) << i;
     ASSERT_EQ(newest_in(run, probe), wanted) << i;
   }
+}
+
+TEST(RunFormat, ATableSortsAlsoHashesThatBeginAlike) {
+  base::Rng rng(4);
+  for (const std::int64_t size : {1, 2, 3, 200, 5000}) {
+    std::vector<KeyEntry> entries;
+    for (std::int64_t offset = 0; offset < size; ++offset) {
+      const std::uint64_t hash = hash_of_number(rng.below(rng.chance(1, 2) ? 3 : 10'000));
+      entries.emplace_back(hash ^ rng.below(4), Offset(offset), Timestamp(0), std::nullopt);
+    }
+    const std::vector<KeyEntry> sorted = table_of(entries).sorted();
+    std::ranges::sort(entries, &KeyEntry::comes_before);
+    EXPECT_TRUE(sorted == entries) << size;
+  }
+  EXPECT_TRUE(KeyTable().sorted().empty());
+}
+
+// Each release reads the runs of the others. The hash is of the file that 0.4.0 makes of them.
+TEST(RunFormat, TheBytesOfARunStay) {
+  base::Rng rng(5);
+  const BuiltRun run = run_of(table_of(drawn_entries(rng, 0, 3000)));
+  EXPECT_EQ(base::sip_hash_low({}, run.file.span()), 6658662327752713448U);
 }
 
 TEST(RunFormat, TheFilterTurnsMostAbsentHashesAway) {
