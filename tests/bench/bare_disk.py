@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import ctypes
 import mmap
 import os
 import tempfile
@@ -10,23 +11,38 @@ import time
 
 STREAMS, BLOCK_BYTES = 4, 4 << 20
 PAGE_BYTES, PAGES = 4096, 256
+LARGE_PAGE_BYTES = 2 << 20
 SYNC_INTERVAL_SECONDS = 0.01
+
+
+def random_block():
+    """In large pages where the kernel has them, as the buffers of Moldau's direct writes.
+
+    Small pages lie scattered, so the disk gets a block as a thousand pieces in several requests.
+    That can halve its rate.
+    """
+    memory = mmap.mmap(-1, BLOCK_BYTES + LARGE_PAGE_BYTES, flags=mmap.MAP_PRIVATE)
+    with contextlib.suppress(OSError):
+        memory.madvise(mmap.MADV_HUGEPAGE)
+    begin = -ctypes.addressof(ctypes.c_char.from_buffer(memory)) % LARGE_PAGE_BYTES
+    block = memoryview(memory)[begin:begin + BLOCK_BYTES]
+    block[:] = os.urandom(BLOCK_BYTES)
+    return block
 
 
 def rates(folder, seconds):
     """MB/s of direct writes into new files, with their sync, and of reading those files."""
-    block = mmap.mmap(-1, BLOCK_BYTES)  # aligned to a page, as O_DIRECT needs it
-    block.write(os.urandom(BLOCK_BYTES))
+    blocks = [random_block() for _ in range(STREAMS)]
 
-    def write(file, until):
+    def write(file, block, until):
         size = 0
         while size == 0 or time.monotonic() < until:
             size += os.pwrite(file, block, size)
         os.fdatasync(file)
         return size
 
-    def read(file, until):
-        size, into = 0, mmap.mmap(-1, BLOCK_BYTES)
+    def read(file, into, until):
+        size = 0
         while (size == 0 or time.monotonic() < until) and (count := os.preadv(file, [into], size)):
             size += count
         return size
@@ -34,7 +50,7 @@ def rates(folder, seconds):
     def timed(action, files, limit):
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(STREAMS) as pool:
-            size = sum(pool.map(lambda file: action(file, began + limit), files))
+            size = sum(pool.map(action, files, blocks, [began + limit] * STREAMS))
         return size / 1e6 / (time.monotonic() - began)
 
     with contextlib.ExitStack() as ending:
