@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 
 #include "base/result.h"
@@ -13,11 +14,21 @@ namespace moldau::storage::internal {
 namespace {
 
 constexpr std::uint64_t kFraction = 4;
+// Of the large folios of the page cache: the usual read-ahead, and a large page.
+constexpr std::uint64_t kFolioBytesMin = std::uint64_t{128} << 10;
+constexpr std::uint64_t kFolioBytesMax = std::uint64_t{2} << 20;
 
 constexpr std::array<std::byte, kFillBytesMax> kZeros{};
 
 std::uint64_t round_up(std::uint64_t bytes, std::uint64_t unit) {
   return (bytes + unit - 1) / unit * unit;
+}
+
+// The next reservation may lie elsewhere on the disk, and ext4 reads a folio that has parts of two
+// on a slow path, block by block. More than half of `ahead` is left.
+std::uint64_t end_between_folios(std::uint64_t written, std::uint64_t ahead) {
+  const std::uint64_t unit = std::min(std::bit_floor(ahead / 2), kFolioBytesMax);
+  return unit < kFolioBytesMin ? written + ahead : (written + ahead) / unit * unit;
 }
 
 bool is_filled(const Segment& segment) { return segment.filled > segment.written; }
@@ -54,7 +65,8 @@ void reserve_ahead(LogState& log, const SegmentRef& segment) {
   const std::uint64_t ahead =
       whole ? segment_bytes
             : std::clamp(segment->written / kFraction, least, std::max(least, kSpaceAheadBytesMax));
-  const std::uint64_t upto = std::min(segment->written + ahead, segment_bytes);
+  const std::uint64_t upto =
+      whole ? segment_bytes : std::min(end_between_folios(segment->written, ahead), segment_bytes);
   const std::uint64_t from = std::max(segment->reserved, segment->written);
   if (upto <= from || (!whole && segment->written + ahead / 2 <= from)) return;
   SpaceBudget& space = log.committer->space();

@@ -3,7 +3,8 @@
 // How much: a quarter of what the segment has, at least LogStoreOptions::space_ahead_from, at most
 // kSpaceAheadBytesMax and never beyond segment.bytes; from a segment of space_ahead_from, or of a
 // quarter of segment.bytes, on. So what is taken for nothing stays in proportion, and small logs
-// take nothing. With the topic's preallocate it is all of segment.bytes, from the first write on.
+// take nothing. A large one ends early, at a border between large folios of the page cache.
+// With the topic's preallocate it is all of segment.bytes, from the first write on.
 // The file's size does not show it. What is left is given back when the segment is
 // rolled or its log closed; after a crash, when the segment that was the last one is. A refusal
 // costs only speed.

@@ -74,6 +74,24 @@ TEST(SpaceAhead, AGrowingSegmentHasAQuarterMoreWhichItsSizeDoesNotShow) {
   EXPECT_LE(reserved, size / 4 + size) << "at most a quarter beyond what was written";
 }
 
+TEST(SpaceAhead, ALargeReservationEndsBetweenFolios) {
+  constexpr std::uint64_t kAhead = std::uint64_t{1} << 20;
+  World world(1, from_size(kAhead));
+  world.start();
+  Log* log = world.open("t");
+  for (int i = 1; i <= 10; ++i) {
+    ASSERT_TRUE(world.append(*log, {.value_bytes = 300'000}).has_value());
+    ASSERT_TRUE(world.durable(*log).has_value());
+    world.simulation.run_for(1s);
+    if (log->size_bytes() < kAhead) continue;
+    const std::uint64_t ahead = space_ahead(world);
+    const std::uint64_t blocks = (log->size_bytes() + 4095) / 4096 * 4096;
+    EXPECT_EQ((blocks + ahead) % (kAhead / 2), 0U) << i;
+    EXPECT_GE(ahead, kAhead / 2 - 4096) << i;
+    EXPECT_LE(ahead, kAhead) << i;
+  }
+}
+
 TEST(SpaceAhead, ARollAndACleanStopGiveBackWhatIsLeft) {
   World world(2, from_size(20'000));
   world.start();
