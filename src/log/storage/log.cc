@@ -122,6 +122,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
                                          logstate::AppendOrigin origin, bool verified) {
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
+  log.follows = false;
   batch.assign(log.end, leader_epoch);
   internal::forget_inherited_producers(log, batch.header);
   const auto known = log.producer_state().check(batch.header, origin, verified);
@@ -157,6 +158,7 @@ Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batc
   TRY(internal::check_appendable(log));
   ASSERT(!batches.empty());
   log.awaited_from.reset();
+  log.follows = true;
   base::Offset next = log.end;
   for (const record::StoredBatch& batch : batches) {
     if (batch.header.magic != record::kMagic2) {

@@ -75,6 +75,42 @@ TEST(TailCache, KeepsWhatFollowersLackWithinTheLimitOfUnsyncedBytes) {
   EXPECT_LE(store.stats().tail_cache_bytes, 20'000U);
 }
 
+// With three replicas their batches filled the cache, and a follower that missed it sent the
+// leader's writes through the page cache.
+TEST(TailCache, LogsThatFollowGiveWayToFollowersUnlessTheyAreRead) {
+  World world(20, {}, 1);
+  world.options().store.tail_cache_bytes_max = 20'000;
+  world.options().store.pending_bytes_max = 100'000;
+  world.start();
+  Log* led = world.open("t", 0);
+  Log* following = world.open("t", 1);
+  world.storage->store(0).reader_came();
+  const auto follow = [&](int batches) {
+    for (int i = 0; i < batches; ++i) {
+      record::StoredBatch batch = make_batch({.value_bytes = 2'000});
+      batch.assign(following->end_offset(), base::LeaderEpoch(0));
+      ASSERT_TRUE(following->append_as_follower({std::move(batch)}).has_value());
+    }
+    ASSERT_TRUE(world.durable(*following).has_value());
+  };
+  const auto cached_bytes = [&] { return world.storage->store(0).stats().tail_cache_bytes; };
+  follow(2);
+  EXPECT_GT(cached_bytes(), 4'000U) << "there is room";
+  led->follower_fetches(base::BrokerId(2), Offset(0));
+  for (int i = 0; i < 40; ++i) {
+    append_durably(world, *led);
+    follow(2);
+  }
+  EXPECT_TRUE(is_cached(*led, 0));
+  led->set_high_watermark(led->end_offset());
+  EXPECT_FALSE(is_cached(*following, following->end_offset().value() - 1));
+  follow(2);
+  EXPECT_TRUE(is_cached(*following, following->end_offset().value() - 2)) << "it has a reader";
+  follow(40);
+  EXPECT_LE(cached_bytes(), 20'000U);
+  EXPECT_EQ(world.read_all(*following).size(), 124U);
+}
+
 TEST(TailCache, CopiesFromALargeFrameOnlyWhatMayStayLong) {
   struct Owner final : internal::TailOwner {
     void all_durable() { evictable_below_ = Offset(INT64_MAX); }
@@ -89,7 +125,7 @@ TEST(TailCache, CopiesFromALargeFrameOnlyWhatMayStayLong) {
     cache.add(owner, std::move(batch), 0);
     return owner.tail().back().body.block() != frame.block();
   };
-  cache.note_read(base::Instant());
+  cache.note_read(owner, base::Instant());
   EXPECT_TRUE(is_copied());
   owner.all_durable();
   cache.trim(base::Instant() + 2 * internal::TailCache::kUnreadAfter);

@@ -481,7 +481,7 @@ rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, bas
 }  // namespace
 
 std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const ReadRequest& request) {
-  log.tail_cache().note_read(log.store->loop->now());
+  log.tail_cache().note_read(log, log.store->loop->now());
   if (request.from < log.log_start || request.from > log.end) {
     return std::unexpected(out_of_range(log, request.from));
   }

@@ -60,6 +60,10 @@ void TailCache::note_arrival(TailOwner& owner) {
     free_places_.pop_back();
     places_[owner.place_] = {.owner = &owner, .arrivals = 0};
   }
+  if (gives_way(owner)) {
+    ++places_[owner.place_].passed;
+    return;
+  }
   if (!arrivals_.empty() && arrivals_.back().place == owner.place_) {
     ++arrivals_.back().count;
     return;
@@ -119,7 +123,12 @@ void TailCache::drop_all(TailOwner& owner) {
   free_place_if_unused(place);
 }
 
-void TailCache::note_read(base::Instant now) {
+void TailCache::note_read(const TailOwner& owner, base::Instant now) {
+  if (owner.follows) last_read_of_following_ = now;
+  note_reader(now);
+}
+
+void TailCache::note_reader(base::Instant now) {
   last_read_ = now;
   added_since_read_ = 0;
 }
@@ -127,7 +136,7 @@ void TailCache::note_read(base::Instant now) {
 void TailCache::reader_left(base::Instant now) {
   ASSERT(readers_ > 0);
   --readers_;
-  note_read(now);
+  note_reader(now);
 }
 
 // A follower that misses the cache reads from the disk, and sends the log's next writes through the
@@ -137,16 +146,29 @@ bool TailCache::keeps_for_followers(const TailOwner& owner) const {
          bytes_ <= pending_bytes_max_ && arrivals_.size() <= kArrivalsMax;
 }
 
+// Two of three replicas follow, and their batches would push out those that followers wait for.
+// All of them give way or none: they share their frames, and a few that stayed would keep these.
+bool TailCache::gives_way(const TailOwner& owner) const {
+  return owner.follows && last_kept_for_followers_ && !last_read_of_following_;
+}
+
 void TailCache::reconsider(TailOwner& owner) {
   if (owner.place_ == TailOwner::kNoPlace) return;
   Place& at = places_[owner.place_];
+  if (gives_way(owner)) {
+    drop_below(owner, owner.evictable_below_);
+    at.passed = static_cast<std::uint32_t>(std::min<std::size_t>(at.passed, owner.tail_.size()));
+    return free_place_if_unused(owner.place_);
+  }
   if (at.passed == 0) return;
   arrivals_.push_front({.place = owner.place_, .count = std::exchange(at.passed, 0)});
   ++at.arrivals;
 }
 
 void TailCache::trim(base::Instant now) {
-  if (last_read_ && now - *last_read_ > kUnreadAfter) last_read_.reset();
+  for (auto* last : {&last_read_, &last_read_of_following_, &last_kept_for_followers_}) {
+    if (now - last->value_or(now) > kUnreadAfter) last->reset();
+  }
   const std::size_t budget = !has_readers() && added_since_read_ > bytes_max_ ? 0 : bytes_max_;
   const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
   while (full() && !arrivals_.empty()) {
@@ -154,7 +176,10 @@ void TailCache::trim(base::Instant now) {
     Place& at = places_[oldest.place];
     while (at.owner != nullptr && oldest.count > 0 && !at.owner->tail_.empty() && full() &&
            at.owner->tail_.front().last_offset < at.owner->evictable_below_) {
-      if (keeps_for_followers(*at.owner)) return;
+      if (keeps_for_followers(*at.owner)) {
+        last_kept_for_followers_ = now;
+        return;
+      }
       forget(at.owner->tail_.front());
       at.owner->tail_.pop_front();
       --oldest.count;

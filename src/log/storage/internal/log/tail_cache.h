@@ -7,7 +7,8 @@
 // apart, a few in one block. While nobody reads or waits for records (for kUnreadAfter, and a whole
 // budget has passed) nothing durable is kept:
 // docs/internals/decisions/0023-whole-frames-and-no-readers.md. What followers have still to fetch
-// may fill the cache as far as what is not durable may. One loop.
+// may fill the cache as far as what is not durable may; then, and for kUnreadAfter, logs that
+// follow keep nothing durable, unless one of them is read. One loop.
 #pragma once
 
 #include <chrono>
@@ -49,6 +50,8 @@ class TailOwner {
 
   // Followers will ask for the batches from here on. Nothing: the log has no followers.
   std::optional<base::Offset> awaited_from;
+  // Its last batches were fetched from another log.
+  bool follows = false;
 
  protected:
   ~TailOwner() = default;
@@ -80,7 +83,7 @@ class TailCache {
   // What trim() passed over may have become durable.
   void reconsider(TailOwner& owner);
   // Somebody looks for batches, also in vain.
-  void note_read(base::Instant now);
+  void note_read(const TailOwner& owner, base::Instant now);
   // Somebody waits for batches in between.
   void reader_came() { ++readers_; }
   void reader_left(base::Instant now);
@@ -105,6 +108,8 @@ class TailCache {
 
   [[nodiscard]] bool has_readers() const { return readers_ > 0 || last_read_.has_value(); }
   [[nodiscard]] bool keeps_for_followers(const TailOwner& owner) const;
+  [[nodiscard]] bool gives_way(const TailOwner& owner) const;
+  void note_reader(base::Instant now);
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
   void end_arrival();
@@ -116,7 +121,10 @@ class TailCache {
   std::size_t pinned_bytes_ = 0;
   std::size_t readers_ = 0;
   std::uint64_t added_since_read_ = 0;
-  std::optional<base::Instant> last_read_;  // trim() forgets it after kUnreadAfter
+  // trim() forgets these three after kUnreadAfter.
+  std::optional<base::Instant> last_read_;
+  std::optional<base::Instant> last_read_of_following_;
+  std::optional<base::Instant> last_kept_for_followers_;  // beyond the budget
   const void* last_block_ = nullptr;
   base::ByteArena headers_{kHeadersPerBlock * record::kBatchHeaderBytes};
   std::deque<Arrival> arrivals_;
