@@ -332,7 +332,8 @@ Result<void> JsonFields::edit(std::string_view name, const Call& call) {
   const Result<bool> given = functions_->give_builtin(statement, call.result);
   // To learn which document is at fault, if any.
   for (std::size_t i = 0; !given && i < (patch ? 2U : 1U); ++i) TRY(read(call.text(i)));
-  if (TRY(given)) sqlite3_result_subtype(call.result, kJsonSubtype);
+  // The result has brought its subtype along.
+  TRY(given);
   return {};
 }
 
