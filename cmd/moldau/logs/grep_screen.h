@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string_view>
+#include <vector>
 
 namespace re2 {
 class RE2;
@@ -20,8 +21,8 @@ class GrepScreen {
   [[nodiscard]] bool rules_out(std::string_view value) const;
 
  private:
-  // Each match has one of these words. Null if the expression has no such words.
-  std::shared_ptr<const re2::RE2> words_;
+  // Each match has a word of each list.
+  std::vector<std::shared_ptr<const re2::RE2>> lists_;
 };
 
 }  // namespace moldau::cmd

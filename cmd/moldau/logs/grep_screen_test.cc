@@ -24,7 +24,8 @@ bool grep_finds(const re2::RE2& grep, std::string_view value) {
 TEST(GrepScreenTest, RulesOutLinesThatLackAWord) {
   for (const char* pattern : {"timeout", "^time(d )?out$|refused", "GET.*timeout", "(?i)ŽLUŤ",
                               R"("status":\s*5\d\d)", "/api/users"}) {
-    EXPECT_TRUE(GrepScreen(re2::RE2(pattern)).rules_out(R"({"message":"GET /api\n\tat x"})"))
+    EXPECT_TRUE(
+        GrepScreen(re2::RE2(pattern)).rules_out(R"({"time":1,"message":"GET /api\n\tat x"})"))
         << pattern;
   }
 }
