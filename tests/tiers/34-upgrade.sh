@@ -3,7 +3,7 @@
 # shellcheck source=tests/tiers/lib.sh
 source "$(dirname "$0")/lib.sh"
 if ! is_named; then
-  forbidden 39 "rolling upgrades; ./test upgrade builds the releases and runs them"
+  forbidden 44 "rolling upgrades; ./test upgrade builds the releases and runs them"
   finish
 fi
 need build python
@@ -26,7 +26,7 @@ for release in 0.4.0 0.3.0 0.2.1 0.2.0 0.1.0; do
   if binary=$(tests/upgrade/released.sh "$release"); then
     roll "from-$release" "$binary"
   else
-    cannot_run 7 "there is no binary of release $release"
+    cannot_run 8 "there is no binary of release $release"
   fi
 done
 finish
