@@ -157,8 +157,9 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
 @thorough
 def test_a_mirror_that_is_not_whole_calls_no_schema_unknown(folder):
     with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
-        # Each of these fills a fetch, and costs the link minutes.
-        for number in range(1, 5):
+        add(eu[1], 1)
+        # Each of these costs the link minutes.
+        for number in range(2, 5):
             register(eu[1], f"s{number}", {"type": "int", "x": str(number) * 1_000_000})
         us.link_from(eu, "_schemas", "--bytes-per-second", 1000)
         us.wait("the first is served", lambda: call(us[1], "GET", "/schemas/ids/1")[0] == 200)
