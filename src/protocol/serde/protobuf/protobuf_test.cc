@@ -244,7 +244,7 @@ TEST(ProtobufRecords, AreReadAsAParserMergesThem) {
   EXPECT_EQ(decoded(*schema,
                     "\x00\x08\x01\x12\x02\x08\x05\x20\x01\x18\x01\x08\x02\x12\x02\x28\x07"
                     "\x28\x01\x2a\x02\x02\x03\x78\x01"s),
-            R"({"n":2,"a":{"n":5,"r":[7]},"x":true,"r":[1,2,3]})");
+            R"({"n":2,"a":{"n":5,"r":[7]},"r":[1,2,3],"x":true})");
 }
 
 TEST(ProtobufRecords, ShowWellKnownTypesAsValues) {
