@@ -8,9 +8,12 @@ import subprocess
 import scene
 from api import Api, segment
 from browser import see, tab_of
-from harness import MOLDAU, expect, thorough
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+from polling import wait_for
 
 RACKS = ("eu/a", "eu/b", "us/a")
+# These depend on the disk and the folder of the checkout.
+HOST_RULES = {"disk-filling", "data-in-tmp"}
 
 
 def run_shown_command(tab, within):
@@ -39,10 +42,19 @@ def walk_empty(tab, pictures):
     tab.open("/topics/hello/records", "world")
 
 
-def walk_lists(tab, pictures):
+def shows_health(tab, api):
+    """The summary tells of no finding but those that the test's own machine causes."""
+    found = {one["rule"] for one in api.get("/v1/cluster")["findings"] if one["gravity"] != "note"}
+    rest = r"but \d+ findings? needs? attention" if found else "and every partition is in sync"
+    shown = tab.page.locator("main").text_content()
+    return found <= HOST_RULES and re.search(f"All 3 brokers are up, {rest}", shown)
+
+
+def walk_lists(tab, api, pictures):
     page = tab.page
-    tab.open("/", "All 3 brokers are up, and every partition is in sync", "Region eu",
-             "Region us", "Metadata quorum")
+    tab.open("/", "Region eu", "Region us", "Metadata quorum")
+    wait_for("the overview shows a healthy cluster", lambda: shows_health(tab, api),
+             WAIT_SECONDS_MAX)
     tab.inspect("overview", pictures)
     page.get_by_role("navigation").get_by_role("link", name="Topics").press("Enter")
     see(page.locator("h1")).to_be_focused()
@@ -221,7 +233,7 @@ def walk_all(folder, pictures):
             walk_empty(tab, pictures)
             scene.add_shop(cluster, api)
             with scene.load(cluster):
-                walk_lists(tab, pictures)
+                walk_lists(tab, api, pictures)
                 walk_records(tab, cluster, pictures)
                 walk_changes(tab, api, pictures)
                 scene.add_hostile_records(cluster)
