@@ -3,7 +3,7 @@
 # shellcheck source=tests/tiers/lib.sh
 source "$(dirname "$0")/lib.sh"
 if ! is_named; then
-  forbidden 44 "rolling upgrades; ./test upgrade builds the releases and runs them"
+  forbidden 50 "rolling upgrades; ./test upgrade builds the releases and runs them"
   finish
 fi
 need build python
@@ -22,7 +22,7 @@ if [ -n "${MOLDAU_RELEASED:-}" ]; then
   roll rolling "$(realpath -e "$MOLDAU_RELEASED")"
   finish
 fi
-for release in 0.4.0 0.3.0 0.2.1 0.2.0 0.1.0; do
+for release in 0.5.0 0.4.0 0.3.0 0.2.1 0.2.0 0.1.0; do
   if binary=$(tests/upgrade/released.sh "$release"); then
     roll "from-$release" "$binary"
   else
