@@ -6,7 +6,7 @@ from harness import expect
 from stored.make_cluster import archive_of, clusters, lines, values
 
 
-def expect_it_opens(folder, commit):
+def expect_it_opens(folder, commit, has_schemas=False):
     with clusters(folder) as (cluster, source):
         def holds(topic, wanted, *options):
             cluster.wait(f"{topic} holds {wanted.split()}",
@@ -34,6 +34,11 @@ def expect_it_opens(folder, commit):
         source.write("prices", range(20, 30))
         holds("prices", lines(0, 30))
 
+        if has_schemas:
+            holds("bets", '{"stake":5}', "--decode")
+            cluster.run("produce", "bets", text="no schema\n", status=1)
+            cluster.run("produce", "bets", "--schema", "bets-value", text='{"stake":6}\n')
+
         topics = ("orders", "orders-before", "payments", "plans", "prices")
         cluster.wait_for_full_isr(*topics)
         for topic in topics:
@@ -60,3 +65,7 @@ def test_a_cluster_of_5a91cc4d_opens(folder):
 
 def test_a_cluster_of_5841f41a_opens(folder):
     expect_it_opens(folder, "5841f41a")
+
+
+def test_a_cluster_of_b46eaf4f_opens(folder):
+    expect_it_opens(folder, "b46eaf4f", has_schemas=True)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.2.0) tests/cluster/stored/make_cluster.py b5d68b38
+usage: MOLDAU=$(tests/upgrade/released.sh 0.5.0) tests/cluster/stored/make_cluster.py b46eaf4f
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
@@ -21,7 +21,8 @@ from harness import MOLDAU, Cluster, expect
 from regions import Region
 
 # The metadata holds the addresses of voters, brokers and the link's source, so they are fixed.
-HOST, FIRST_PORT = "127.0.3.1", 7310
+HOST, FIRST_PORT, FIRST_REGISTRY_PORT = "127.0.3.1", 7310, 7330
+BET = '{"type":"record","name":"Bet","fields":[{"name":"stake","type":"long"}]}'
 SETTINGS = {
     "moldau.cores": 1, "moldau.journal.bytes": 1 << 20, "moldau.disk.reserve.bytes": 1 << 20,
     "log.retention.ms": -1, "offsets.retention.minutes": 100_000_000,
@@ -45,6 +46,8 @@ def clusters(folder):
             f"{HOST}:{FIRST_PORT + 3 * number + each}" for each in range(3))
         node.settings["listeners"] = (
             f"PLAINTEXT://{node.bootstrap},CONTROLLER://{node.controller},USERS://{node.users}")
+    for number, node in enumerate(cluster):
+        node.settings["moldau.registry.listener"] = f"{HOST}:{FIRST_REGISTRY_PORT + number}"
     source[1].settings["controller.quorum.voters"] = f"1@{source[1].controller}"
     for node in cluster:
         node.settings["controller.quorum.bootstrap.servers"] = ",".join(
@@ -70,6 +73,13 @@ def leave_open(cluster, value):
         print(value, file=producer.stdin, flush=True)
         cluster.wait(f"{value} is written", lambda: value in values(cluster, "payments"))
         producer.kill()
+
+
+def add_checked_topic(cluster, folder):
+    (folder / "bet.avsc").write_text(BET)
+    cluster.run("schema", "add", "bets-value", folder / "bet.avsc")
+    cluster.create_topic("bets", 1, "--config", "moldau.schema.value=full")
+    cluster.run("produce", "bets", "--schema", "bets-value", text='{"stake":5}\n')
 
 
 def fill(cluster, source):
@@ -104,6 +114,7 @@ def make(folder, archive):
         for each in (cluster, source):
             each.format()
             each.start()
+        add_checked_topic(cluster, folder)
         fill(cluster, source)
         for end in ("pause", "kill"):
             for node in (cluster[1], cluster[2], source[1]):
