@@ -27,6 +27,8 @@ def put_value(field: Field, tagged: bool = False) -> str:
             tag = "true" if tagged else "false"
             return f"put_nullable_struct(out, {value}, {types.nullable(field)}, {tag}, version);"
         return f"put(out, {value}, version);"
+    if field.is_optional and field.name.endswith("error_message"):
+        return f"put_error_message(out, {value}, {flexible}, {types.nullable(field)});"
     if field.is_optional:
         return f"put_nullable(out, {value}, {flexible}, {types.nullable(field)});"
     return f"put(out, {value}, {flexible});"

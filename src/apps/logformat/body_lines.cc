@@ -10,6 +10,7 @@
 #include "base/json_text.h"
 #include "base/result.h"
 #include "base/text_file.h"
+#include "base/utf8.h"
 
 namespace moldau::logformat {
 namespace {
@@ -81,16 +82,6 @@ std::string wrapped_line(std::string_view text, std::size_t part) {
   return json + "}}";
 }
 
-// At most `size` bytes, which do not end within a character of UTF-8.
-std::string_view whole_characters(std::string_view text, std::size_t size) {
-  constexpr std::size_t kFollowingBytesMax = 3;
-  if (size >= text.size()) return text;
-  for (std::size_t back = 0; back <= std::min(size, kFollowingBytesMax); ++back) {
-    if ((text[size - back] & 0xC0) != 0x80) return text.substr(0, size - back);
-  }
-  return text.substr(0, size);
-}
-
 class BodySplitter {
  public:
   explicit BodySplitter(const BodyRules& rules)
@@ -126,7 +117,7 @@ class BodySplitter {
     std::string_view rest = line;
     // What escapes and base64 add to a piece shows only when it is wrapped.
     for (std::size_t part = 1, size = rules_.value_bytes_max; !rest.empty();) {
-      const std::string_view piece = whole_characters(rest, size);
+      const std::string_view piece = base::utf8_prefix(rest, size);
       if (piece.empty()) {
         problem.sentence += " The topic's max.message.bytes leaves no room to wrap it.";
         return std::unexpected(BodyProblem{true, std::move(problem.sentence)});

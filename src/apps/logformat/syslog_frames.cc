@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/utf8.h"
+
 namespace moldau::logformat {
 namespace {
 
@@ -80,9 +82,7 @@ std::optional<SyslogFrame> SyslogFrames::take_line(std::string_view& bytes, bool
 
 // There are more than bytes_max_ bytes. A character of UTF-8 stays whole.
 SyslogFrame SyslogFrames::take_part(std::string_view& bytes) {
-  std::size_t size = bytes_max_;
-  const auto continues = [&] { return (static_cast<unsigned char>(bytes[size]) & 0xc0) == 0x80; };
-  while (size > 1 && size + 3 > bytes_max_ && continues()) --size;
+  const std::size_t size = std::max<std::size_t>(1, base::utf8_prefix(bytes, bytes_max_).size());
   const std::string_view text = bytes.substr(0, size);
   bytes.remove_prefix(size);
   parts_ = std::max(parts_, parts_ + 1);  // never back to 0

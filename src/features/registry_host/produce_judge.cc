@@ -7,6 +7,8 @@
 
 #include <fmt/core.h>
 
+#include "base/utf8.h"
+
 namespace moldau::broker {
 namespace {
 
@@ -175,8 +177,7 @@ void SchemaJudge::doubt(Named& named) {
 bool SchemaJudge::refuse(std::string why) {
   objection_ = std::move(why);
   if (objection_.size() > kObjectionBytesMax) {
-    std::size_t end = kObjectionBytesMax;
-    while ((static_cast<unsigned char>(objection_[end]) & 0xC0) == 0x80 && end > 0) --end;
+    const std::size_t end = base::utf8_prefix(objection_, kObjectionBytesMax).size();
     objection_.replace(end, std::string::npos, "...");
   }
   return false;

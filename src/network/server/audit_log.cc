@@ -7,6 +7,7 @@
 #include <list>
 
 #include "base/json_text.h"
+#include "base/utf8.h"
 #include "config/memory_budget.h"
 #include "wire/registry.h"
 
@@ -30,9 +31,7 @@ std::vector<std::string_view> parts_of_detail(std::string_view detail) {
     if (end != std::string_view::npos) {
       end += 2;
     } else {
-      end = kAuditDetailBytesMax;
-      for (int i = 0; i < 3 && (static_cast<unsigned char>(detail[end]) & 0xc0U) == 0x80U; ++i)
-        --end;
+      end = base::utf8_prefix(detail, kAuditDetailBytesMax).size();
     }
     parts.push_back(detail.substr(0, end));
     detail.remove_prefix(end);

@@ -1,5 +1,7 @@
 #include "base/utf8.h"
 
+#include <algorithm>
+
 namespace moldau::base {
 
 std::size_t utf8_character_bytes(std::string_view text) {
@@ -18,6 +20,15 @@ std::size_t utf8_character_bytes(std::string_view text) {
   if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f)) return 0;
   if ((lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second > 0x8f)) return 0;
   return size;
+}
+
+std::string_view utf8_prefix(std::string_view text, std::size_t size) {
+  constexpr std::size_t kFollowingBytesMax = 3;
+  if (size >= text.size()) return text;
+  for (std::size_t back = 0; back <= std::min(size, kFollowingBytesMax); ++back) {
+    if ((text[size - back] & 0xC0) != 0x80) return text.substr(0, size - back);
+  }
+  return text.substr(0, size);
 }
 
 }  // namespace moldau::base

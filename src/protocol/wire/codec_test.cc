@@ -9,6 +9,7 @@
 #include "wire/alter_partition_response.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
+#include "wire/find_coordinator_response.h"
 #include "wire/frame.h"
 #include "wire/metadata_response.h"
 #include "wire/partition_record.h"
@@ -78,6 +79,19 @@ TEST(CodecTest, TruncationAtEveryByteIsAnError) {
       for (int i = 0; i < kCutsOfLargeOnes && every < size; ++i) cut_at(rng.below(size));
     }
   });
+}
+
+TEST(CodecTest, AnErrorMessageThatIsTooLongIsCutBetweenCharacters) {
+  const std::string fits(kStringBytesMax - 1, 'x');
+  FindCoordinatorResponse response;
+  response.error_message = fits + "\xc3\xa9 does not exist.";
+  Writer out;
+  encode(response, 3, out);
+  const auto bytes = out.finish();
+  ASSERT_TRUE(bytes.has_value());
+  response.error_message = fits;
+  encode(response, 3, out);
+  EXPECT_EQ(bytes->size(), out.finish()->size());
 }
 
 // A length in the bytes of an instance.

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/endian.h"
+#include "base/utf8.h"
 #include "wire/reader.h"
 
 namespace moldau::wire {
@@ -100,6 +101,10 @@ void Writer::string(std::string_view text, bool flexible) {
   }
   flexible ? uvarint(text.size() + 1) : i16(static_cast<std::int16_t>(text.size()));
   raw(base::as_bytes(text));
+}
+
+void Writer::error_message(std::string_view text, bool flexible) {
+  string(base::utf8_prefix(text, kStringBytesMax), flexible);
 }
 
 void Writer::bytes(const base::SharedBytes& bytes, bool flexible) {

@@ -79,6 +79,8 @@ class Writer {
 
   // Length-prefixed forms; `flexible` picks the compact prefix.
   void string(std::string_view text, bool flexible);
+  // Cuts a text that is too long: it may quote a name of any length, and the error must arrive.
+  void error_message(std::string_view text, bool flexible);
   void bytes(const base::SharedBytes& bytes, bool flexible);
   void records(const base::ByteChain& records, bool flexible);
   void array(std::size_t count, bool flexible);

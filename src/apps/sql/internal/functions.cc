@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/result.h"
+#include "base/utf8.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -21,8 +22,8 @@ void give_text(sqlite3_context* result, std::string_view text) {
 }
 
 std::string excerpt_of(std::string_view text) {
-  std::size_t size = std::min({text.size(), text.find('\0'), kExcerptBytesMax});
-  while (size > 0 && size < text.size() && (text[size] & 0xC0) == 0x80) --size;
+  const std::size_t size =
+      base::utf8_prefix(text, std::min(text.find('\0'), kExcerptBytesMax)).size();
   return "'" + std::string(text.substr(0, size)) + (size < text.size() ? "...'" : "'");
 }
 

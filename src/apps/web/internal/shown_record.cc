@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include "base/utf8.h"
+
 namespace moldau::web {
 namespace {
 
@@ -28,11 +30,8 @@ std::vector<ShownHeader> shown_headers(const record::RecordView& record) {
   return headers;
 }
 
-// Between characters.
 std::string first_text(std::string_view text, std::size_t bytes_max) {
-  if (text.size() <= bytes_max) return std::string(text);
-  while (bytes_max > 0 && (text[bytes_max] & 0xc0) == 0x80) --bytes_max;
-  return std::string(text.substr(0, bytes_max));
+  return std::string(base::utf8_prefix(text, bytes_max));
 }
 
 }  // namespace

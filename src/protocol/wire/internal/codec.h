@@ -96,6 +96,11 @@ void put_nullable(Writer& out, const std::optional<T>& value, bool flexible, boo
   put_null(out, static_cast<const T*>(nullptr), flexible);
 }
 
+inline void put_error_message(Writer& out, const std::optional<std::string>& value, bool flexible,
+                              bool nullable) {
+  value ? out.error_message(*value, flexible) : put_nullable(out, value, flexible, nullable);
+}
+
 // ---- put: structs.
 
 template <class T>
