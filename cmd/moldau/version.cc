@@ -9,7 +9,7 @@ namespace moldau::cmd {
 namespace {
 
 constexpr std::string_view kProtocol = "4.4";
-constexpr std::string_view kMetadataVersion = "4.3-IV0";
+constexpr std::string_view kMetadataVersion = "4.4-IV2";
 
 int print_version(bool json) {
   if (json) {

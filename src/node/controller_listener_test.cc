@@ -158,9 +158,9 @@ TEST_F(ControllerListener, DescribesQuorumAndControllers) {
 }
 
 TEST_F(ControllerListener, RefusesFeaturesThatAreNotServed) {
-  EXPECT_EQ(update("metadata.version", 31), ErrorCode::kInvalidUpdateVersion);
-  EXPECT_EQ(update("share.version", 1), ErrorCode::kInvalidUpdateVersion);
-  EXPECT_EQ(update("metadata.version", 30), ErrorCode::kNone);
+  EXPECT_EQ(update("metadata.version", 34), ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(update("share.version", 3), ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(update("metadata.version", 33), ErrorCode::kNone);
 }
 
 TEST_F(ControllerListener, RefusesBrokersOfAnotherEpoch) {

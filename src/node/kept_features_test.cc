@@ -1,6 +1,4 @@
-// A directory with the features that Apache Kafka 4.4 finalizes unless told otherwise, and that we
-// do not serve: a node that is its whole cluster runs on it, and leaves them as they are.
-#include <algorithm>
+// A directory with the features that Apache Kafka 4.4 finalizes unless told otherwise.
 #include <map>
 
 #include "node/node_test.h"
@@ -86,7 +84,7 @@ TEST_F(KeptFeatures, AreReadFromWhere44PutsThem) {
   expect_kept();
 }
 
-TEST_F(KeptFeatures, TheirApisAreNotAdvertised) {
+TEST_F(KeptFeatures, AreNamedInApiVersions) {
   bootstrap_with(kDefaultsOf44);
   serve();
   const auto client = connect(9092);
@@ -96,13 +94,6 @@ TEST_F(KeptFeatures, TheirApisAreNotAdvertised) {
   for (const auto& feature : said.supported_features) {
     EXPECT_EQ(metadata::supported_range(feature.name).max, feature.max_version) << feature.name;
     EXPECT_GT(feature.max_version, 0) << feature.name;
-  }
-  using enum wire::ApiKey;
-  for (const auto key : {kShareGroupHeartbeat, kShareFetch, kStreamsGroupHeartbeat}) {
-    EXPECT_EQ(std::ranges::count(said.api_keys, static_cast<std::int16_t>(key),
-                                 &wire::ApiVersionsResponse::ApiVersion::api_key),
-              0)
-        << static_cast<int>(key);
   }
   sim::run_task(world_, loop(), client->close_and_join());
 }

@@ -56,14 +56,10 @@ std::expected<BootstrapOptions, std::string> bootstrap_options(
     }
   }
   const std::string elr(metadata::kElrFeature);
-  const auto by_default = [&](std::string_view name, std::int16_t level, bool of_this_release) {
+  for (const auto& [name, level] : metadata::default_levels(options.metadata_version)) {
     const std::string key(name);
-    if (of_this_release && !features.contains(key)) options.features[key] = level;
-  };
-  const metadata::MetadataVersion release = options.metadata_version;
-  by_default(elr, 1, release.elr_by_default());
-  by_default(metadata::kGroupFeature, 1, release.consumer_groups_by_default());
-  by_default(metadata::kTransactionFeature, 2, release.transaction_version_2_by_default());
+    if (!features.contains(key)) options.features[key] = level;
+  }
   if (options.features.contains(elr) && !options.metadata_version.elr()) {
     return std::unexpected("Feature " + elr + " at level 1 needs metadata.version 4.0-IV1 or " +
                            "later: choose a later release version, or level 0.");

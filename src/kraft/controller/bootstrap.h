@@ -23,8 +23,7 @@ struct BootstrapOptions {
 };
 
 // What `--release-version` and `--feature name=level` ask for. A feature that is not named gets
-// the level that Kafka gives it at that release, if we serve it. The message names what is not
-// served and what is.
+// the level that Kafka gives it at that release. The message names what is not served and what is.
 [[nodiscard]] std::expected<BootstrapOptions, std::string> bootstrap_options(
     std::optional<std::string_view> release_version,
     const std::map<std::string, std::int16_t>& features);

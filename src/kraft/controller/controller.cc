@@ -106,21 +106,19 @@ std::optional<std::string> Controller::why_refused(
     std::span<const metadata::Record> bootstrap) const {
   // What stands only in an open transaction will be undone.
   const State& settled = state_->before_transaction ? *state_->before_transaction : *state_;
-  const bool alone = View(settled, settings_, sessions_).is_alone();
   if (const auto version = settled.image.metadata_version()) {
-    if (auto why =
-            metadata::why_refused(metadata::kMetadataVersionFeature, version->level(), alone)) {
+    if (auto why = metadata::why_refused(metadata::kMetadataVersionFeature, version->level())) {
       return why;
     }
     for (const auto& [name, level] : settled.image.features()) {
-      if (auto why = metadata::why_refused(name, level, alone)) return why;
+      if (auto why = metadata::why_refused(name, level)) return why;
     }
     return std::nullopt;
   }
   for (const metadata::Record& record : bootstrap) {
     const auto* level = std::get_if<wire::FeatureLevelRecord>(&record.record);
     if (level == nullptr) continue;
-    if (auto why = metadata::why_refused(level->name, level->feature_level, alone)) return why;
+    if (auto why = metadata::why_refused(level->name, level->feature_level)) return why;
   }
   return std::nullopt;
 }

@@ -167,8 +167,7 @@ class Controller {
 
   // --- state ---
   // Why this version cannot lead a cluster with the levels that the log has finalized, or that
-  // `bootstrap` would: to be asked before activate(), which writes. A node that is its whole
-  // cluster leads with each level that it knows, and keeps what it does not serve.
+  // `bootstrap` would: to be asked before activate(), which writes.
   [[nodiscard]] std::optional<std::string> why_refused(
       std::span<const metadata::Record> bootstrap) const;
   // Replaces all state by a snapshot's. Only while not active.

@@ -20,21 +20,6 @@ constexpr base::Duration kStall = std::chrono::milliseconds(250);
 // What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
 constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
 
-// An operator should know what the cluster has finalized and does not get.
-void log_kept_features(rt::Loop& loop, const metadata::Image& image) {
-  std::map<std::string, std::int16_t> levels(image.features().begin(), image.features().end());
-  if (const auto version = image.metadata_version()) {
-    levels.emplace(metadata::kMetadataVersionFeature, version->level());
-  }
-  for (const auto& [name, level] : levels) {
-    if (metadata::supported_range(name).contains(level)) continue;
-    LOG_INFO(loop.log(), "controller",
-             "the feature {feature} stays finalized at level {level}: this version does not serve "
-             "it, and keeps its records",
-             name, level);
-  }
-}
-
 }  // namespace
 
 ControllerDriver::ControllerDriver(rt::Loop& loop, RaftDriver& raft, controller::Settings settings,
@@ -230,7 +215,6 @@ void ControllerDriver::handle_leader_change(const raft::LeaderAndEpoch& leader) 
     return;
   }
   LOG_INFO(loop_->log(), "controller", "leads the metadata quorum in epoch {epoch}", epoch_);
-  log_kept_features(*loop_, core_.image());
   end_dead_sessions();
 }
 

@@ -423,17 +423,17 @@ TEST_F(ControllerDriverTest, ADecisionThatIsTooLargeIsRefusedAsThat) {
   EXPECT_EQ(driver_.failed(), std::nullopt);
 }
 
-// Regression: Kafka's own defaults finalize features that are not served; that start never ended.
+// Regression: that start never ended.
 TEST_F(ControllerDriverTest, BootstrapRecordsThatAreNotServedStopItBeforeItWrites) {
   auto bootstrap = controller::bootstrap_records({});
   wire::FeatureLevelRecord record;
   record.name = "share.version";
-  record.feature_level = 1;
+  record.feature_level = 3;
   bootstrap.push_back({.record = record, .version = 0});
   ControllerDriver driver(loop(), raft_, settings(), std::move(bootstrap));
   lead(driver);
   ASSERT_TRUE(driver.failed().has_value());
-  EXPECT_NE(driver.failed()->find("feature share.version is finalized at level 1"),
+  EXPECT_NE(driver.failed()->find("feature share.version is finalized at level 3"),
             std::string::npos)
       << *driver.failed();
   EXPECT_EQ(raft_.appended, 0U);

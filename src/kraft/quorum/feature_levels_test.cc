@@ -21,11 +21,11 @@ class UnservedLevel : public ::testing::Test {
     ASSERT_TRUE(quorum_.await([&] { return quorum_.leader().has_value(); }));
     leader_ = quorum_.leader().value_or(0);
     follower_ = leader_ % 3 + 1;
-    ASSERT_TRUE(quorum_.commit(leader_, {share_level(1)}));
+    ASSERT_TRUE(quorum_.commit(leader_, {share_level(3)}));
     ASSERT_TRUE(quorum_.await([&] { return refuses(follower_); }));
   }
   bool refuses(int id) {
-    return quorum_.driver(id).failed().value_or("").contains("share.version=1");
+    return quorum_.driver(id).failed().value_or("").contains("share.version=3");
   }
 
   TestQuorum quorum_{{.voters = 3}};
@@ -48,7 +48,7 @@ TEST(FeatureLevels, OneThatWasLoweredAgainStopsNobody) {
   ASSERT_TRUE(quorum.start(1) && quorum.start(2));
   ASSERT_TRUE(quorum.await([&] { return quorum.leader().has_value(); }));
   const int leader = quorum.leader().value_or(0);
-  ASSERT_TRUE(quorum.commit(leader, {share_level(1), share_level(0)}));
+  ASSERT_TRUE(quorum.commit(leader, {share_level(3), share_level(0)}));
   ASSERT_TRUE(quorum.start(3));
   EXPECT_TRUE(quorum.await([&] { return quorum.recorder(3).values.size() == 2; }));
   quorum.world.run_for(10s);

@@ -77,10 +77,10 @@ TEST(QuorumRules, FixedVotersGetNoFurtherIdsOnceThereIsData) {
 
 TEST(QuorumRules, AnEmptyVoterJudgesTheNewestLevelsOfItsPeers) {
   std::vector peers{peer_of("ours"), peer_of("ours")};
-  peers[0].levels = {{"share.version", 1}};
+  peers[0].levels = {{"share.version", 3}};
   peers[0].levels_offset = base::Offset(10);
   const QuorumStanding empty = first_of({1, 2, 3}, false);
-  EXPECT_TRUE(peers_problem(empty, peers).value_or("").contains("share.version=1"));
+  EXPECT_TRUE(peers_problem(empty, peers).value_or("").contains("share.version=3"));
   EXPECT_EQ(peers_problem(first_of({1, 2, 3}, true), peers), std::nullopt);
   peers[1].levels = {{"kraft.version", 1}};
   peers[1].levels_offset = base::Offset(11);

@@ -420,13 +420,13 @@ TEST(Snapshot, LosesNothing) {
   }
 }
 
-TEST(Snapshot, KeepsTheFeaturesThatAreNotServed) {
+TEST(Snapshot, KeepsEveryFeature) {
   constexpr auto kHighest = metadata_version_of(kKnownMetadataVersionMax);
   Delta delta(full_image(1));
   ASSERT_TRUE(delta.apply(at30(level("metadata.version", kHighest.level()))));
   for (const auto* name : {"eligible.leader.replicas.version", "group.version", "share.version",
                            "streams.version", "transaction.version"}) {
-    ASSERT_TRUE(delta.apply(at30(level(name, known_range(name).max))));
+    ASSERT_TRUE(delta.apply(at30(level(name, supported_range(name).max))));
   }
   const auto records = snapshot_records(delta.image());
   for (const auto& record : records) {

@@ -27,32 +27,17 @@ constexpr Level kLevels[] = {
 };
 static_assert(std::size(kLevels) == kKnownMetadataVersionMax - kKnownMetadataVersionMin + 1);
 
-// Ordered by name.
-constexpr SupportedFeature kSupported[] = {
-    {kElrFeature, {0, 1}},
-    {kGroupFeature, {0, 1}},
-    {kKraftVersionFeature, {0, 1}},
-    {kMetadataVersionFeature, {kKnownMetadataVersionMin, kServedMetadataVersionMax}},
-    {kMoldauVersionFeature, {0, kSchemaChecksLevel}},
-    {kTransactionFeature, {0, 2}},
-};
-
 // Ordered by name. Of Feature.java and the enums that it names, and our own.
-constexpr SupportedFeature kKnown[] = {
+constexpr SupportedFeature kSupported[] = {
     {kElrFeature, {0, 1}},
     {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kKnownMetadataVersionMax}},
     {kMoldauVersionFeature, {0, kSchemaChecksLevel}},
-    {"share.version", {0, 2}},
-    {"streams.version", {0, 1}},
+    {kShareFeature, {0, kShareDeadLettersLevel}},
+    {kStreamsFeature, {0, kStreamsGroupsLevel}},
     {kTransactionFeature, {0, 2}},
 };
-
-FeatureRange find_range(std::span<const SupportedFeature> features, std::string_view name) {
-  const auto at = std::ranges::find(features, name, &SupportedFeature::name);
-  return at == features.end() ? FeatureRange{} : at->range;
-}
 
 const Level& level_of(std::int16_t level) {
   ASSERT(level >= kKnownMetadataVersionMin);
@@ -166,15 +151,27 @@ bool is_writable(const wire::MetadataRecord& record, std::int16_t version,
 
 std::span<const SupportedFeature> supported_features() { return kSupported; }
 
-FeatureRange supported_range(std::string_view feature) { return find_range(kSupported, feature); }
+FeatureRange supported_range(std::string_view feature) {
+  const auto* at = std::ranges::find(kSupported, feature, &SupportedFeature::name);
+  return at == std::end(kSupported) ? FeatureRange{} : at->range;
+}
 
-FeatureRange known_range(std::string_view feature) { return find_range(kKnown, feature); }
+std::vector<FeatureLevel> default_levels(MetadataVersion release) {
+  std::vector<FeatureLevel> levels;
+  if (release.elr_by_default()) levels.push_back({kElrFeature, 1});
+  if (release.consumer_groups_by_default()) levels.push_back({kGroupFeature, 1});
+  if (release.share_groups_by_default()) {
+    levels.push_back({kShareFeature, release.dead_letters_by_default() ? kShareDeadLettersLevel
+                                                                       : kShareGroupsLevel});
+  }
+  if (release.streams_groups_by_default()) levels.push_back({kStreamsFeature, kStreamsGroupsLevel});
+  if (release.transaction_version_2_by_default()) levels.push_back({kTransactionFeature, 2});
+  return levels;
+}
 
-std::optional<std::string> why_refused(std::string_view feature, std::int16_t level, bool alone) {
+std::optional<std::string> why_refused(std::string_view feature, std::int16_t level) {
   const FeatureRange served = supported_range(feature);
-  const FeatureRange known = known_range(feature);
   if (level == 0 || served.contains(level)) return std::nullopt;
-  if (alone && known.contains(level)) return std::nullopt;
   const auto named = [&](std::int16_t of) {
     std::string text = std::to_string(of);
     const auto version = MetadataVersion::from_level(of);
@@ -189,18 +186,14 @@ std::optional<std::string> why_refused(std::string_view feature, std::int16_t le
     return finalized + "serves up to " + named(served.max) +
            "; start the newer version, and lower the level with moldau cluster features downgrade";
   }
-  if (!known.contains(level)) {
-    return finalized +
-           (known.max == 0 ? "does not know that feature" : "knows up to " + named(known.max)) +
-           "; lower it with Kafka's kafka-features.sh while Apache Kafka runs on the directory, or "
-           "format a new one with moldau storage format";
+  if (level < served.min) {
+    return finalized + "serves from " + named(served.min) +
+           "; raise it with Kafka's kafka-features.sh while Apache Kafka runs on the directory";
   }
   return finalized +
-         (served.max == 0 ? "does not serve that feature yet"
-                          : "serves up to " + named(served.max)) +
-         ": only a broker and controller that is alone in its cluster keeps it all the same; "
-         "unregister the other brokers with Kafka's kafka-cluster.sh, or lower the level with "
-         "kafka-features.sh, while Apache Kafka runs on the directory";
+         (served.max == 0 ? "does not know that feature" : "knows up to " + named(served.max)) +
+         "; lower it with Kafka's kafka-features.sh while Apache Kafka runs on the directory, or "
+         "format a new one with moldau storage format";
 }
 
 }  // namespace moldau::metadata

@@ -1,8 +1,7 @@
 // Feature levels: what a finalized metadata.version allows, and which record versions it writes. A
 // record above the finalized level stops every Apache Kafka node of the cluster, so each record's
-// version is chosen here. Levels 7 (3.3-IV3) to 33 (4.4-IV2) are known; those we serve end at
-// kServedMetadataVersionMax, and what is above them is kept by a node that is alone. Pure; any
-// loop. Source: MetadataVersion.java, Feature.java (4.4).
+// version is chosen here. Levels 7 (3.3-IV3) to 33 (4.4-IV2) are served. Pure; any loop. Source:
+// MetadataVersion.java, Feature.java (4.4).
 #pragma once
 
 #include <compare>
@@ -11,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "wire/metadata_record.h"
 
@@ -21,6 +21,13 @@ inline constexpr std::string_view kKraftVersionFeature = "kraft.version";
 inline constexpr std::string_view kElrFeature = "eligible.leader.replicas.version";
 inline constexpr std::string_view kGroupFeature = "group.version";
 inline constexpr std::string_view kTransactionFeature = "transaction.version";
+// Neither of these two depends on a level of metadata.version in Kafka: that only decides what a
+// new cluster starts with. Ask as in `image.feature_level(kShareFeature) >= kShareGroupsLevel`.
+inline constexpr std::string_view kShareFeature = "share.version";
+inline constexpr std::int16_t kShareGroupsLevel = 1;
+inline constexpr std::int16_t kShareDeadLettersLevel = 2;
+inline constexpr std::string_view kStreamsFeature = "streams.version";
+inline constexpr std::int16_t kStreamsGroupsLevel = 1;
 // Never finalized. A broker lists it in its registration, with levels 0 to 1, to say that all it
 // acknowledges is on its disk: after a crash its replicas stay eligible to lead.
 inline constexpr std::string_view kSyncedWritesFeature = "moldau.synced.writes";
@@ -46,7 +53,10 @@ class MetadataVersion {
   [[nodiscard]] constexpr bool elr() const { return level_ >= 23; }
   [[nodiscard]] constexpr bool transaction_version_2_by_default() const { return level_ >= 24; }
   [[nodiscard]] constexpr bool elr_by_default() const { return level_ >= 26; }
+  [[nodiscard]] constexpr bool share_groups_by_default() const { return level_ >= 28; }
+  [[nodiscard]] constexpr bool streams_groups_by_default() const { return level_ >= 29; }
   [[nodiscard]] constexpr bool cordoned_log_dirs() const { return level_ >= 30; }
+  [[nodiscard]] constexpr bool dead_letters_by_default() const { return level_ >= 31; }
   [[nodiscard]] constexpr bool acl_networks() const { return level_ >= 32; }
   [[nodiscard]] constexpr bool controller_unregistration() const { return level_ >= 33; }
 
@@ -69,8 +79,7 @@ class MetadataVersion {
 
 inline constexpr std::int16_t kKnownMetadataVersionMin = 7;
 inline constexpr std::int16_t kKnownMetadataVersionMax = 33;
-inline constexpr std::int16_t kServedMetadataVersionMax = 30;
-inline constexpr MetadataVersion kDefaultMetadataVersion = metadata_version_of(30);
+inline constexpr MetadataVersion kDefaultMetadataVersion = metadata_version_of(33);
 
 // The version in which a record is written at a metadata.version.
 [[nodiscard]] std::int16_t record_version(const wire::MetadataRecord& record,
@@ -97,12 +106,15 @@ struct SupportedFeature {
 [[nodiscard]] std::span<const SupportedFeature> supported_features();
 // {0, 0} for a feature that we do not serve.
 [[nodiscard]] FeatureRange supported_range(std::string_view feature);
-// What Kafka 4.4 can finalize, and we can keep: the levels whose records we read and write again.
-// {0, 0} for a feature that it does not have.
-[[nodiscard]] FeatureRange known_range(std::string_view feature);
+// The levels that Kafka gives a new cluster of this release, ordered by name, without those that
+// are 0 and without metadata.version and kraft.version.
+struct FeatureLevel {
+  std::string_view name;
+  std::int16_t level = 0;
+};
+[[nodiscard]] std::vector<FeatureLevel> default_levels(MetadataVersion release);
 // For the operator of a cluster that has this level finalized: what is the matter and what to do.
-// Nothing when the level is served, nor when it is known and this node is `alone` in its cluster.
-[[nodiscard]] std::optional<std::string> why_refused(std::string_view feature, std::int16_t level,
-                                                     bool alone);
+// Nothing when the level is served.
+[[nodiscard]] std::optional<std::string> why_refused(std::string_view feature, std::int16_t level);
 
 }  // namespace moldau::metadata

@@ -145,31 +145,24 @@ TEST(MetadataVersion, EachRecordThatIsChosenIsWritable) {
   EXPECT_FALSE(is_writable(wire::BeginTransactionRecord(), 0, *MetadataVersion::from_level(12)));
 }
 
-TEST(MetadataVersion, ServesFiveFeatures) {
+TEST(MetadataVersion, ServesTheFeaturesOfKafka44) {
   EXPECT_EQ(supported_range("group.version"), (FeatureRange{.min = 0, .max = 1}));
   EXPECT_EQ(supported_range("transaction.version"), (FeatureRange{.min = 0, .max = 2}));
   EXPECT_EQ(supported_range(kElrFeature), (FeatureRange{.min = 0, .max = 1}));
-  EXPECT_EQ(supported_range("metadata.version"), (FeatureRange{.min = 7, .max = 30}));
+  EXPECT_EQ(supported_range("metadata.version"), (FeatureRange{.min = 7, .max = 33}));
   EXPECT_EQ(supported_range("kraft.version"), (FeatureRange{.min = 0, .max = 1}));
-  EXPECT_EQ(supported_range("share.version"), FeatureRange{});
+  EXPECT_EQ(supported_range("share.version"), (FeatureRange{.min = 0, .max = 2}));
+  EXPECT_EQ(supported_range("streams.version"), (FeatureRange{.min = 0, .max = 1}));
+  EXPECT_EQ(supported_range("tomorrow.version"), FeatureRange{});
 }
 
-TEST(MetadataVersion, KnowsMoreThanItServes) {
-  for (const SupportedFeature& served : supported_features()) {
-    const FeatureRange known = known_range(served.name);
-    EXPECT_TRUE(known.contains(served.range.min) && known.contains(served.range.max));
-  }
-  const auto refused = [](std::string_view feature, std::int16_t level, bool alone) {
-    return why_refused(feature, level, alone).has_value();
-  };
-  EXPECT_FALSE(refused("metadata.version", 30, false));
-  EXPECT_TRUE(refused("metadata.version", 31, false));
-  EXPECT_FALSE(refused("metadata.version", 33, true));
-  EXPECT_TRUE(refused("metadata.version", 34, true));
-  EXPECT_TRUE(refused("share.version", 1, false));
-  EXPECT_FALSE(refused("share.version", 2, true));
-  EXPECT_FALSE(refused("tomorrow.version", 0, false));
-  EXPECT_TRUE(refused("tomorrow.version", 1, true));
+TEST(MetadataVersion, RefusesWhatItDoesNotServe) {
+  EXPECT_FALSE(why_refused("metadata.version", 33));
+  EXPECT_TRUE(why_refused("metadata.version", 34).value_or("").contains("lower it"));
+  EXPECT_TRUE(why_refused("metadata.version", 6).value_or("").contains("raise it"));
+  EXPECT_FALSE(why_refused("share.version", 2));
+  EXPECT_FALSE(why_refused("tomorrow.version", 0));
+  EXPECT_TRUE(why_refused("tomorrow.version", 1));
 }
 
 }  // namespace

@@ -39,14 +39,6 @@ ErrorCode check_features(const View& view, const RegistrationRequest& request) {
   finalized[std::string(metadata::kMetadataVersionFeature)] = view.version().level();
   finalized[std::string(metadata::kKraftVersionFeature)] = view.settings.kraft_version;
   for (const auto& [name, level] : view.image().features()) finalized[name] = level;
-  const bool served = std::ranges::all_of(finalized, [](const auto& feature) {
-    return feature.second == 0 || metadata::supported_range(feature.first).contains(feature.second);
-  });
-  if (!served) {
-    // This node keeps such levels for as long as nobody else would have to follow them.
-    const bool own = request.broker_id == view.settings.node_id;
-    return own && view.is_alone() ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
-  }
   bool has_metadata_version = false;
   for (const auto& feature : request.features) {
     const auto at = finalized.find(feature.name);

@@ -179,18 +179,18 @@ class FeaturesTest : public ControllerTest {
 };
 
 TEST_F(FeaturesTest, OnlyWhatIsServedMayBeFinalized) {
-  EXPECT_EQ(update("metadata.version", 30), "NONE: ");
-  EXPECT_TRUE(update("metadata.version", 31).starts_with("INVALID_UPDATE_VERSION: "));
+  EXPECT_EQ(update("metadata.version", 33), "NONE: ");
+  EXPECT_TRUE(update("metadata.version", 34).starts_with("INVALID_UPDATE_VERSION: "));
   EXPECT_EQ(
-      update("share.version", 1),
+      update("share.version", 3),
       "INVALID_UPDATE_VERSION: The update failed for all features since the following feature "
-      "had an error: Invalid update version 1 for feature share.version. Local controller 100 "
-      "does not support this feature.");
+      "had an error: Invalid update version 3 for feature share.version. Local controller 100 "
+      "only supports versions 0-2");
   EXPECT_EQ(update("share.version", 0), "NONE: ");
   EXPECT_TRUE(update("metadata.version", -1).starts_with("INVALID_UPDATE_VERSION: "));
   EXPECT_EQ(update("kraft.version", 1), "NONE: ");
   EXPECT_TRUE(update("kraft.version", 0, 2).starts_with("INVALID_UPDATE_VERSION: "));
-  EXPECT_TRUE(update("metadata.version", 30, 0).starts_with("INVALID_UPDATE_VERSION: "));
+  EXPECT_TRUE(update("metadata.version", 33, 0).starts_with("INVALID_UPDATE_VERSION: "));
 }
 
 // Regression: a record of a feature that nobody knows came into the log.

@@ -85,7 +85,7 @@ ApiError update_metadata_version(const View& view, std::int16_t level, UpgradeTy
             .message = "Invalid metadata.version " + std::to_string(level) +
                        ". Valid versions are from " +
                        std::to_string(metadata::kKnownMetadataVersionMin) + " to " +
-                       std::to_string(metadata::kServedMetadataVersionMax) + "."};
+                       std::to_string(metadata::kKnownMetadataVersionMax) + "."};
   }
   if (*next < view.version() && MetadataVersion::metadata_changed(view.version(), *next)) {
     const std::string_view why =
@@ -139,7 +139,7 @@ ApiError update_one(const View& view, const Update& update,
     return refuse_level(update.feature, level, "Can't downgrade the version of this feature.");
   }
   // A record of a name that Kafka does not know would stay in the log without a meaning.
-  if (metadata::known_range(update.feature) == metadata::FeatureRange{}) {
+  if (metadata::supported_range(update.feature) == metadata::FeatureRange{}) {
     return refuse_level(update.feature, level, "Feature " + update.feature + " not found.");
   }
   if (update.feature == metadata::kMoldauVersionFeature) {

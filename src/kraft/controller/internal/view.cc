@@ -32,15 +32,6 @@ bool View::is_active(base::BrokerId broker) const {
   return registration != nullptr && registration->active();
 }
 
-bool View::is_alone() const {
-  for (const auto& [id, broker] : image().brokers()) {
-    if (id != settings.node_id) return false;
-  }
-  return settings.combined && std::ranges::all_of(settings.voters, [&](base::BrokerId voter) {
-           return voter == settings.node_id;
-         });
-}
-
 base::DirectoryId View::default_directory(base::BrokerId broker) const {
   const auto* registration = image().broker(broker);
   if (registration == nullptr) return base::kDirectoryUnassigned;

@@ -52,8 +52,6 @@ class View {
     return state.image.metadata_version().value_or(metadata::MetadataVersion());
   }
   [[nodiscard]] bool is_active(base::BrokerId broker) const;
-  // Whether this node is the whole cluster: its only voter, and the only broker that it knows.
-  [[nodiscard]] bool is_alone() const;
   // Where a new replica on this broker goes, when the broker does not say.
   [[nodiscard]] base::DirectoryId default_directory(base::BrokerId broker) const;
   // Values that topics fall back to, dynamic ones of this controller and of the cluster included.
