@@ -23,6 +23,7 @@ JAAS = f'{PLAIN} required username="ann" password="{MARK}" user_ann="{MARK}";'
 # by their size.
 PLANTED = {"AlterConfigs request", "IncrementalAlterConfigs request", "CreateTopics request",
            "ManageLink request", "ChangeLinks request", "StageFork request",
+           "ManageTier request",
            "DescribeConfigs response", "CreateTopics response", "ConfigRecord"}
 HARMLESS = {"AlterClientQuotas request", "DescribeClientQuotas response", "ClientQuotaRecord",
             "PlanFork response", "VisitSource response",  # topic settings

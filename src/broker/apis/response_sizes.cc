@@ -121,7 +121,7 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       // Only nodes send these, and they never wait. The broker has charged what an Envelope holds.
       kVote, kBeginQuorumEpoch, kEndQuorumEpoch, kAlterPartition, kEnvelope, kFetchSnapshot,
       kBrokerRegistration, kBrokerHeartbeat, kAllocateProducerIds, kControllerRegistration,
-      kAssignReplicasToDirs, kUpdateRaftVoter, kChangeLinks, kReportLinks};
+      kAssignReplicasToDirs, kUpdateRaftVoter, kChangeLinks, kReportLinks, kReportTier};
   return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
@@ -183,6 +183,7 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
     case kElectLeaders:
     case kListPartitionReassignments:
     case kDescribeLinks:
+    case kManageTier:
       return sizes.topics();
     case kReadSource:
       return kSourceReadBytes;

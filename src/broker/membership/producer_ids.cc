@@ -1,16 +1,22 @@
 #include "membership/producer_ids.h"
 
+#include <algorithm>
+
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
+#include "wire/tier_commands.h"
 
 namespace moldau::broker {
 
+void ProducerIds::raise_to(base::ProducerId lowest) { lowest_ = std::max(lowest_, lowest); }
+
 rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> ProducerIds::next() {
   const auto turn = co_await leasing_.lock();
-  if (next_ == end_) {
+  if (next_ == end_ || next_ < lowest_) {
     wire::AllocateProducerIdsRequest request;
     request.broker_id = node_id_;
     request.broker_epoch = broker_epoch_();
+    if (next_ < lowest_) request.unknown_tags.push_back(wire::lowest_producer_id_tag(lowest_));
     const auto block = co_await controller_->call<wire::AllocateProducerIdsResponse>(request);
     if (!block || block->error_code != wire::ErrorCode::kNone || block->producer_id_len <= 0) {
       co_return std::unexpected(wire::ErrorCode::kCoordinatorLoadInProgress);

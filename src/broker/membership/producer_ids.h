@@ -26,6 +26,8 @@ class ProducerIds {
 
   // The next id; kCoordinatorLoadInProgress (retriable) while the controller gives none.
   rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> next();
+  // From now on no id is lower, and the controller leases no lower block after this broker's next.
+  void raise_to(base::ProducerId lowest);
 
  private:
   ControllerChannel* controller_;
@@ -34,6 +36,7 @@ class ProducerIds {
   rt::Mutex leasing_;
   base::ProducerId next_{0};
   base::ProducerId end_{0};
+  base::ProducerId lowest_{0};
 };
 
 }  // namespace moldau::broker

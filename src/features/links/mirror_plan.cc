@@ -40,6 +40,8 @@ bool is_mirrored_key(std::string_view key) {
   const config::Key* known = config::find_key(config::Scope::kTopic, key);
   return known != nullptr && known->honoured() && std::ranges::count(kNeverMirrored, key) == 0 &&
          !config::is_link_key(key) && !key.starts_with("moldau.fork.") &&
+         // Each cluster has its own store, or none.
+         !key.starts_with("remote.") && !key.starts_with("local.retention.") &&
          // They ask the cluster's own registry. One without the schemas would refuse every record
          // after a failover.
          !key.starts_with("moldau.schema.") && key != config::kResidencyKey;

@@ -14,6 +14,7 @@
 #include "wire/frame.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/manage_link_request.h"
+#include "wire/manage_tier_request.h"
 #include "wire/printer.h"
 #include "wire/registry.h"
 #include "wire/stage_fork_request.h"
@@ -39,6 +40,10 @@ void hide_secrets(wire::ChangeLinksRequest& request) {
   }
 }
 void hide_secrets(wire::StageForkRequest& request) { request.secret = {}; }
+void hide_secrets(wire::ManageTierRequest& request) {
+  request.job = {};
+  if (request.fork) request.fork->secret = {};
+}
 void hide_secrets(wire::CreateTopicsRequest& request) {
   for (auto& topic : request.topics) hide_secrets(ConfigType::kTopic, topic.configs);
 }
@@ -72,6 +77,7 @@ constexpr HidingPrinter kHidingPrinters[] = {kHiding<wire::CreateTopicsRequest>,
                                              kHiding<wire::IncrementalAlterConfigsRequest>,
                                              kHiding<wire::ManageLinkRequest>,
                                              kHiding<wire::ChangeLinksRequest>,
+                                             kHiding<wire::ManageTierRequest>,
                                              kHiding<wire::StageForkRequest>};
 
 bool print_message(const wire::MessageInfo& info, std::int16_t version, wire::Reader& in,

@@ -1,4 +1,5 @@
-// LookUpKeys and PlanFork go to the leaders of their partitions, StageFork to the broker it names.
+// LookUpKeys and PlanFork go to the leaders of their partitions, StageFork and ManageTier to the
+// broker that they name.
 #include "gateway/internal/split_own.h"
 
 #include <algorithm>
@@ -6,6 +7,7 @@
 
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
+#include "wire/manage_tier_request.h"
 #include "wire/plan_fork_request.h"
 #include "wire/plan_fork_response.h"
 #include "wire/stage_fork_request.h"
@@ -32,6 +34,17 @@ void add_planned(wire::PlanForkResponse& whole, wire::PlanForkResponse& part,
   move_items(whole.partitions, part.partitions);
 }
 
+// For a broker that is away the entry responds, with an error.
+template <class Message>
+Split whole_for_named_broker(const Cutting& cutting) {
+  Message message;
+  if (auto refused = read_body(*cutting.shard, *cutting.request, message)) {
+    return {.refusal = std::move(refused)};
+  }
+  const Places& places = cutting.places;
+  return whole_for(cutting, places.is_live(message.broker_id) ? message.broker_id : places.entry());
+}
+
 }  // namespace
 
 Split split_look_up_keys(const Cutting& cutting) {
@@ -46,14 +59,12 @@ Split split_plan_fork(const Cutting& cutting) {
                            &merge_by<wire::PlanForkResponse, &add_planned>);
 }
 
-// For a broker that is away the entry responds, with an error.
 Split split_stage_fork(const Cutting& cutting) {
-  wire::StageForkRequest message;
-  if (auto refused = read_body(*cutting.shard, *cutting.request, message)) {
-    return {.refusal = std::move(refused)};
-  }
-  const Places& places = cutting.places;
-  return whole_for(cutting, places.is_live(message.broker_id) ? message.broker_id : places.entry());
+  return whole_for_named_broker<wire::StageForkRequest>(cutting);
+}
+
+Split split_manage_tier(const Cutting& cutting) {
+  return whole_for_named_broker<wire::ManageTierRequest>(cutting);
 }
 
 }  // namespace moldau::broker::gateway

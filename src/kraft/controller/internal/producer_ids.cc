@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
+#include "wire/tier_commands.h"
 
 namespace moldau::controller {
 
@@ -17,7 +18,8 @@ Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
     return decision;
   }
   const std::int64_t first = std::max<std::int64_t>(
-      {view.image().producer_ids().next.value(), floor.value() * kProducerIdBlock, 0});
+      {view.image().producer_ids().next.value(), floor.value() * kProducerIdBlock,
+       wire::lowest_producer_id_in(request.unknown_tags).value(), 0});
   if (first > std::numeric_limits<std::int64_t>::max() - kProducerIdBlock) {
     decision.response.error_code = ErrorCode::kUnknownServerError;
     return decision;

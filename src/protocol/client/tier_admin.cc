@@ -1,0 +1,90 @@
+#include "client/tier_admin.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "base/endian.h"
+#include "base/result.h"
+
+namespace moldau::client {
+namespace {
+
+// The id lets its holder read the job's result, so it must not be guessed.
+base::Uuid draw_tier_job(rt::Loop& loop) {
+  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
+  loop.fill_random(bytes);
+  return {.msb = base::load_be<std::uint64_t>(bytes.data()),
+          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
+}
+
+rt::Task<ClientResult<wire::ManageTierResponse>> ask_about_tier_job(
+    Cluster* cluster, wire::ManageTierRequest request) {
+  // Behind one address the client may not see that broker; the entry passes the request on.
+  const std::vector<BrokerInfo> known = cluster->brokers();
+  const bool seen = std::ranges::count(known, request.broker_id, &BrokerInfo::id) > 0;
+  const auto channel =
+      CO_TRY(co_await (seen ? cluster->channel(request.broker_id) : cluster->any_channel()));
+  auto response = co_await channel->call<wire::ManageTierResponse>(std::move(request));
+  if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
+    response.error().message =
+        "this cluster has no tier of Moldau: a broker is Apache Kafka, or Moldau before 0.6.0";
+  }
+  if (!response || response->error_code == wire::ErrorCode::kNone) co_return response;
+  co_return fail(response->error_code, response->error_message.empty()
+                                           ? wire::to_string(response->error_code)
+                                           : response->error_message);
+}
+
+bool tier_job_is_lost(const ClientError& error) {
+  if (error.kind == ClientErrorKind::kBroker) {
+    return error.code == wire::ErrorCode::kBrokerNotAvailable;
+  }
+  return Cluster::worth_retrying(error);
+}
+
+}  // namespace
+
+wire::ManageTierRequest tier_request(wire::TierCommand command, base::Duration timeout) {
+  wire::ManageTierRequest request;
+  request.command = std::to_underlying(command);
+  request.timeout_ms = std::chrono::duration_cast<base::Milliseconds64>(timeout);
+  return request;
+}
+
+rt::Task<ClientResult<wire::ManageTierResponse>> run_tier_job(Cluster* cluster,
+                                                              wire::ManageTierRequest request,
+                                                              TierJobOptions options) {
+  // After so many failures in a row, any broker may take the job.
+  constexpr int kAttemptsAtOneBroker = 3;
+  request.job = draw_tier_job(cluster->loop());
+  base::Instant deadline = cluster->default_deadline();
+  CO_TRY(co_await cluster->refresh(std::nullopt, deadline));
+  Backoff delays = cluster->backoff();
+  for (int failures = 0;;) {
+    request.cancel = options.token.stop_requested();
+    auto response = co_await ask_about_tier_job(cluster, request);
+    if (request.cancel) co_return std::unexpected(Cluster::stopped());
+    if (response) {
+      if (response->done) co_return response;
+      if (options.progress) options.progress(*response);
+      request.broker_id = response->broker_id;
+      deadline = cluster->default_deadline();
+      delays = cluster->backoff();
+      failures = 0;
+      continue;
+    }
+    if (!tier_job_is_lost(response.error()) ||
+        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
+      co_return response;
+    }
+    if (++failures >= kAttemptsAtOneBroker) request.broker_id = base::kNoBroker;
+  }
+}
+
+bool is_safe(const wire::ManageTierResponse& response) {
+  return std::ranges::none_of(response.findings, &wire::ManageTierResponse::Finding::unsafe);
+}
+
+}  // namespace moldau::client
