@@ -46,6 +46,7 @@ class Message:
     stem: str  # the file's name, for example fetch_request
     versions: tuple[int, int]
     place: str = ""  # file:line of its head
+    own: bool = False  # its file is in own/
     key: int | None = None
     stable: int | None = None  # last version that Kafka calls stable
     flexible: int | None = None  # first flexible version

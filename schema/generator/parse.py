@@ -93,7 +93,8 @@ class Parser:
             raise self.error(f"a message begins with one of: {', '.join(sorted(KINDS))}")
         kind, name = words[:2]
         suffix = kind.capitalize() if kind in ("request", "response") else ""
-        message = Message(kind=kind, name=name + suffix, stem=self.path.stem, versions=(0, 0))
+        message = Message(kind=kind, name=name + suffix, stem=self.path.stem, versions=(0, 0),
+                          own=self.path.parent.name == "own")
         values = iter(words[2:])
         for word in values:
             if word == "forwardable":

@@ -2,7 +2,6 @@
 
 from generator.model import Message
 
-OWN_KEYS_FROM = 32100  # wire/own_apis.h
 
 
 def kind_constant(kind: str) -> str:
@@ -35,8 +34,8 @@ def flexible_of(message: Message) -> str:
 
 
 def is_own(message: Message) -> bool:
-    """Moldau's own requests and responses, which are listed apart from Kafka's."""
-    return message.kind in ("request", "response") and (message.key or 0) >= OWN_KEYS_FROM
+    """Moldau's own messages, which are listed apart from Kafka's."""
+    return message.own
 
 
 def registry_source(messages: list[Message]) -> str:
