@@ -3,7 +3,6 @@
 from generator.model import Message
 
 
-
 def kind_constant(kind: str) -> str:
     return "MessageKind::k" + "".join(part.capitalize() for part in kind.split("_"))
 
