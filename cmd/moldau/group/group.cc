@@ -9,6 +9,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/group/group_changes.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "survey/group_lag.h"
 
@@ -60,23 +61,45 @@ std::optional<base::Duration> behind(const survey::PartitionLag& lag, base::Time
   return std::chrono::milliseconds(std::max<std::int64_t>(0, now - *lag.unread_since));
 }
 
+// Of a share group, whose members read the same partitions.
+void print_share_tables(const survey::GroupLag& lag, base::Timestamp now) {
+  Table partitions({"TOPIC", ">PARTITION", ">START", ">END", ">LAG", ">BEHIND", ">MEMBERS"});
+  for (const survey::PartitionLag& one : lag.partitions) {
+    partitions.add({one.partition.topic.value(), std::to_string(one.partition.partition.value()),
+                    one.committed ? std::to_string(one.committed->value()) : std::string(kNone),
+                    one.offsets ? std::to_string(one.offsets->latest.value()) : std::string(kNone),
+                    text_of(one.records()), text_of(behind(one, now)),
+                    std::to_string(one.members.size())});
+  }
+  partitions.print();
+  if (lag.group.members.empty()) return;
+  Table members({"MEMBER", "CLIENT", "HOST", "PARTITIONS"});
+  for (const client::DescribedMember& member : lag.group.members) {
+    members.add({member.id, member.client_id, member.host,
+                 member.assigned.empty() ? std::string(kNone) : short_list(member.assigned)});
+  }
+  std::cout << "\n";
+  members.print();
+}
+
 void print_group(const survey::GroupLag& lag, base::Timestamp now) {
   const auto& group = lag.group;
   std::cout << escaped(group.id.value()) << "  " << group.state;
   if (!group.assignor.empty()) std::cout << ", " << escaped(group.assignor);
   std::cout << ", " << group.members.size() << (group.members.size() == 1 ? " member" : " members");
-  if (!group.classic) std::cout << ", consumer protocol";
+  if (group.type != "classic") std::cout << ", " << group.type << " protocol";
   const auto classic = std::ranges::count(group.members, true, &client::DescribedMember::classic);
-  if (!group.classic && classic > 0) std::cout << " (" << classic << " still classic)";
+  if (group.type == "consumer" && classic > 0) std::cout << " (" << classic << " still classic)";
   if (const auto& last = group.last_rebalance) {
     std::cout << "; last rebalance at " << iso_time(last->at) << ": " << escaped(last->reason);
   }
   std::cout << "\n";
+  if (group.type == "share") return print_share_tables(lag, now);
   Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">END", ">LAG", ">BEHIND", "MEMBER", "HOST"});
   for (const survey::PartitionLag& partition : lag.partitions) {
     const auto time = behind(partition, now);
     const client::DescribedMember* member =
-        partition.member ? &group.members[*partition.member] : nullptr;
+        partition.members.empty() ? nullptr : &group.members[partition.members.front()];
     table.add(
         {partition.partition.topic.value(), std::to_string(partition.partition.partition.value()),
          partition.committed ? std::to_string(partition.committed->value()) : std::string(kNone),
@@ -95,8 +118,6 @@ void print_group(const survey::GroupLag& lag, base::Timestamp now) {
   table.print();
 }
 
-std::string_view type_name(bool classic) { return classic ? "classic" : "consumer"; }
-
 json::value rebalance_document(const std::optional<wire::LastRebalance>& last) {
   if (!last) return nullptr;
   return json::object{{"time", iso_time(last->at)}, {"reason", last->reason}};
@@ -112,7 +133,7 @@ json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
                                    {"instance_id", member.instance_id},
                                    {"client_id", member.client_id},
                                    {"host", member.host},
-                                   {"type", type_name(member.classic)},
+                                   {"type", member.classic ? "classic" : lag.group.type},
                                    {"partitions", member.assigned.size()}});
   }
   json::array partitions;
@@ -129,12 +150,16 @@ json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
     if (const auto time = behind(partition, now)) {
       entry["seconds_behind"] = std::chrono::duration<double>(*time).count();
     }
-    if (partition.member) entry["member_id"] = lag.group.members[*partition.member].id;
+    json::array ids;
+    for (const std::size_t member : partition.members)
+      ids.emplace_back(lag.group.members[member].id);
+    if (!ids.empty()) entry["member_id"] = ids.front();
+    if (lag.group.type == "share") entry["member_ids"] = std::move(ids);
     partitions.push_back(std::move(entry));
   }
   return {{"group", lag.group.id.value()},
           {"state", lag.group.state},
-          {"type", type_name(lag.group.classic)},
+          {"type", lag.group.type},
           {"protocol", lag.group.assignor},
           {"last_rebalance", rebalance_document(lag.group.last_rebalance)},
           {"members", std::move(members)},
@@ -164,9 +189,8 @@ rt::Task<int> describe_groups(client::Cluster& cluster, const GroupOptions& opti
 
 void add_reset(CLI::App& group, Action& action) {
   auto options = std::make_shared<GroupOptions>();
-  CLI::App* command =
-      add_client_command(group, "reset", "Reset the committed offsets of a stopped group", options,
-                         reset_group, action);
+  CLI::App* command = add_client_command(group, "reset", "Reset the offsets of a stopped group",
+                                         options, reset_group, action);
   command->add_option("name,--group", options->names, "Name of the group; also as --group")
       ->required()
       ->expected(1);
@@ -190,6 +214,8 @@ void add_reset(CLI::App& group, Action& action) {
                    "Lines of TOPIC,PARTITION,OFFSET, as export writes them")
       ->check(CLI::ExistingFile);
   where->require_option(1);
+  command->add_flag("--share", options->share,
+                    "A group that does not exist yet is made as a share group");
   CLI::Option* execute =
       command->add_flag("--execute", options->execute, "Do it; without this it is only shown");
   command->add_flag("--dry-run")
@@ -198,7 +224,8 @@ void add_reset(CLI::App& group, Action& action) {
   command->footer(
       "Examples:\n"
       "  moldau group reset billing --to beginning\n"
-      "  moldau group reset billing --topic orders:0,2 --ago 2h --execute");
+      "  moldau group reset billing --topic orders:0,2 --ago 2h --execute\n"
+      "  moldau group reset workers --share --topic jobs --to beginning --execute");
 }
 
 void add_watch(CLI::App& group, Action& action) {
@@ -220,7 +247,8 @@ void add_watch(CLI::App& group, Action& action) {
 }  // namespace
 
 void add_group(CLI::App& app, Action& action) {
-  CLI::App* group = app.add_subcommand("group", "Consumer groups: lag, members, offsets");
+  CLI::App* group =
+      app.add_subcommand("group", "Consumer groups and share groups: lag, members, offsets");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n"

@@ -19,9 +19,10 @@ using CommittedOffsets = std::map<base::TopicPartition, base::Offset>;
 // so that a misspelt name is no success.
 rt::Task<ClientResult<CommittedOffsets>> offsets_to_delete(client::GroupAdmin& admin,
                                                            base::GroupId group,
-                                                           const std::vector<std::string>& topics) {
+                                                           const std::vector<std::string>& topics,
+                                                           client::OffsetKind kind) {
   CommittedOffsets committed;
-  for (const auto& said : CO_TRY(co_await admin.committed(group))) {
+  for (const auto& said : CO_TRY(co_await admin.committed(group, kind))) {
     committed[said.partition] = said.offset;
   }
   const auto nothing_for = [&](const std::string& what) {
@@ -31,6 +32,12 @@ rt::Task<ClientResult<CommittedOffsets>> offsets_to_delete(client::GroupAdmin& a
   CommittedOffsets chosen;
   for (const std::string& text : topics) {
     const auto named = CO_TRY(parse_partitions(text));
+    if (!named.empty() && kind == client::OffsetKind::kShareStart) {
+      co_return client::fail(
+          client::ClientErrorKind::kUsage,
+          "--topic " + text +
+              ": a share group's offsets are deleted for a whole topic; name no partitions");
+    }
     for (const base::TopicPartition& partition : named) {
       const auto at = committed.find(partition);
       if (at == committed.end()) co_return nothing_for(partition.to_string());
@@ -48,29 +55,43 @@ rt::Task<ClientResult<CommittedOffsets>> offsets_to_delete(client::GroupAdmin& a
   co_return chosen;
 }
 
-// Yields what was there. With topics the group stays.
-rt::Task<ClientResult<CommittedOffsets>> delete_group(client::GroupAdmin& admin,
-                                                      base::GroupId group,
-                                                      const std::vector<std::string>& topics) {
+struct DeletedOffsets {
   CommittedOffsets offsets;
+  client::OffsetKind kind = client::OffsetKind::kCommitted;
+};
+
+// Yields what was there. With topics the group stays.
+rt::Task<ClientResult<DeletedOffsets>> delete_group(client::GroupAdmin& admin, base::GroupId group,
+                                                    const std::vector<std::string>& topics) {
+  DeletedOffsets deleted;
   if (topics.empty()) {
     CO_TRY(co_await admin.remove(group));
-    co_return offsets;
+    co_return deleted;
   }
-  offsets = CO_TRY(co_await offsets_to_delete(admin, group, topics));
+  deleted.kind = CO_TRY(co_await admin.offset_kind(group));
+  deleted.offsets = CO_TRY(co_await offsets_to_delete(admin, group, topics, deleted.kind));
   std::vector<base::TopicPartition> partitions;
-  for (const auto& [partition, offset] : offsets) partitions.push_back(partition);
-  CO_TRY(co_await admin.remove_offsets(group, std::move(partitions)));
-  co_return offsets;
+  std::vector<base::TopicName> names;
+  for (const auto& [partition, offset] : deleted.offsets) {
+    partitions.push_back(partition);
+    if (names.empty() || names.back() != partition.topic) names.push_back(partition.topic);
+  }
+  if (deleted.kind == client::OffsetKind::kShareStart) {
+    CO_TRY(co_await admin.remove_share_offsets(group, std::move(names)));
+  } else {
+    CO_TRY(co_await admin.remove_offsets(group, std::move(partitions)));
+  }
+  co_return deleted;
 }
 
-void print_deleted(const std::string& group, const CommittedOffsets& offsets) {
+void print_deleted(const std::string& group, const DeletedOffsets& deleted) {
+  const CommittedOffsets& offsets = deleted.offsets;
   if (offsets.empty()) {
     std::cout << "deleted group " << escaped(group) << "\n";
     return;
   }
   std::cout << "deleted offsets of group " << escaped(group) << "\n";
-  Table table({"TOPIC", ">PARTITION", ">COMMITTED"});
+  Table table({"TOPIC", ">PARTITION", offset_head(deleted.kind)});
   for (const auto& [partition, offset] : offsets) {
     table.add({partition.topic.value(), std::to_string(partition.partition.value()),
                std::to_string(offset.value())});
@@ -111,7 +132,7 @@ rt::Task<int> delete_groups(client::Cluster& cluster, const GroupOptions& option
     } else if (!options.client.json) {
       print_deleted(name, *deleted);
     }
-    if (deleted && !options.topics.empty()) entry["offsets"] = offsets_document(*deleted);
+    if (deleted && !options.topics.empty()) entry["offsets"] = offsets_document(deleted->offsets);
     documents.push_back(std::move(entry));
   }
   if (options.client.json) print_json(documents);

@@ -135,11 +135,11 @@ rt::Task<ClientResult<void>> keep_in_range(client::Cluster& cluster, Offsets& of
   co_return {};
 }
 
-rt::Task<ClientResult<ResetPlan>> plan_reset(client::Cluster& cluster,
-                                             const GroupOptions& options) {
+rt::Task<ClientResult<ResetPlan>> plan_reset(client::Cluster& cluster, const GroupOptions& options,
+                                             client::OffsetKind kind) {
   client::GroupAdmin admin(cluster);
   Offsets committed;
-  for (const auto& said : CO_TRY(co_await admin.committed(base::GroupId(options.names[0])))) {
+  for (const auto& said : CO_TRY(co_await admin.committed(base::GroupId(options.names[0]), kind))) {
     committed[said.partition] = said.offset;
   }
   Offsets offsets = CO_TRY(co_await new_offsets(cluster, options, committed));
@@ -154,9 +154,9 @@ rt::Task<ClientResult<ResetPlan>> plan_reset(client::Cluster& cluster,
   co_return plan;
 }
 
-void print_plan(const ResetPlan& plan, const GroupOptions& options) {
+void print_plan(const ResetPlan& plan, const GroupOptions& options, client::OffsetKind kind) {
   json::array documents;
-  Table table({"TOPIC", ">PARTITION", ">COMMITTED", ">NEW OFFSET"});
+  Table table({"TOPIC", ">PARTITION", offset_head(kind), ">NEW OFFSET"});
   for (const auto& [partition, change] : plan) {
     const std::string before = change.committed ? std::to_string(change.committed->value()) : "-";
     table.add({partition.topic.value(), std::to_string(partition.partition.value()), before,
@@ -194,27 +194,34 @@ ClientResult<std::vector<base::TopicPartition>> parse_partitions(const std::stri
 }
 
 rt::Task<int> reset_group(client::Cluster& cluster, const GroupOptions& options) {
-  const auto plan = co_await plan_reset(cluster, options);
+  client::GroupAdmin admin(cluster);
+  const base::GroupId group(options.names[0]);
+  ClientResult<client::OffsetKind> kind = client::OffsetKind::kShareStart;
+  if (!options.share) kind = co_await admin.offset_kind(group);
+  if (!kind) co_return failed(kind.error());
+  const auto plan = co_await plan_reset(cluster, options, *kind);
   if (!plan) co_return failed(plan.error());
   if (options.execute) {
     std::vector<client::CommittedOffset> offsets;
     for (const auto& [partition, change] : *plan) {
       offsets.push_back({.partition = partition, .offset = change.offset});
     }
-    client::GroupAdmin admin(cluster);
-    const auto done = co_await admin.commit(base::GroupId(options.names[0]), std::move(offsets));
+    const auto done = co_await admin.commit(group, std::move(offsets), *kind);
     if (!done) co_return failed(done.error());
   }
-  print_plan(*plan, options);
+  print_plan(*plan, options, *kind);
   co_return kExitDone;
 }
 
 rt::Task<int> export_group(client::Cluster& cluster, const GroupOptions& options) {
   client::GroupAdmin admin(cluster);
-  const auto committed = co_await admin.committed(base::GroupId(options.names[0]));
+  const base::GroupId group(options.names[0]);
+  const auto kind = co_await admin.offset_kind(group);
+  if (!kind) co_return failed(kind.error());
+  const auto committed = co_await admin.committed(group, *kind);
   if (!committed) co_return failed(committed.error());
   json::array documents;
-  for (const auto& [partition, offset] : *committed) {
+  for (const auto& [partition, offset, unfinished] : *committed) {
     documents.push_back(json::object{{"topic", partition.topic.value()},
                                      {"partition", partition.partition.value()},
                                      {"offset", offset.value()}});

@@ -61,8 +61,9 @@ class GroupWatch {
     std::int64_t lag = 0;
     for (const survey::PartitionLag& partition : group.partitions) {
       lag += partition.records().value_or(0);
-      if (joining || !partition.member) continue;
-      now.owners[partition.partition] = group.group.members[*partition.member].id;
+      // The partitions of a share group have no owners.
+      if (joining || partition.members.empty() || group.group.type == "share") continue;
+      now.owners[partition.partition] = group.group.members[partition.members.front()].id;
     }
     // At first there is nothing before it that a missing group would differ from.
     if (!lag_ && now.state.empty()) tell({.kind = GroupChange::Kind::kState}, now);

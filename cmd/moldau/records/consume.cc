@@ -24,6 +24,7 @@ struct ConsumeOptions {
   std::vector<std::string> topics;
   std::vector<std::int32_t> partitions;
   std::string group;
+  std::string share_group;
   std::string from = "end";
   std::string until;
   std::string isolation = "read_uncommitted";
@@ -52,12 +53,29 @@ Escape escape_of(const ConsumeOptions& options) {
   return is_terminal(STDOUT_FILENO) && !options.raw ? Escape::kTerminal : Escape::kNone;
 }
 
+// Where a share group begins and what it sees are settings of the group, for all its members.
+std::expected<void, std::string> check_share_options(const ConsumeOptions& options) {
+  const std::string set = "`moldau config set group " + options.share_group + " ";
+  if (options.from != "end") {
+    return std::unexpected("a share group does not take --from: " + set +
+                           "share.auto.offset.reset=earliest` lets a new one begin with the oldest "
+                           "record, and `moldau group reset` moves one");
+  }
+  if (options.isolation != "read_uncommitted") {
+    return std::unexpected("a share group does not take --isolation: run " + set +
+                           "share.isolation.level=read_committed`");
+  }
+  return {};
+}
+
 std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
                                                 base::Timestamp now) {
   const std::set<base::TopicName> topics(options.topics.begin(), options.topics.end());
   ConsumePlan plan{.topics = {topics.begin(), topics.end()},
                    .partitions = {options.partitions.begin(), options.partitions.end()},
-                   .group = options.group};
+                   .group = options.group,
+                   .share_group = options.share_group};
+  if (!options.share_group.empty()) TRY(check_share_options(options));
   plan.count = options.count;
   plan.read_committed = options.isolation == "read_committed";
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
@@ -149,6 +167,16 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
       ->type_name("NAME[=PATTERN]");
 }
 
+void add_share_group(CLI::App& command, ConsumeOptions& options) {
+  CLI::Option* shared = command.add_option(
+      "--share-group", options.share_group,
+      "Consume as a member of this share group; accepts each record once it is printed");
+  // A record that a filter passes over would be lost to the other members.
+  for (const char* other : {"--group", "--partition", "--until", "--key", "--header"}) {
+    shared->excludes(other);
+  }
+}
+
 void add_output(CLI::App& command, ConsumeOptions& options) {
   command.add_option("--format", options.format,
                      "Text of a record: %t topic, %p partition, %o offset, %T timestamp, %k key, "
@@ -174,6 +202,7 @@ void add_consume(CLI::App& app, Action& action) {
   CLI::App* command = app.add_subcommand("consume", "Print the records of topics");
   options->client.add_to(*command);
   add_range(*command, *options);
+  add_share_group(*command, *options);
   add_output(*command, *options);
   command->footer(
       "Examples:\n"
@@ -185,6 +214,7 @@ void add_consume(CLI::App& app, Action& action) {
       "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"
       "  moldau consume orders --from beginning --exit --isolation read_committed\n"
       "  moldau consume orders --group billing --from beginning >>orders.txt\n"
+      "  moldau consume jobs --share-group workers --count 1\n"
       "  moldau consume orders --from beginning --exit --json >orders.json  # a copy of the topic\n"
       "  moldau produce copy orders.json --json-lines                       # and back");
   command->callback(

@@ -14,7 +14,6 @@ using client::ClientErrorKind;
 using client::ClientResult;
 using Start = client::StartAt::Kind;
 
-constexpr std::size_t kFlushBytes = std::size_t{256} << 10;
 // How soon a stop, or another member of the group, is noticed.
 constexpr auto kPollTime = std::chrono::milliseconds(200);
 constexpr auto kCommitInterval = std::chrono::seconds(1);
@@ -39,7 +38,12 @@ ConsumeRun::ConsumeRun(client::Cluster& cluster, ConsumePlan plan, rt::StopToken
 
 rt::Task<ClientResult<void>> ConsumeRun::run() {
   CO_TRY(co_await check_plan());
-  Result result = plan_.group.empty() ? co_await read_topics() : co_await read_as_member();
+  Result result;
+  if (!plan_.share_group.empty()) {
+    result = co_await read_shared();
+  } else {
+    result = plan_.group.empty() ? co_await read_topics() : co_await read_as_member();
+  }
   co_await out_.finish();
   progress_.clear();
   co_return result;
@@ -216,9 +220,7 @@ rt::Task<ClientResult<void>> ConsumeRun::print(client::ConsumedBatch* batch) {
   record::RecordView record;
   base::Offset next = batch->next_offset();
   while (CO_TRY(batch->next(record))) {
-    ++read_.records;
-    read_.bytes +=
-        (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+    count_read(record);
     if (!try_decode(partition, RecordPart::kKey, record)) {
       CO_TRY(co_await decode(&partition, RecordPart::kKey, &record));
     }
@@ -236,6 +238,11 @@ rt::Task<ClientResult<void>> ConsumeRun::print(client::ConsumedBatch* batch) {
   }
   if (!plan_.group.empty()) positions_[partition] = next;
   co_return {};
+}
+
+void ConsumeRun::count_read(const record::RecordView& record) {
+  ++read_.records;
+  read_.bytes += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
 bool ConsumeRun::try_decode(const base::TopicPartition& partition, RecordPart part,
@@ -278,7 +285,8 @@ void ConsumeRun::append(const base::TopicPartition& partition, const record::Rec
 void ConsumeRun::say_waiting() {
   if (!std::exchange(plan_.say_waiting, false)) return;
   progress_.clear();
-  const bool from_end = plan_.from.kind == Start::kLatest && plan_.group.empty();
+  const bool from_end =
+      plan_.from.kind == Start::kLatest && plan_.group.empty() && plan_.share_group.empty();
   print_error(std::string("waiting for new records; ") +
               (from_end ? "--from-beginning shows the old ones too, " : "") + "Ctrl-C ends");
 }

@@ -10,6 +10,7 @@
 
 #include "client/consumer.h"
 #include "client/group_member.h"
+#include "client/share_consumer.h"
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/records/output_stream.h"
 #include "cmd/moldau/records/record_decoding.h"
@@ -23,6 +24,7 @@ struct ConsumePlan {
   std::vector<base::TopicName> topics;
   std::vector<base::PartitionIndex> partitions;  // of each topic; empty: all
   std::string group;                             // empty: outside of any
+  std::string share_group;                       // in place of that
   client::StartAt from;                          // of a group: where it has committed nothing
   std::optional<client::StartAt> until;
   std::optional<std::uint64_t> count;
@@ -49,6 +51,7 @@ class ConsumeRun {
 
  private:
   using Result = client::ClientResult<void>;
+  static constexpr std::size_t kFlushBytes = std::size_t{256} << 10;
 
   rt::Task<Result> check_plan();
   rt::Task<Result> read_topics();
@@ -59,12 +62,22 @@ class ConsumeRun {
   rt::Task<Result> commit(client::GroupMember& member);
   rt::Task<Result> commit_last(client::GroupMember& member);
 
+  rt::Task<Result> read_shared();
+  rt::Task<Result> follow_share(client::ShareConsumer* consumer);
+  rt::Task<Result> print_acquired(client::ShareConsumer* consumer);
+  rt::Task<Result> append_acquired(client::ShareConsumer* consumer,
+                                   std::vector<client::RecordLock>* locks);
+  void note_unconfirmed(client::ShareConsumer& consumer);
+  rt::Task<Result> find_share_ends();
+  rt::Task<client::ClientResult<bool>> reached_share_ends(std::uint64_t empty_fetches);
+
   [[nodiscard]] bool over(const client::Consumer& consumer) const;
   [[nodiscard]] bool enough() const;
   // Prints the next batch, waiting a little when there is none.
   rt::Task<Result> step(client::Consumer& consumer);
   rt::Task<Result> set_end(client::Consumer& consumer);
   rt::Task<Result> print(client::ConsumedBatch* batch);
+  void count_read(const record::RecordView& record);
   // False when it is not done without the registry.
   [[nodiscard]] bool try_decode(const base::TopicPartition& partition, RecordPart part,
                                 record::RecordView& record) const;
@@ -85,6 +98,9 @@ class ConsumeRun {
   std::map<base::TopicPartition, base::Offset> positions_;  // of a member: not committed yet
   // The consumer's positions as pass_markers() saw them. None for a batch that is partly printed.
   std::map<base::TopicPartition, base::Offset> passed_;
+  std::map<base::TopicPartition, base::Offset> share_ends_;  // of those that have records
+  std::uint64_t unconfirmed_ = 0;
+  std::string unconfirmed_why_;
 };
 
 }  // namespace moldau::cmd

@@ -191,7 +191,8 @@ class TopicEnds {
     co_return GroupPosition{.partition = committed.partition,
                             .committed = committed.offset,
                             .offsets = range,
-                            .old = first_unread < young};
+                            .old = first_unread < young && committed.unfinished != 0,
+                            .unfinished = committed.unfinished};
   }
 
  private:
@@ -230,7 +231,7 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
     GroupFacts group{.name = listed.id.value(),
                      .has_members = listed.state != "Empty" && listed.state != "Dead",
                      .positions = {}};
-    const auto committed = co_await admin.committed(listed.id);
+    const auto committed = co_await admin.committed(listed.id, client::offset_kind_of(listed.type));
     if (!committed) {
       facts.not_seen.push_back(committed.error().message);
       continue;

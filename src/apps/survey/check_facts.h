@@ -35,6 +35,7 @@ struct GroupPosition {
   base::Offset committed;
   client::OffsetRange offsets;
   bool old = false;  // the first record that it has not read is older than kOldRecords
+  std::optional<std::int64_t> unfinished = std::nullopt;  // of a share group
 };
 inline constexpr auto kOldRecords = std::chrono::hours(1);
 

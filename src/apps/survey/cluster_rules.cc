@@ -330,8 +330,12 @@ GroupLosses losses_of(const GroupFacts& group) {
   for (const GroupPosition& position : group.positions) {
     const std::int64_t earliest = position.offsets.earliest.value();
     const std::int64_t from = std::max(position.committed.value(), earliest);
-    losses.lost += std::max<std::int64_t>(0, earliest - position.committed.value());
-    losses.unread += std::max<std::int64_t>(0, position.offsets.latest.value() - from);
+    const std::int64_t gone = std::max<std::int64_t>(0, earliest - position.committed.value());
+    const std::int64_t left = std::max<std::int64_t>(0, position.offsets.latest.value() - from);
+    // A share group may have finished records behind its start offset: no more than these count.
+    const std::int64_t unfinished = position.unfinished.value_or(gone + left);
+    losses.lost += std::clamp<std::int64_t>(unfinished - left, 0, gone);
+    losses.unread += std::min(unfinished, left);
     losses.old = losses.old || position.old;
   }
   return losses;

@@ -53,7 +53,8 @@ std::optional<std::int64_t> PartitionLag::records() const {
   if (!committed || !offsets) return std::nullopt;
   // The log may have lost its beginning, or its end, since.
   const base::Offset from = std::max(first_unread.value_or(*committed), offsets->earliest);
-  return std::max<std::int64_t>(0, offsets->latest.value() - from.value());
+  const std::int64_t left = std::max<std::int64_t>(0, offsets->latest.value() - from.value());
+  return std::min(left, unfinished.value_or(left));
 }
 
 rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, base::GroupId group,
@@ -61,12 +62,14 @@ rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, bas
   client::GroupAdmin admin(cluster);
   GroupLag result{.group = CO_TRY(co_await admin.describe(group)), .partitions = {}};
   Lags lags;
-  for (const auto& [partition, offset] : CO_TRY(co_await admin.committed(group))) {
-    lags[partition].committed = offset;
+  const client::OffsetKind kind = client::offset_kind_of(result.group.type);
+  for (const client::CommittedOffset& said : CO_TRY(co_await admin.committed(group, kind))) {
+    lags[said.partition].committed = said.offset;
+    lags[said.partition].unfinished = said.unfinished;
   }
   for (std::size_t i = 0; i < result.group.members.size(); ++i) {
     for (const base::TopicPartition& partition : result.group.members[i].assigned) {
-      lags[partition].member = i;
+      lags[partition].members.push_back(i);
     }
   }
   CO_TRY(co_await add_ends(cluster, lags));

@@ -15,11 +15,13 @@ namespace moldau::survey {
 
 struct PartitionLag {
   base::TopicPartition partition;
-  std::optional<base::Offset> committed;
+  std::optional<base::Offset> committed;        // of a share group: its start offset
   std::optional<client::OffsetRange> offsets;   // none when gone, or without a leader
   std::optional<base::Timestamp> unread_since;  // of the first record not read; none without lag
-  std::optional<std::size_t> member;            // in GroupLag::group
+  std::vector<std::size_t> members;             // in GroupLag::group; several in a share group
   std::optional<base::Offset> first_unread;     // behind markers and aborted records
+  // Of a share group, which may have finished records behind its start offset.
+  std::optional<std::int64_t> unfinished;
 
   // Records left in the log that the group has not read. Nothing without a committed offset.
   [[nodiscard]] std::optional<std::int64_t> records() const;

@@ -22,6 +22,16 @@ TEST(GroupLagRecords, AreThoseThatCanStillBeRead) {
   EXPECT_EQ(lag_of(7, 0, 5), 0) << "the log was cut";
 }
 
+TEST(GroupLagRecords, OfAShareGroupAreUnfinishedAndCanStillBeRead) {
+  PartitionLag lag;
+  lag.committed = base::Offset(2);
+  lag.offsets = {.earliest = base::Offset(0), .latest = base::Offset(10)};
+  lag.unfinished = 3;
+  EXPECT_EQ(lag.records(), 3);
+  lag.offsets->earliest = base::Offset(9);
+  EXPECT_EQ(lag.records(), 1);
+}
+
 TEST(GroupLagRecords, AreUnknownWithoutAnOffsetOrAnEnd) {
   PartitionLag lag;
   lag.offsets = {.earliest = base::Offset(0), .latest = base::Offset(5)};

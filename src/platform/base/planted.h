@@ -34,6 +34,12 @@ enum class PlantedBug : std::uint8_t {
   kOneAssignmentForAll,    // every member gets that of the first
   kStableCannotCommit,     // a stable group's commits are to be repeated, for ever
   kAssignedBeforeRevoked,  // a member gets a partition that another has not given up
+  // Of share groups.
+  kShareLockIgnored,       // a member acquires records that another one holds
+  kShareAcceptNotStored,   // an acknowledgement gets its response, and is only in memory
+  kShareAbortedDelivered,  // under read_committed
+  kShareExpiryAccepts,     // a record whose lock has expired counts as accepted
+  kDeadLetterSkipped,      // a record is archived without it
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction

@@ -6,13 +6,19 @@
 
 #include "client/internal/refusal.h"
 #include "rt/call_all.h"
+#include "wire/alter_share_group_offsets_request.h"
+#include "wire/alter_share_group_offsets_response.h"
 #include "wire/consumer_group_describe_request.h"
 #include "wire/consumer_group_describe_response.h"
 #include "wire/consumer_protocol_assignment.h"
 #include "wire/delete_groups_request.h"
 #include "wire/delete_groups_response.h"
+#include "wire/delete_share_group_offsets_request.h"
+#include "wire/delete_share_group_offsets_response.h"
 #include "wire/describe_groups_request.h"
 #include "wire/describe_groups_response.h"
+#include "wire/describe_share_group_offsets_request.h"
+#include "wire/describe_share_group_offsets_response.h"
 #include "wire/find_coordinator_request.h"
 #include "wire/find_coordinator_response.h"
 #include "wire/list_groups_request.h"
@@ -24,6 +30,8 @@
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
 #include "wire/reader.h"
+#include "wire/share_group_describe_request.h"
+#include "wire/share_group_describe_response.h"
 
 namespace moldau::client {
 namespace {
@@ -58,6 +66,42 @@ ErrorCode first_error(const wire::OffsetCommitResponse& answer) {
     }
   }
   return ErrorCode::kNone;
+}
+
+ErrorCode first_error(const wire::ShareGroupDescribeResponse& answer) {
+  return answer.groups.empty() ? ErrorCode::kNone : answer.groups[0].error_code;
+}
+// A partition's own error says that its share coordinator or its leader moves.
+ErrorCode first_error(const wire::DescribeShareGroupOffsetsResponse& answer) {
+  if (answer.groups.empty()) return ErrorCode::kNone;
+  for (const auto& topic : answer.groups[0].topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != ErrorCode::kNone &&
+          partition.error_code != ErrorCode::kUnknownTopicOrPartition) {
+        return partition.error_code;
+      }
+    }
+  }
+  return answer.groups[0].error_code;
+}
+ErrorCode first_error(const wire::AlterShareGroupOffsetsResponse& answer) {
+  return answer.error_code;
+}
+ErrorCode first_error(const wire::DeleteShareGroupOffsetsResponse& answer) {
+  return answer.error_code;
+}
+
+// The group is of another type or none, or the cluster has no groups of this type.
+bool is_of_other_type(const ClientError& error) {
+  return error.code == ErrorCode::kGroupIdNotFound ||
+         error.code == ErrorCode::kUnsupportedVersion ||
+         error.kind == ClientErrorKind::kUnsupported;
+}
+
+ClientError share_change_refused(const base::GroupId& group, ErrorCode code,
+                                 const std::optional<std::string>& message) {
+  if (code != ErrorCode::kNonEmptyGroup) return internal::refusal(named(group), code, message);
+  return fail(code, named(group) + " has members: stop them first").error();
 }
 
 template <class Response>
@@ -104,8 +148,8 @@ std::vector<base::TopicPartition> assigned_to(const base::SharedBytes& assignmen
   return partitions;
 }
 
-std::vector<base::TopicPartition> assigned_to(
-    const wire::ConsumerGroupDescribeResponse::Assignment& assignment) {
+template <class Assignment>
+std::vector<base::TopicPartition> assigned_to(const Assignment& assignment) {
   std::vector<base::TopicPartition> partitions;
   for (const auto& topic : assignment.topic_partitions) {
     for (const base::PartitionIndex index : topic.partitions) {
@@ -208,10 +252,20 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe(base::GroupId grou
   auto described = co_await describe_classic(group);
   // That is also what one hears of a group with the newer protocol.
   if (described || described.error().code != ErrorCode::kGroupIdNotFound) co_return described;
-  auto of_new_protocol = co_await describe_new(group);
-  const bool hidden =
-      !of_new_protocol && of_new_protocol.error().code == ErrorCode::kTopicAuthorizationFailed;
-  co_return of_new_protocol || hidden ? of_new_protocol : described;
+  for (const auto way : {&GroupAdmin::describe_new, &GroupAdmin::describe_share}) {
+    auto newer = co_await (this->*way)(group);
+    if (newer || !is_of_other_type(newer.error())) co_return newer;
+  }
+  co_return described;
+}
+
+rt::Task<ClientResult<OffsetKind>> GroupAdmin::offset_kind(base::GroupId group) {
+  const auto described = co_await describe_share(group);
+  if (described || described.error().code == ErrorCode::kTopicAuthorizationFailed) {
+    co_return OffsetKind::kShareStart;
+  }
+  if (is_of_other_type(described.error())) co_return OffsetKind::kCommitted;
+  co_return std::unexpected(described.error());
 }
 
 rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_classic(base::GroupId group) {
@@ -230,7 +284,7 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_classic(base::Grou
                           .state = said.group_state,
                           .assignor = said.protocol_data,
                           .members = {},
-                          .classic = true,
+                          .type = "classic",
                           .last_rebalance = wire::last_rebalance_in(said.unknown_tags)};
   for (const auto& member : said.members) {
     result.members.push_back({.id = member.member_id,
@@ -259,7 +313,7 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_new(base::GroupId 
                           .state = said.group_state,
                           .assignor = said.assignor_name,
                           .members = {},
-                          .classic = false,
+                          .type = "consumer",
                           .last_rebalance = wire::last_rebalance_in(said.unknown_tags)};
   for (const auto& member : said.members) {
     result.members.push_back({.id = member.member_id,
@@ -272,7 +326,104 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_new(base::GroupId 
   co_return result;
 }
 
-rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::committed(base::GroupId group) {
+rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_share(base::GroupId group) {
+  wire::ShareGroupDescribeRequest request;
+  request.group_ids.push_back(group);
+  const auto answer =
+      CO_TRY(co_await ask<wire::ShareGroupDescribeResponse>(group, std::move(request)));
+  if (answer.groups.size() != 1) {
+    co_return fail(ClientErrorKind::kMalformed, "ShareGroupDescribe: not one group in it");
+  }
+  const auto& said = answer.groups[0];
+  if (said.error_code != ErrorCode::kNone) {
+    co_return std::unexpected(internal::refusal(named(group), said.error_code, said.error_message));
+  }
+  GroupDescription result{
+      .id = group, .state = said.group_state, .assignor = said.assignor_name, .type = "share"};
+  for (const auto& member : said.members) {
+    result.members.push_back({.id = member.member_id,
+                              .client_id = member.client_id,
+                              .host = member.client_host,
+                              .assigned = assigned_to(member.assignment),
+                              .classic = false});
+  }
+  co_return result;
+}
+
+rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::share_starts(base::GroupId group) {
+  wire::DescribeShareGroupOffsetsRequest request;
+  request.groups.push_back({.group_id = group, .topics = std::nullopt});
+  const auto answer =
+      CO_TRY(co_await ask<wire::DescribeShareGroupOffsetsResponse>(group, std::move(request)));
+  if (const ErrorCode code = first_error(answer); code != ErrorCode::kNone) {
+    co_return std::unexpected(
+        internal::refusal(named(group), code, answer.groups[0].error_message));
+  }
+  std::vector<CommittedOffset> offsets;
+  for (const auto& said : answer.groups) {
+    for (const auto& topic : said.topics) {
+      for (const auto& one : topic.partitions) {
+        if (one.error_code != ErrorCode::kNone || one.start_offset.value() < 0) continue;
+        offsets.push_back(
+            {.partition = {.topic = topic.topic_name, .partition = one.partition_index},
+             .offset = one.start_offset,
+             .unfinished = one.lag < 0 ? std::nullopt : std::optional(one.lag)});
+      }
+    }
+  }
+  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
+  co_return offsets;
+}
+
+rt::Task<ClientResult<void>> GroupAdmin::set_share_starts(base::GroupId group,
+                                                          std::vector<CommittedOffset> offsets) {
+  wire::AlterShareGroupOffsetsRequest request;
+  request.group_id = group;
+  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
+  for (const CommittedOffset& each : offsets) {
+    if (request.topics.empty() || request.topics.back().topic_name != each.partition.topic) {
+      request.topics.push_back({.topic_name = each.partition.topic});
+    }
+    request.topics.back().partitions.push_back(
+        {.partition_index = each.partition.partition, .start_offset = each.offset});
+  }
+  const auto answer =
+      CO_TRY(co_await ask<wire::AlterShareGroupOffsetsResponse>(group, std::move(request)));
+  if (answer.error_code != ErrorCode::kNone) {
+    co_return std::unexpected(share_change_refused(group, answer.error_code, answer.error_message));
+  }
+  for (const auto& topic : answer.responses) {
+    for (const auto& one : topic.partitions) {
+      if (one.error_code == ErrorCode::kNone) continue;
+      const base::TopicPartition id{.topic = topic.topic_name, .partition = one.partition_index};
+      co_return std::unexpected(
+          internal::refusal(id.to_string(), one.error_code, one.error_message));
+    }
+  }
+  co_return {};
+}
+
+rt::Task<ClientResult<void>> GroupAdmin::remove_share_offsets(base::GroupId group,
+                                                              std::vector<base::TopicName> topics) {
+  wire::DeleteShareGroupOffsetsRequest request;
+  request.group_id = group;
+  for (const base::TopicName& topic : topics) request.topics.push_back({.topic_name = topic});
+  const auto answer =
+      CO_TRY(co_await ask<wire::DeleteShareGroupOffsetsResponse>(group, std::move(request)));
+  if (answer.error_code != ErrorCode::kNone) {
+    co_return std::unexpected(share_change_refused(group, answer.error_code, answer.error_message));
+  }
+  for (const auto& topic : answer.responses) {
+    if (topic.error_code == ErrorCode::kNone) continue;
+    co_return std::unexpected(internal::refusal("topic " + topic.topic_name.value(),
+                                                topic.error_code, topic.error_message));
+  }
+  co_return {};
+}
+
+rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::committed(base::GroupId group,
+                                                                           OffsetKind kind) {
+  if (kind == OffsetKind::kShareStart) co_return co_await share_starts(group);
   wire::OffsetFetchRequest request;
   request.groups.push_back({.group_id = group, .topics = std::nullopt});
   const auto answer = CO_TRY(
@@ -296,7 +447,10 @@ rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::committed(base:
 }
 
 rt::Task<ClientResult<void>> GroupAdmin::commit(base::GroupId group,
-                                                std::vector<CommittedOffset> offsets) {
+                                                std::vector<CommittedOffset> offsets,
+                                                OffsetKind kind) {
+  if (kind == OffsetKind::kShareStart)
+    co_return co_await set_share_starts(group, std::move(offsets));
   using Topic = wire::OffsetCommitRequest::OffsetCommitRequestTopic;
   wire::OffsetCommitRequest request;
   request.group_id = group;

@@ -1,10 +1,12 @@
 // GroupAdmin looks at consumer groups from outside and changes them: who is in them, what they have
 // committed, other offsets for a group that is not running. Each call finds the group's coordinator
 // and tries again while that moves or loads. Works with the groups of consumers, whichever protocol
-// they use (KIP-848's and the classic one). One loop. Holds nothing but the Cluster, which outlives
-// it. Source: KIP-222, KIP-396, clients/.../clients/admin/KafkaAdminClient.java.
+// they use (KIP-848's and the classic one), and with share groups (KIP-932). One loop. Holds
+// nothing but the Cluster, which outlives it. Source: KIP-222, KIP-396,
+// clients/.../clients/admin/KafkaAdminClient.java.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,9 +27,15 @@ struct ListedGroup {
   base::BrokerId coordinator;
 };
 
+// A share group commits nothing. Its place in a partition is its start offset, before which it has
+// finished all records.
+enum class OffsetKind : std::uint8_t { kCommitted, kShareStart };
+
 struct CommittedOffset {
   base::TopicPartition partition;
   base::Offset offset;
+  // Of a share group: the records from its start offset on that it has not finished.
+  std::optional<std::int64_t> unfinished = std::nullopt;
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 
@@ -45,10 +53,14 @@ struct GroupDescription {
   std::string state;
   std::string assignor;
   std::vector<DescribedMember> members;
-  bool classic = true;
+  std::string type = "classic";  // as in ListedGroup
   // Only Moldau says it, and only of a rebalance under the group's present coordinator.
   std::optional<wire::LastRebalance> last_rebalance;
 };
+
+[[nodiscard]] inline OffsetKind offset_kind_of(const std::string& group_type) {
+  return group_type == "share" ? OffsetKind::kShareStart : OffsetKind::kCommitted;
+}
 
 class GroupAdmin {
  public:
@@ -57,19 +69,30 @@ class GroupAdmin {
   // Of all brokers, by name.
   rt::Task<ClientResult<std::vector<ListedGroup>>> list();
   rt::Task<ClientResult<GroupDescription>> describe(base::GroupId group);
+  // kCommitted also for a group that does not exist.
+  rt::Task<ClientResult<OffsetKind>> offset_kind(base::GroupId group);
   // By partition.
-  rt::Task<ClientResult<std::vector<CommittedOffset>>> committed(base::GroupId group);
+  rt::Task<ClientResult<std::vector<CommittedOffset>>> committed(
+      base::GroupId group, OffsetKind kind = OffsetKind::kCommitted);
   // Only for a group without members: those would go on from where they are.
-  rt::Task<ClientResult<void>> commit(base::GroupId group, std::vector<CommittedOffset> offsets);
+  rt::Task<ClientResult<void>> commit(base::GroupId group, std::vector<CommittedOffset> offsets,
+                                      OffsetKind kind = OffsetKind::kCommitted);
   rt::Task<ClientResult<void>> remove(base::GroupId group);
   // Forgets what the group committed for these partitions; it must not be subscribed to them.
   rt::Task<ClientResult<void>> remove_offsets(base::GroupId group,
                                               std::vector<base::TopicPartition> partitions);
+  // The same for a share group, which must have no members.
+  rt::Task<ClientResult<void>> remove_share_offsets(base::GroupId group,
+                                                    std::vector<base::TopicName> topics);
 
  private:
   rt::Task<ClientResult<std::vector<ListedGroup>>> list_once();
   rt::Task<ClientResult<GroupDescription>> describe_classic(base::GroupId group);
   rt::Task<ClientResult<GroupDescription>> describe_new(base::GroupId group);
+  rt::Task<ClientResult<GroupDescription>> describe_share(base::GroupId group);
+  rt::Task<ClientResult<std::vector<CommittedOffset>>> share_starts(base::GroupId group);
+  rt::Task<ClientResult<void>> set_share_starts(base::GroupId group,
+                                                std::vector<CommittedOffset> offsets);
   rt::Task<ClientResult<base::BrokerId>> coordinator(base::GroupId group);
   template <class Response, class Request>
   rt::Task<ClientResult<Response>> ask(base::GroupId group, Request request,

@@ -191,7 +191,9 @@ rt::Task<Reply> reset_group(Call* call) {
   client::GroupAdmin admin(*call->cluster);
   Committed committed;
   std::vector<base::TopicName> topics;
-  for (const auto& [id, offset] : CO_TRY(refusable(co_await admin.committed(group)))) {
+  const client::OffsetKind kind = CO_TRY(refusable(co_await admin.offset_kind(group)));
+  for (const auto& [id, offset, unfinished] :
+       CO_TRY(refusable(co_await admin.committed(group, kind)))) {
     committed[id] = offset;
     if (topics.empty() || topics.back() != id.topic) topics.push_back(id.topic);
   }
@@ -211,7 +213,7 @@ rt::Task<Reply> reset_group(Call* call) {
                                  {"offset", step.offset.value()},
                                  {"end", step.end.value()}});
   }
-  if (execute) CO_TRY(refusable(co_await admin.commit(group, std::move(offsets))));
+  if (execute) CO_TRY(refusable(co_await admin.commit(group, std::move(offsets), kind)));
   co_return json::object{{"executed", execute}, {"items", std::move(items)}};
 }
 

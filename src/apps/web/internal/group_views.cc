@@ -82,6 +82,7 @@ struct PlaceInGroup {
   base::Offset committed = base::kNoOffset;
   const broker::ActivityLag* lag = nullptr;
   const client::DescribedMember* member = nullptr;
+  std::size_t readers = 0;  // several in a share group
 };
 
 json::object place_document(const PlaceInGroup& place) {
@@ -94,6 +95,7 @@ json::object place_document(const PlaceInGroup& place) {
           {"lag", if_known(lag.records)},
           {"lag_ms", if_known(lag.age_ms)},
           {"lost", lag.lost},
+          {"member_count", place.readers},
           {"member", place.member == nullptr ? json::value() : json::value(place.member->id)},
           {"client", place.member == nullptr ? "" : place.member->client_id}};
 }
@@ -121,10 +123,12 @@ std::vector<PlaceInGroup> places_of(const client::GroupDescription& group,
                                     const std::vector<client::CommittedOffset>& committed,
                                     const broker::Activity& activity) {
   std::map<base::TopicPartition, PlaceInGroup> places;
-  for (const auto& [partition, offset] : committed) places[partition].committed = offset;
+  for (const client::CommittedOffset& one : committed) places[one.partition].committed = one.offset;
   for (const client::DescribedMember& member : group.members) {
-    for (const base::TopicPartition& partition : member.assigned)
+    for (const base::TopicPartition& partition : member.assigned) {
       places[partition].member = &member;
+      ++places[partition].readers;
+    }
   }
   for (const broker::ActivityLag& lag : activity.lags) {
     places[{.topic = lag.topic, .partition = lag.partition}].lag = &lag;
@@ -177,7 +181,8 @@ rt::Task<Reply> view_group(Call* call) {
     co_return refusal("the group " + call->name, group.error().code);
   }
   if (!group) co_return refusal(group.error());
-  const auto committed = CO_TRY(refusable(co_await admin.committed(id)));
+  const auto committed =
+      CO_TRY(refusable(co_await admin.committed(id, client::offset_kind_of(group->type))));
   NotSeen not_seen;
   broker::Activity activity;
   for (const auto& [broker, response] : co_await ask_groups(call, {.group = id}, &not_seen)) {
@@ -188,7 +193,7 @@ rt::Task<Reply> view_group(Call* call) {
   document["name"] = call->name;
   document["time"] = call->loop().wall_now().value();
   document["state"] = group->state;
-  document["protocol"] = group->classic ? "classic" : "consumer";
+  document["protocol"] = group->type;
   document["assignor"] = group->assignor;
   document["last_rebalance"] = nullptr;
   if (const auto& last = group->last_rebalance) {

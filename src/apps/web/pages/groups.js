@@ -12,7 +12,8 @@ const State = ({ state }) => html`
   <${Badge} tone=${{ Stable: "good", Empty: "plain", Dead: "plain" }[state] ?? "warning"}>${state.replace(/\B[A-Z]/g, " $&").toLowerCase()}<//>`;
 
 const GROUP_COLUMNS = [
-  { head: "Name", sort: "name", kind: "wide", cell: (group) => html`<${GroupLink} name=${group.name} />` },
+  { head: "Name", sort: "name", kind: "wide", cell: (group) => html`
+    <${GroupLink} name=${group.name} />${group.protocol === "share" && html` <${Badge}>share<//>`}` },
   { head: "State", sort: "state", cell: (group) => html`<${State} state=${group.state} />` },
   { head: "Topics", kind: "minor list", cell: ({ topics, topic_count: count }) => html`
     ${topics.slice(0, 2).map((topic, index) => html`${index > 0 && ", "}<${TopicLink} name=${topic} />`)}
@@ -74,8 +75,9 @@ function Places({ group }) {
         { head: "Topic", kind: "list", cell: (place) => html`<${TopicLink} name=${place.topic} />` },
         { head: "Partition", cell: (place) => place.partition },
         { head: "Read by", kind: "list minor", cell: (place) => (place.member == null
-          ? html`<span class="muted">nobody</span>` : html`<span title=${format.name(place.member)}><${Name} text=${place.client} /></span>`) },
-        { head: "Committed", kind: "number minor", cell: (place) => (place.lag > 0
+          ? html`<span class="muted">nobody</span>` : place.member_count > 1 ? format.counted(place.member_count, "member")
+            : html`<span title=${format.name(place.member)}><${Name} text=${place.client} /></span>`) },
+        { head: group.protocol === "share" ? "Start" : "Committed", kind: "number minor", cell: (place) => (place.lag > 0
           ? html`<a href=${unread(place)} title="The first unread record">${format.count(place.committed)}</a>` : format.count(place.committed)) },
         { head: "End", kind: "number minor", cell: (place) => format.count(place.end) },
         { head: "Lag", kind: "number", cell: (place) => html`
