@@ -108,6 +108,9 @@ constexpr HealthRule kHealthRules[] = {
      "reset NAME --file FILE --execute`"},
     {broker::HealthKind::kRegistryFailed, Gravity::kDanger,
      "Producers cannot register a new schema.", "remove the cause; the registry goes on by itself"},
+    {broker::HealthKind::kDeadLettersWaiting, Gravity::kDanger,
+     "The group gets no new records of these partitions once their locks are used up.",
+     "remove the cause; the broker goes on by itself"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

@@ -25,6 +25,7 @@ enum class HealthKind : std::uint8_t {
   kCoordinatorFailed,
   kGroupMisplaced,
   kRegistryFailed,
+  kDeadLettersWaiting,
   kCleanupSuspended,
   kSettingUnreadable,
   kUnderReplicated,
@@ -41,7 +42,7 @@ struct HealthKindInfo {
   std::string_view many;  // follows any other count
 };
 
-inline constexpr std::array<HealthKindInfo, 19> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 20> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -67,6 +68,9 @@ inline constexpr std::array<HealthKindInfo, 19> kHealthKinds = {{
      "groups have offsets that their coordinators do not see"},
     {HealthKind::kRegistryFailed, "registry-failed", "schema registry takes no schemas",
      "schema registries take no schemas"},
+    {HealthKind::kDeadLettersWaiting, "dead-letters-waiting",
+     "share partition cannot write its dead letters",
+     "share partitions cannot write their dead letters"},
     {HealthKind::kCleanupSuspended, "cleanup-suspended",
      "topic has retention and compaction suspended",
      "topics have retention and compaction suspended"},

@@ -385,6 +385,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   }
   Request request{.context = context(), .frame = frame.bytes};
   request.context.peer_gone = scope_.token();
+  request.context.closed = rt::StopToken(closed_);
   const std::optional<ServedApi> api = read_header(request);
   if (!api) co_return false;
   using Verdict = LoginSession::Verdict;
@@ -480,8 +481,8 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   }
   // The user may have been deleted meanwhile. A fetch would bring it later records, and the
   // deletion has not revoked a token that came after it.
-  if ((api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kCreateDelegationToken) &&
-      has_lost_account()) {
+  const bool fetches = api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kShareFetch;
+  if ((fetches || api.key == wire::ApiKey::kCreateDelegationToken) && has_lost_account()) {
     close_for_lost_account();
     slot.answer = {.frame = std::nullopt, .close = true};
   }

@@ -55,7 +55,7 @@ struct ResponseEstimate {
 // The answer may come only when others have done something, however fast the node is.
 [[nodiscard]] constexpr bool may_wait_for_others(wire::ApiKey key) {
   return key == wire::ApiKey::kJoinGroup || key == wire::ApiKey::kSyncGroup ||
-         key == wire::ApiKey::kFetch;
+         key == wire::ApiKey::kFetch || key == wire::ApiKey::kShareFetch;
 }
 
 // What a connection has to know of an API that its listener serves.

@@ -1,6 +1,6 @@
 // RequestContext is who asks for what: it accompanies a request from the connection to every
 // handler, so that authorization, quotas and listener rules need no handler to change. The listener
-// outlives its requests. Values otherwise; any loop, but for peer_gone.
+// outlives its requests. Values otherwise; any loop, but for the tokens.
 #pragma once
 
 #include <cstdint>
@@ -66,6 +66,8 @@ struct RequestContext {
   rt::StopToken peer_gone;
   // The same, and also stops when another request waits behind this one.
   rt::StopToken next_request;
+  // Stops only when the connection ends, which its source outlives. Also only on that loop.
+  rt::StopToken closed;
   // It came over a link, on the stream with this opening, which outlives it.
   const tunnel::Opening* relayed = nullptr;
   bool drops_unlisted_brokers = false;  // client_software.h
