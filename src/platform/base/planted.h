@@ -40,6 +40,10 @@ enum class PlantedBug : std::uint8_t {
   kShareAbortedDelivered,  // under read_committed
   kShareExpiryAccepts,     // a record whose lock has expired counts as accepted
   kDeadLetterSkipped,      // a record is archived without it
+  // Of share groups.
+  kLockedTwice,      // a record that was delivered stays available
+  kReleaseAccepts,   // a released record counts as accepted
+  kAcceptNotStored,  // accepted records behind the start offset are left out of the stored state
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction
