@@ -1,12 +1,12 @@
 // moldau check: what is unsafe or odd in a server.properties and in a running cluster, and the fix.
-#include <iostream>
 #include <memory>
 #include <set>
 
 #include "cmd/moldau/check/address_facts.h"
+#include "cmd/moldau/check/check_replace.h"
+#include "cmd/moldau/check/findings_output.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/node/settings_file.h"
 #include "survey/cluster_rules.h"
 #include "survey/settings_rules.h"
@@ -14,52 +14,22 @@
 namespace moldau::cmd {
 namespace {
 
-namespace json = boost::json;
-
 struct CheckOptions {
   ClientOptions client;
   std::vector<std::string> files;
   bool with_cluster = false;
   bool brief = false;
+  bool replace = false;
 };
-
-std::string gravity_text(survey::Gravity gravity) {
-  constexpr std::array<Colour, 3> kColours{Colour::kRed, Colour::kYellow, Colour::kBlue};
-  return coloured(to_string(gravity), kColours[static_cast<std::size_t>(gravity)]);
-}
-
-void print_finding(const survey::Finding& finding) {
-  std::cout << gravity_text(finding.gravity) << "  "
-            << coloured(escaped(finding.what), Colour::kBold);
-  if (!finding.where.empty()) std::cout << "  (" << escaped(finding.where) << ")";
-  std::cout << "\n    " << finding.why << "\n    fix: " << escaped(finding.fix) << "\n\n";
-}
 
 // Exit code 1 when something is worse than a note.
 int report_findings(const survey::Findings& findings, const CheckOptions& options) {
-  std::array<std::size_t, 3> counts{};
-  json::array documents;
-  for (const survey::Finding& finding : findings) {
-    ++counts[static_cast<std::size_t>(finding.gravity)];
-    documents.push_back(json::object{{"gravity", to_string(finding.gravity)},
-                                     {"rule", finding.rule},
-                                     {"where", finding.where},
-                                     {"what", finding.what},
-                                     {"why", finding.why},
-                                     {"fix", finding.fix}});
-    const bool shown = !options.brief || finding.gravity != survey::Gravity::kNote;
-    if (!options.client.json && shown) print_finding(finding);
-  }
   if (options.client.json) {
-    print_json(documents);
-  } else if (findings.empty()) {
-    std::cout << coloured("Nothing unsafe or odd was found.", Colour::kGreen) << "\n";
+    print_json(findings_document(findings));
   } else {
-    std::cout << counts[0] << (counts[0] == 1 ? " danger, " : " dangers, ") << counts[1]
-              << (counts[1] == 1 ? " warning, " : " warnings, ") << counts[2]
-              << (counts[2] == 1 ? " note\n" : " notes\n");
+    print_findings(findings, options.brief);
   }
-  return counts[0] + counts[1] > 0 ? kExitFailed : kExitDone;
+  return only_notes(findings) ? kExitDone : kExitFailed;
 }
 
 std::expected<survey::Findings, std::string> check_files(const std::vector<std::string>& files) {
@@ -118,6 +88,10 @@ void drop_repeated_silence(survey::Findings& findings) {
 }
 
 rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
+  if (options.replace) {
+    co_return co_await check_replacement(
+        &cluster, {.files = options.files, .json = options.client.json, .brief = options.brief});
+  }
   auto findings = check_files(options.files);
   if (!findings) {
     print_error(findings.error());
@@ -159,12 +133,15 @@ void add_check(CLI::App& app, Action& action) {
                    "A server.properties to check (default: check the cluster)")
       ->type_name("FILE");
   command->add_flag("--cluster", options->with_cluster, "Check the cluster as well as the files");
+  command->add_flag("--replace", options->replace,
+                    "Ask Apache Kafka what stands in the way of replacing its nodes");
   command->add_flag("--brief,-q", options->brief, "Hide notes");
   command->footer(
       "Exit code 1 when something is worse than a note, or could not be checked.\n"
       "Examples:\n"
       "  moldau check\n"
       "  moldau check --bootstrap kafka.example.com:9092\n"
+      "  moldau check --replace --bootstrap kafka.example.com:9092\n"
       "  moldau check server.properties\n"
       "  moldau check server.properties --cluster -b kafka1:9092 --json");
 }

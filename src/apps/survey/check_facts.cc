@@ -66,6 +66,8 @@ rt::Task<client::ClientResult<void>> add_unused_settings(client::Cluster& cluste
   co_return {};
 }
 
+}  // namespace
+
 rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster,
                                                         CheckFacts& facts) {
   client::SettingsAdmin admin(cluster);
@@ -83,8 +85,6 @@ rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster
   add_unused(ConfigResource::kTopic, topics, facts);
   co_return {};
 }
-
-}  // namespace
 
 rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluster,
                                                          CheckFacts& facts) {

@@ -91,6 +91,8 @@ using SilentAddresses = std::map<std::string, std::string>;
 // Single steps of it, after `facts.cluster` is there.
 rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts);
 rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts);
+rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster,
+                                                        CheckFacts& facts);
 rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluster,
                                                          CheckFacts& facts);
 

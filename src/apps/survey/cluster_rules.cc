@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "config/replication_floor.h"
+#include "metadata/metadata_version.h"
 #include "survey/human_text.h"
 #include "survey/remedies.h"
 #include "survey/settings_rules.h"
@@ -317,8 +318,10 @@ void old_features(const CheckFacts& facts, Findings& found) {
                  possible,
          .why = "Newer features stay off until the level is raised. Most upgrades cannot be rolled "
                 "back.",
-         .fix = "when all nodes are upgraded: moldau cluster features upgrade metadata.version=" +
-                possible});
+         .fix = "when all nodes are upgraded: moldau cluster features upgrade " +
+                (feature.supported_max > metadata::kKnownMetadataVersionMax
+                     ? "metadata.version=" + possible
+                     : "--release-version " + possible)});
   }
 }
 
