@@ -78,7 +78,7 @@ Gateway::Gateway(ApiContext& shard, BrokerChannels& brokers)
     : shard_(&shard),
       tunnels_(shard.loop(), brokers),
       newest_(shard),
-      local_clients_(shard, tunnels_),
+      local_clients_(shard, tunnels_, brokers),
       left_(shard.loop()),
       scope_(shard.loop()) {
   if (!shard.limits().in_container) return;

@@ -1,6 +1,7 @@
 // Finds the broker that a local client dials, and serves the connections to this one.
 #include "gateway/local_clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "apis/api_context.h"
@@ -29,8 +30,8 @@ std::optional<base::BrokerId> broker_at(const metadata::Image& image, std::strin
 
 }  // namespace
 
-LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels)
-    : shard_(&shard), tunnels_(&tunnels), scope_(shard.loop()) {
+LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels, BrokerChannels& brokers)
+    : shard_(&shard), tunnels_(&tunnels), brokers_(&brokers), scope_(shard.loop()) {
   listener_.name = shard.broker().config().network.inter_broker_listener;
 }
 
@@ -39,6 +40,9 @@ client::ClusterOptions LocalClients::options(const LocalClient& who) {
   options.bootstrap = {this_node_address()};
   options.channel.client_id = who.client_id;
   options.channel.dial = [this, who](const rt::Endpoint& to) { return dial(who, to); };
+  options.channel.bypass = [this, principal = who.principal](const rt::Endpoint& to) {
+    return login_at_kafka(principal, to);
+  };
   // Asking is cheap, and a topic that is gone should not be waited for.
   options.metadata_max_age = std::chrono::seconds(1);
   options.patience = std::chrono::seconds(2);
@@ -69,6 +73,26 @@ rt::IoResult<rt::ConnectionPtr> LocalClients::dial(const LocalClient& who, const
   opening.advertised = to;
   opening.hops = 1;
   return gateway::connection_over(tunnels_->open(*node, opening));
+}
+
+client::ClientResult<std::optional<client::ChannelSecurity>> LocalClients::login_at_kafka(
+    const Principal& principal, const rt::Endpoint& to) const {
+  const std::optional<base::BrokerId> node = broker_at(*shard_->image(), listener_.name, to);
+  const std::optional<Peer> peer = node ? brokers_->locate(*node) : std::nullopt;
+  if (!peer || !peer->kafka || peer->id == shard_->node_id() || scope_.stop_requested()) {
+    return std::nullopt;
+  }
+  const config::AccessSettings& access = shard_->broker().config().access;
+  const std::string name = principal.to_string();
+  if (!access.acls || std::ranges::count(access.super_users, name) > 0) {
+    return brokers_->settings().security;
+  }
+  // Retriable, so that a sender keeps its records until the partition has another leader.
+  return client::fail(wire::ErrorCode::kReplicaNotAvailable,
+                      "broker " + std::to_string(peer->id.value()) +
+                          " runs Apache Kafka, which this node asks only for super users: it "
+                          "cannot apply the ACLs of " +
+                          name);
 }
 
 rt::Task<> LocalClients::serve(rt::ConnectionPtr connection, Principal principal) {

@@ -2,7 +2,9 @@
 // client's connections are no sockets: to this node a pipe in memory, to every other broker a
 // stream on its tunnel. Each ends in a ClientConnection that knows the principal, so ACLs, quotas
 // and limits apply as on a port. The client finds leaders and coordinators as any other does, by
-// the addresses of the inter-broker listener. One for each loop, used only there.
+// the addresses of the inter-broker listener. A broker of Apache Kafka has no tunnel, and sees
+// this node's own login: it is reached only for a client whom no ACL can refuse. One for each loop,
+// used only there.
 #pragma once
 
 #include <list>
@@ -20,7 +22,7 @@ class ApiContext;
 
 class LocalClients {
  public:
-  LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels);
+  LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels, BrokerChannels& brokers);
 
   // For a client::Cluster on this loop. It connects only while the node serves as a broker.
   [[nodiscard]] client::ClusterOptions options(const LocalClient& who);
@@ -29,10 +31,13 @@ class LocalClients {
 
  private:
   rt::IoResult<rt::ConnectionPtr> dial(const LocalClient& who, const rt::Endpoint& to);
+  [[nodiscard]] client::ClientResult<std::optional<client::ChannelSecurity>> login_at_kafka(
+      const Principal& principal, const rt::Endpoint& to) const;
   rt::Task<> serve(rt::ConnectionPtr connection, Principal principal);
 
   ApiContext* shard_;
   tunnel::Tunnels* tunnels_;
+  BrokerChannels* brokers_;
   ListenerInfo listener_;
   std::list<ClientConnection> connections_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -1,7 +1,7 @@
 // Finds brokers in the metadata.
 #include "peers/peer.h"
 
-#include "metadata/image.h"
+#include "metadata/node_kind.h"
 
 namespace moldau::broker {
 
@@ -13,7 +13,8 @@ std::optional<Peer> locate_broker(const metadata::Image& image, base::BrokerId i
   if (found == nullptr) return std::nullopt;
   return Peer{.id = id,
               .endpoint = {.host = found->host, .port = found->port},
-              .epoch = broker->epoch.value()};
+              .epoch = broker->epoch.value(),
+              .kafka = metadata::runs_kafka(broker->features)};
 }
 
 }  // namespace moldau::broker

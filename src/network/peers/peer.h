@@ -20,6 +20,7 @@ struct Peer {
   // A broker's epoch, or the leader epoch of the active controller. After a restart the same name
   // may lead to another machine, so a connection serves for one epoch.
   std::int64_t epoch = -1;
+  bool kafka = false;  // a broker that is registered as Apache Kafka
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };

@@ -11,6 +11,8 @@ namespace moldau::tunnel {
 namespace {
 
 constexpr std::string_view kNodeStops = "this node stops";
+constexpr std::string_view kRunsKafka =
+    "it runs Apache Kafka, which routed listeners and edges cannot reach";
 
 }  // namespace
 
@@ -46,6 +48,9 @@ Tunnel& Tunnels::tunnel_to(base::BrokerId broker) {
     peer.tunnel->end(kNodeStops);
   } else if (!peer.target) {
     peer.tunnel->end(broker::kBrokerNotLocated);
+  } else if (peer.target->kafka) {
+    peer.tunnel->end(kRunsKafka);
+    tell_failure(broker, *peer.tunnel);
   } else {
     scope_.spawn(&Tunnels::keep, this, peer.tunnel, std::move(hello), *peer.target, peer.dialling);
   }
@@ -81,8 +86,13 @@ rt::Task<> Tunnels::keep(std::shared_ptr<Tunnel> tunnel, Hello hello, broker::Pe
   } else {
     tunnel->end(dialled.error());
   }
-  if (scope_.stop_requested() || peer.told == tunnel->failure()) co_return;
-  peer.told = tunnel->failure();
+  if (!scope_.stop_requested()) tell_failure(broker, *tunnel);
+}
+
+void Tunnels::tell_failure(base::BrokerId broker, const Tunnel& tunnel) {
+  Peer& peer = peers_[broker];
+  if (peer.told == tunnel.failure()) return;
+  peer.told = tunnel.failure();
   LOG_WARN(loop_->log(), "relay", "no link to broker {broker}: {why}", broker.value(), peer.told);
 }
 

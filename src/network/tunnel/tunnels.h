@@ -53,6 +53,7 @@ class Tunnels {
   Tunnel& tunnel_to(base::BrokerId broker);
   rt::Task<> keep(std::shared_ptr<Tunnel> tunnel, Hello hello, broker::Peer target,
                   std::shared_ptr<rt::StopSource> dialling);
+  void tell_failure(base::BrokerId broker, const Tunnel& tunnel);
   void brokers_changed();
   rt::Task<> end_if_outdated(base::BrokerId broker, std::shared_ptr<Tunnel> tunnel);
   static void end_tunnel(const Peer& peer, std::string_view why);

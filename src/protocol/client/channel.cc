@@ -135,6 +135,12 @@ Channel::Channel(rt::Loop& loop, rt::ConnectionPtr connection, ChannelOptions op
 
 rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpoint,
                                               ChannelOptions options, rt::StopToken token) {
+  if (options.bypass != nullptr) {
+    if (auto security = CO_TRY(options.bypass(endpoint))) {
+      options.dial = nullptr;
+      options.security = std::move(*security);
+    }
+  }
   rt::IoResult<rt::ConnectionPtr> connection;
   if (options.dial != nullptr) {
     connection = options.dial(endpoint);

@@ -56,6 +56,8 @@ struct ChannelOptions {
   ChannelSecurity security = {};
   // In place of the network, for a client inside a node.
   std::function<rt::IoResult<rt::ConnectionPtr>(const rt::Endpoint&)> dial = nullptr;
+  // With `dial`, and asked first: the credentials for a broker that only the network reaches.
+  std::function<ClientResult<std::optional<ChannelSecurity>>(const rt::Endpoint&)> bypass = nullptr;
   // A call's deadline also ends it while a response is arriving.
   bool strict_deadlines = false;
   std::int32_t receive_buffer_bytes = -1;  // of the socket; -1: as the runtime has it
