@@ -1,6 +1,7 @@
-// Reads NAME=LEVEL, and asks the controller for all levels in one UpdateFeatures.
+// Reads NAME=LEVEL or a release, and asks the controller for all levels in one UpdateFeatures.
 #include "cmd/moldau/cluster/feature_upgrade.h"
 
+#include <algorithm>
 #include <charconv>
 #include <iostream>
 #include <memory>
@@ -19,6 +20,7 @@ namespace {
 struct FeatureUpgradeOptions {
   ClientOptions client;
   std::vector<std::string> levels;
+  std::string release;
   bool dry_run = false;
   bool downgrade = false;
   bool unsafe = false;
@@ -45,6 +47,54 @@ std::optional<WantedLevel> wanted_level(std::string_view text) {
   return wanted;
 }
 
+// Those of a new cluster of that release that are above the cluster's. kraft.version is not among
+// them: it needs other settings on every node.
+std::vector<WantedLevel> levels_up_to(metadata::MetadataVersion release,
+                                      const std::vector<client::FeatureLevel>& in_force) {
+  std::vector<metadata::FeatureLevel> levels = metadata::default_levels(release);
+  levels.insert(levels.begin(), {metadata::kMetadataVersionFeature, release.level()});
+  std::vector<WantedLevel> wanted;
+  for (const auto& [name, level] : levels) {
+    const auto now = std::ranges::find(in_force, name, &client::FeatureLevel::name);
+    if (now != in_force.end() && now->finalized >= level) continue;
+    WantedLevel& one = wanted.emplace_back();
+    one.feature = name;
+    one.max_version_level = level;
+  }
+  return wanted;
+}
+
+// The error is the exit code.
+rt::Task<std::expected<std::vector<WantedLevel>, int>> wanted_levels(
+    client::Cluster* cluster, const FeatureUpgradeOptions* options) {
+  if (!options->release.empty()) {
+    const auto release = metadata::MetadataVersion::from_name(options->release);
+    if (!release) {
+      print_error("--release-version " + options->release +
+                  ": name a release of Apache Kafka from 3.3 to 4.4");
+      co_return std::unexpected(kExitUsage);
+    }
+    const auto in_force = co_await client::Admin(*cluster).features();
+    if (!in_force) co_return std::unexpected(failed(in_force.error()));
+    co_return levels_up_to(*release, *in_force);
+  }
+  if (options->levels.empty()) {
+    print_error("give NAME=LEVEL or --release-version; `moldau cluster features` lists the levels");
+    co_return std::unexpected(kExitUsage);
+  }
+  std::vector<WantedLevel> levels;
+  for (const std::string& text : options->levels) {
+    auto wanted = wanted_level(text);
+    if (!wanted) {
+      print_error(text + " is not NAME=LEVEL; `moldau cluster features` lists names and levels");
+      co_return std::unexpected(kExitUsage);
+    }
+    if (options->downgrade) wanted->upgrade_type = kSafeDowngrade;
+    levels.push_back(std::move(*wanted));
+  }
+  co_return levels;
+}
+
 void tell_levels(const std::vector<WantedLevel>& levels, const FeatureUpgradeOptions& options) {
   boost::json::array documents;
   const char* possible = options.downgrade ? " can be lowered to " : " can be raised to ";
@@ -55,7 +105,11 @@ void tell_levels(const std::vector<WantedLevel>& levels, const FeatureUpgradeOpt
     std::cout << escaped(one.feature) << (options.dry_run ? possible : " is now ")
               << survey::level_text(one.feature, one.max_version_level) << "\n";
   }
-  if (options.client.json) print_json(documents);
+  if (options.client.json) {
+    print_json(documents);
+  } else if (levels.empty()) {
+    std::cout << "The cluster has the levels of " << escaped(options.release) << " already.\n";
+  }
 }
 
 // The error of a safe downgrade ends with what an unsafe one deletes.
@@ -72,14 +126,12 @@ rt::Task<> print_losses(client::Cluster* cluster, wire::UpdateFeaturesRequest sa
 rt::Task<int> change_features(client::Cluster* cluster, const FeatureUpgradeOptions* options) {
   wire::UpdateFeaturesRequest request;
   request.validate_only = options->dry_run;
-  for (const std::string& text : options->levels) {
-    auto wanted = wanted_level(text);
-    if (!wanted) {
-      print_error(text + " is not NAME=LEVEL; `moldau cluster features` lists names and levels");
-      co_return kExitUsage;
-    }
-    if (options->downgrade) wanted->upgrade_type = kSafeDowngrade;
-    request.feature_updates.push_back(std::move(*wanted));
+  auto levels = co_await wanted_levels(cluster, options);
+  if (!levels) co_return levels.error();
+  request.feature_updates = std::move(*levels);
+  if (request.feature_updates.empty()) {
+    tell_levels({}, *options);
+    co_return kExitDone;
   }
   if (options->unsafe) {
     co_await print_losses(cluster, request);
@@ -96,6 +148,12 @@ rt::Task<int> change_features(client::Cluster* cluster, const FeatureUpgradeOpti
   };
   // Kafka before 4.0 responds for each feature.
   if (is_refusal(*response) || std::ranges::count_if(response->results, is_refusal) > 0) {
+    const std::string why = response->error_message.value_or("");
+    if (!options->release.empty() &&
+        (why.contains("only supports") || why.contains("support this"))) {
+      std::cerr
+          << "No level was changed. Upgrade that node first, or remove it from the cluster.\n";
+    }
     co_return kExitFailed;
   }
   tell_levels(request.feature_updates, *options);
@@ -107,11 +165,10 @@ rt::Task<int> change_features(client::Cluster* cluster, const FeatureUpgradeOpti
   return change_features(&cluster, &options);
 }
 
-void add_level_options(CLI::App& command, FeatureUpgradeOptions& options) {
-  command.add_option("levels", options.levels, "Features and their new levels")
-      ->required()
-      ->type_name("NAME=LEVEL");
+CLI::Option* add_level_options(CLI::App& command, FeatureUpgradeOptions& options) {
   command.add_flag("--dry-run", options.dry_run, "Validate the change without making it");
+  return command.add_option("levels", options.levels, "Features and their new levels")
+      ->type_name("NAME=LEVEL");
 }
 
 }  // namespace
@@ -121,16 +178,23 @@ void add_feature_upgrade(CLI::App& features, Action& action) {
   CLI::App* upgrade = add_client_command(
       features, "upgrade", "Raise feature levels; earlier versions may not start afterwards", up,
       &change_features_task, action);
-  add_level_options(*upgrade, *up);
+  CLI::Option* levels = add_level_options(*upgrade, *up);
+  upgrade
+      ->add_option("--release-version", up->release,
+                   "Raise all levels to those of a new cluster of this Kafka release")
+      ->type_name("RELEASE")
+      ->excludes(levels);
   upgrade->footer(
-      "Example:\n  moldau cluster features upgrade group.version=1 transaction.version=2");
+      "Examples:\n"
+      "  moldau cluster features upgrade --release-version 4.4 --dry-run\n"
+      "  moldau cluster features upgrade group.version=1 transaction.version=2");
 
   const auto down = std::make_shared<FeatureUpgradeOptions>();
   down->downgrade = true;
   CLI::App* downgrade = add_client_command(features, "downgrade",
                                            "Lower feature levels, or list what that would delete",
                                            down, &change_features_task, action);
-  add_level_options(*downgrade, *down);
+  add_level_options(*downgrade, *down)->required();
   downgrade->add_flag("--unsafe", down->unsafe, "Delete what the lower level cannot hold");
   downgrade->footer("Example:\n  moldau cluster features downgrade moldau.version=0");
 }

@@ -7,6 +7,9 @@
 #include "client/admin.h"
 #include "cmd/moldau/common/output.h"
 #include "raft/wire_voters.h"
+#include "wire/describe_cluster_request.h"
+#include "wire/unregister_controller_request.h"
+#include "wire/unregister_controller_response.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
 
@@ -55,6 +58,54 @@ std::string voters_now(std::size_t voters) {
          std::to_string((voters - 1) / 2) + " may fail.";
 }
 
+// Only a controller listener names the registered controllers. Empty when the leader's cannot be
+// asked with the client's settings.
+rt::Task<std::string> registered_address(client::Cluster* cluster,
+                                         wire::DescribeQuorumResponse described,
+                                         base::BrokerId id) {
+  constexpr std::int8_t kControllers = 2;
+  const base::BrokerId leader = described.topics[0].partitions[0].leader_id;
+  for (const auto& node : described.nodes) {
+    if (node.node_id != leader || node.listeners.empty()) continue;
+    const rt::Endpoint at{.host = node.listeners[0].host, .port = node.listeners[0].port};
+    const auto channel = co_await client::Channel::connect(
+        cluster->loop(), at, cluster->options().channel, cluster->token());
+    if (!channel) break;
+    wire::DescribeClusterRequest request;
+    request.endpoint_type = kControllers;
+    const auto response = co_await (*channel)->call<wire::DescribeClusterResponse>(request);
+    co_await (*channel)->close_and_join();
+    if (!response) break;
+    for (const auto& controller : response->brokers) {
+      if (controller.broker_id != id) continue;
+      co_return rt::Endpoint{.host = controller.host,
+                             .port = static_cast<std::uint16_t>(controller.port)}
+          .to_string();
+    }
+  }
+  co_return "";
+}
+
+// Without an address a leader of Moldau takes the registered one. Nothing for a malformed address.
+std::optional<wire::AddRaftVoterRequest> request_to_add(
+    const wire::DescribeQuorumResponse& described, const QuorumReplica& replica,
+    const std::string& address) {
+  raft::VoterChangeRequest change{.kind = raft::VoterChangeRequest::Kind::kAdd};
+  if (!address.empty()) {
+    const bool named = !described.nodes.empty() && !described.nodes[0].listeners.empty();
+    const std::string voter = std::to_string(replica.replica_id.value()) + "@" + address;
+    raft::VoterSet parsed;
+    if (!named || raft::parse_static_voters(voter, described.nodes[0].listeners[0].name, parsed)) {
+      return std::nullopt;
+    }
+    change.voter.endpoints = parsed.endpoints_of(replica.replica_id);
+  }
+  change.voter.key = {.id = replica.replica_id, .directory = replica.replica_directory_id};
+  auto request = raft::add_request(change, "");
+  request.cluster_id = std::nullopt;
+  return request;
+}
+
 rt::Task<int> add_voter(client::Cluster* cluster, const VoterOptions* options) {
   const auto described = co_await client::Admin(*cluster).quorum();
   if (!described) co_return failed(described.error());
@@ -69,22 +120,27 @@ rt::Task<int> add_voter(client::Cluster* cluster, const VoterOptions* options) {
                 "controller.quorum.bootstrap.servers, and start it");
     co_return kExitFailed;
   }
-  raft::VoterChangeRequest change{.kind = raft::VoterChangeRequest::Kind::kAdd};
-  if (!options->address.empty()) {
-    const bool named = !described->nodes.empty() && !described->nodes[0].listeners.empty();
-    raft::VoterSet parsed;
-    if (!named || raft::parse_static_voters(node + "@" + options->address,
-                                            described->nodes[0].listeners[0].name, parsed)) {
-      print_error("--address " + options->address + ": write it as host:port");
-      co_return kExitUsage;
-    }
-    change.voter.endpoints = parsed.endpoints_of(replica->replica_id);
+  auto request = request_to_add(*described, *replica, options->address);
+  if (!request) {
+    print_error("--address " + options->address + ": write it as host:port");
+    co_return kExitUsage;
   }
-  change.voter.key = {.id = replica->replica_id, .directory = replica->replica_directory_id};
-  auto request = raft::add_request(change, "");
-  request.cluster_id = std::nullopt;
-  const auto response = co_await cluster->call_any<wire::AddRaftVoterResponse>(
-      std::move(request), cluster->default_deadline());
+  auto response =
+      co_await cluster->call_any<wire::AddRaftVoterResponse>(*request, cluster->default_deadline());
+  // A leader of Apache Kafka must be told the address.
+  if (response && response->error_code == wire::ErrorCode::kInvalidRequest &&
+      options->address.empty()) {
+    const std::string address =
+        co_await registered_address(cluster, *described, replica->replica_id);
+    request = request_to_add(*described, *replica, address);
+    if (request && !address.empty()) {
+      response = co_await cluster->call_any<wire::AddRaftVoterResponse>(
+          *request, cluster->default_deadline());
+    } else {
+      response->error_message = response->error_message.value_or("") +
+                                " Name the node's controller listener with --address HOST:PORT.";
+    }
+  }
   const std::size_t voters = quorum.current_voters.size() + 1;
   co_return tell_quorum_change(response, *options,
                                "Node " + node + " is a voter. " + voters_now(voters),
@@ -111,6 +167,27 @@ rt::Task<int> remove_voter(client::Cluster* cluster, const VoterOptions* options
   co_return tell_quorum_change(response, *options,
                                "Node " + node + " is no longer a voter. " + voters_now(voters),
                                {{"removed", options->node}, {"voters", voters}});
+}
+
+rt::Task<int> unregister_controller(client::Cluster* cluster, const VoterOptions* options) {
+  const auto described = co_await client::Admin(*cluster).quorum();
+  if (!described) co_return failed(described.error());
+  const std::string node = std::to_string(options->node);
+  if (latest_with_id(described->topics[0].partitions[0].current_voters, options->node) != nullptr) {
+    print_error("node " + node + " is a voter: first run moldau quorum remove " + node +
+                ", and stop it");
+    co_return kExitFailed;
+  }
+  wire::UnregisterControllerRequest request;
+  request.controller_id = base::BrokerId(options->node);
+  auto response = co_await cluster->call_any<wire::UnregisterControllerResponse>(
+      std::move(request), cluster->default_deadline());
+  if (response && response->error_code == wire::ErrorCode::kUnsupportedVersion) {
+    response->error_message =
+        "it needs metadata.version 4.4-IV2: moldau cluster features upgrade --release-version 4.4";
+  }
+  co_return tell_quorum_change(response, *options, "Controller " + node + " is unregistered.",
+                               {{"unregistered", options->node}});
 }
 
 rt::Task<int> upgrade_quorum(client::Cluster* cluster, const VoterOptions* options) {
@@ -148,6 +225,12 @@ void add_quorum_changes(CLI::App& quorum, Action& action) {
                                         &voter_task<&remove_voter>, action);
   remove->add_option("node", options->node, "Its node id")->required();
   remove->footer("Example:\n  moldau quorum remove 3");
+
+  CLI::App* unregister = add_client_command(
+      quorum, "unregister", "Forget a controller that has left the voters and is stopped", options,
+      &voter_task<&unregister_controller>, action);
+  unregister->add_option("node", options->node, "Its node id")->required();
+  unregister->footer("Example:\n  moldau quorum unregister 3");
 
   add_client_command(quorum, "upgrade", "Raise kraft.version to 1, so that the voters can change",
                      options, &voter_task<&upgrade_quorum>, action)
