@@ -159,6 +159,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   CO_TRY(co_await (config_.is_broker ? start_broker() : security_.settle()));
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());
+  if (config_.is_controller) scope_.spawn(keep_controller_registered());
   LOG_INFO(loop0().log(), "server", "[KafkaRaftServer nodeId={node_id}] Kafka Server started",
            config_.node_id);
   co_return {};
@@ -302,6 +303,18 @@ rt::Task<StartResult<void>> Broker::register_controller() {
     co_await channels_->heartbeats.pause(kControllerRetry, scope_.token());
   }
   co_return std::unexpected("stopped while starting");
+}
+
+// An operator may unregister a controller that runs, or raise metadata.version to the first level
+// that has registrations. No level can be raised while a voter has none.
+rt::Task<> Broker::keep_controller_registered() {
+  constexpr base::Duration kLookInterval = std::chrono::seconds(5);
+  while (co_await rt::sleep_for(loop0(), kLookInterval, scope_.token())) {
+    const auto version = image()->metadata_version();
+    if (!version || !version->controller_registration()) continue;
+    if (image()->controllers().contains(config_.node_id)) continue;
+    if (!co_await register_controller()) co_return;
+  }
 }
 
 wire::BrokerRegistrationRequest Broker::registration() const {

@@ -198,6 +198,7 @@ class Broker final : public BrokerServices {
   rt::Task<StartResult<void>> bring_up();
   rt::Task<StartResult<void>> start_broker();
   rt::Task<StartResult<void>> register_controller();
+  rt::Task<> keep_controller_registered();
   // Partitions are served one by one as their logs are recovered: the log says how far that is.
   rt::Task<> tell_recovery();
   void follow_configs(const config::Layers& layers);

@@ -103,7 +103,8 @@ constexpr std::string_view kAdvertised =
     "75 DescribeTopicPartitions 0-0 broker\n"
     "80 AddRaftVoter 0-1 broker controller\n"
     "81 RemoveRaftVoter 0-0 broker controller\n"
-    "82 UpdateRaftVoter 0-0 controller\n";
+    "82 UpdateRaftVoter 0-0 controller\n"
+    "94 UnregisterController 0-0 broker controller\n";
 
 std::string advertised(const ApiTable& table) {
   std::string text;
@@ -471,6 +472,7 @@ void ask_each(Test& test) {
   test.template each<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>();
   test.template each<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>();
   test.template each<wire::UpdateRaftVoterRequest, wire::UpdateRaftVoterResponse>();
+  test.template each<wire::UnregisterControllerRequest, wire::UnregisterControllerResponse>();
 }
 
 // Regression: DescribeQuorum hung up on versions 0 and 1.
@@ -594,7 +596,8 @@ constexpr std::string_view kRightsAsked =
     "DescribeProducers: 3 of 2 topic\n"
     "DescribeTopicPartitions: 8 of 2 topic\n"
     "AddRaftVoter: 7 of 4 kafka-cluster\n"
-    "RemoveRaftVoter: 7 of 4 kafka-cluster\n";
+    "RemoveRaftVoter: 7 of 4 kafka-cluster\n"
+    "UnregisterController: 7 of 4 kafka-cluster\n";
 
 TEST_F(Rights, AreAskedForByEveryApi) {
   ask_each(*this);

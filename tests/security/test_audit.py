@@ -176,6 +176,8 @@ def change_nodes(cluster):
         second.stop()
         raw.ask(64, 0, b"\0" + struct.pack(">i", 2) + b"\0")
         yield "UnregisterBroker", "unregistered broker 2"
+    cluster.run("quorum", "unregister", 2)
+    yield "UnregisterController", "unregistered controller 2"
 
 
 def change_links(cluster):

@@ -182,6 +182,7 @@ constexpr auto kRows = std::to_array<Api>({
                                              &serve_voter_change<wire::RemoveRaftVoterRequest>)),
     controller_only<wire::UpdateRaftVoterRequest>(
         &serve_voter_change<wire::UpdateRaftVoterRequest>),
+    forwarded<wire::UnregisterControllerRequest, Operation::kAlter>(),
 });
 
 static_assert(std::ranges::is_sorted(kRows, {}, [](const Api& api) { return api.key; }));

@@ -113,8 +113,8 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kCreatePartitions, kCreateDelegationToken, kRenewDelegationToken, kExpireDelegationToken,
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
-      kDescribeCluster, kUnregisterBroker, kAddRaftVoter, kRemoveRaftVoter, kPlanFork, kStageFork,
-      kManageLink,
+      kDescribeCluster, kUnregisterBroker, kUnregisterController, kAddRaftVoter, kRemoveRaftVoter,
+      kPlanFork, kStageFork, kManageLink,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
       kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat,

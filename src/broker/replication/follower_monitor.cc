@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "metadata/node_kind.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
@@ -61,8 +62,8 @@ rt::Task<> FollowerMonitor::run_round() {
     round_.heard.merge(contacts.heard);
     probing.merge(contacts.probing);
   }
-  read_metadata();
   round_.session_timeout = session_timeout_();
+  read_metadata();
   const base::Instant now = scope_.loop().now();
   replica::Reachability::Output out = core_.step(round_, now);
   round_.heard.clear();
@@ -85,6 +86,11 @@ void FollowerMonitor::read_metadata() {
     // No broker calls a fenced one back.
     if (self != nullptr && self->active() && id != self->id && broker.active()) {
       round_.brokers.insert(id);
+    }
+    // A pause that its session outlasts must not pass for a cut network.
+    if (broker.active() && metadata::runs_kafka(broker.features)) {
+      round_.session_timeout =
+          std::max<base::Duration>(round_.session_timeout, metadata::kKafkaSessionTimeout);
     }
   }
   if (self == nullptr) {

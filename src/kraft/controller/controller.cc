@@ -8,6 +8,7 @@
 #include "controller/internal/own_state.h"
 #include "controller/internal/state.h"
 #include "controller/internal/view.h"
+#include "metadata/node_kind.h"
 #include "wire/disk_stall.h"
 
 namespace moldau::controller {
@@ -18,6 +19,12 @@ constexpr base::Duration kDiskProgressInterval = std::chrono::seconds(2);
 
 constexpr base::Duration as_duration(base::Milliseconds64 time) {
   return std::chrono::duration_cast<base::Duration>(time);
+}
+
+base::Duration kafka_session_timeout(const Settings& settings) {
+  const base::Duration ours = as_duration(settings.controller.broker_session_timeout);
+  if (settings.layers.is_set("broker.session.timeout.ms")) return ours;
+  return std::max<base::Duration>(ours, metadata::kKafkaSessionTimeout);
 }
 
 bool sets_unclean_election(const metadata::Record& record) {
@@ -49,7 +56,8 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
 Controller::Controller(Settings settings)
     : settings_(std::move(settings)),
       state_(std::make_shared<const State>()),
-      sessions_(as_duration(settings_.controller.broker_session_timeout)) {}
+      sessions_(as_duration(settings_.controller.broker_session_timeout),
+                kafka_session_timeout(settings_)) {}
 
 Controller::~Controller() = default;
 
@@ -128,7 +136,8 @@ Upkeep Controller::activate(const Context& context, std::span<const metadata::Re
   active_ = true;
   if (!state_->image.metadata_version()) began_cluster_ = true;
   for (const auto& [id, broker] : state_->image.brokers()) {
-    if (!broker.fenced) sessions_.assume(id, broker.epoch, context.now);
+    if (broker.fenced) continue;
+    sessions_.assume(id, broker.epoch, metadata::runs_kafka(broker.features), context.now);
   }
   const auto& timing = settings_.controller;
   next_rebalance_ = timing.auto_leader_rebalance
@@ -332,6 +341,7 @@ void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instan
                    .heard = true,
                    .stopping = request.want_shut_down,
                    .own = settings_.combined && request.broker_id == settings_.node_id,
+                   .kafka = metadata::runs_kafka(broker->features),
                    .disk_stall = wire::disk_stall_in(request.unknown_tags)});
 }
 
@@ -355,13 +365,14 @@ Upkeep Controller::tick(const Context& context) {
     if (context.defers_fencing) upkeep.to_fence = id;
     if (!upkeep.to_fence) upkeep.records = fence(id);
     const Sessions::Session* session = sessions_.find(id);
+    const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(
+        sessions_.timeout_of({.kafka = metadata::runs_kafka(broker.features)}));
     upkeep.note =
         "fences broker " + std::to_string(id.value()) + " at epoch " +
         std::to_string(broker.epoch.value()) + ": " +
         (session != nullptr && session->died
              ? "its listener has closed and refuses connections"
-             : "nothing was heard from it for " +
-                   std::to_string(settings_.controller.broker_session_timeout.count()) + " ms");
+             : "nothing was heard from it for " + std::to_string(timeout.count()) + " ms");
     sessions_.forget(id);
     return upkeep;
   }

@@ -228,7 +228,12 @@ TEST_F(ControllerTest, AControllerRegisters) {
   EXPECT_TRUE(controller_.image().controllers().contains(BrokerId(100)));
   wire::UnregisterControllerRequest gone;
   gone.controller_id = BrokerId(100);
-  EXPECT_EQ(serve(gone).error_code, ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(serve(gone).error_code, ErrorCode::kInvalidRequest);
+  gone.controller_id = request.controller_id = BrokerId(101);
+  EXPECT_EQ(serve(gone).error_code, ErrorCode::kControllerIdNotRegistered);
+  EXPECT_EQ(serve(request).error_code, ErrorCode::kNone);
+  EXPECT_EQ(serve(gone).error_code, ErrorCode::kNone);
+  EXPECT_FALSE(controller_.image().controllers().contains(BrokerId(101)));
 }
 
 }  // namespace

@@ -14,9 +14,13 @@ void Sessions::touch(base::BrokerId broker, const Session& heard) {
   session.slow_until = slow_until;
 }
 
-void Sessions::assume(base::BrokerId broker, base::BrokerEpoch epoch, base::Instant now) {
-  sessions_[broker] = {
-      .epoch = epoch, .last_contact = now, .metadata_offset = base::kNoOffset, .heard = false};
+void Sessions::assume(base::BrokerId broker, base::BrokerEpoch epoch, bool kafka,
+                      base::Instant now) {
+  sessions_[broker] = {.epoch = epoch,
+                       .last_contact = now,
+                       .metadata_offset = base::kNoOffset,
+                       .heard = false,
+                       .kafka = kafka};
 }
 
 void Sessions::end(base::BrokerId broker, base::BrokerEpoch epoch) {
@@ -25,8 +29,8 @@ void Sessions::end(base::BrokerId broker, base::BrokerEpoch epoch) {
 }
 
 void Sessions::spare(base::Instant now) {
-  const base::Instant oldest = now - timeout_ / 2;
   for (auto& [broker, session] : sessions_) {
+    const base::Instant oldest = now - timeout_of(session) / 2;
     if (session.spared || session.extended || session.last_contact >= oldest) continue;
     session.last_contact = oldest;
     session.spared = true;
@@ -41,7 +45,8 @@ void Sessions::extend_if_most_are_late(std::span<const base::BrokerId> unfenced,
     const auto at = sessions_.find(broker);
     if (at == sessions_.end()) continue;
     Session& session = at->second;
-    if (!session.heard || session.died || now - session.last_contact < timeout_ / 2) continue;
+    if (!session.heard || session.died || now - session.last_contact < timeout_of(session) / 2)
+      continue;
     late.push_back(&session);
     expires = expires || now >= expires_at(broker);
   }
@@ -63,7 +68,7 @@ base::Instant Sessions::expires_at(base::BrokerId broker) const {
   const Session* session = find(broker);
   if (session == nullptr || session->died) return {};
   return session->own ? base::kNever
-                      : session->last_contact + timeout_ * (session->extended ? 3 : 1);
+                      : session->last_contact + timeout_of(*session) * (session->extended ? 3 : 1);
 }
 
 }  // namespace moldau::controller

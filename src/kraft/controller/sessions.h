@@ -24,6 +24,7 @@ class Sessions {
     bool heard = false;     // not just assumed at the start of a leadership
     bool stopping = false;  // it wants to shut down
     bool own = false;       // it runs in this process, and lives as long as the controller does
+    bool kafka = false;     // it runs Apache Kafka
     bool died = false;
     bool spared = false;    // since it was last heard
     bool extended = false;  // likewise
@@ -31,11 +32,12 @@ class Sessions {
     base::Instant slow_until{};  // its disk counts as slow
   };
 
-  explicit Sessions(base::Duration timeout) : timeout_(timeout) {}
+  Sessions(base::Duration timeout, base::Duration kafka_timeout)
+      : timeout_(timeout), kafka_timeout_(kafka_timeout) {}
 
   void touch(base::BrokerId broker, const Session& heard);
   // Gives a broker that was never heard a whole session.
-  void assume(base::BrokerId broker, base::BrokerEpoch epoch, base::Instant now);
+  void assume(base::BrokerId broker, base::BrokerEpoch epoch, bool kafka, base::Instant now);
   // Ends the session of this incarnation before its time.
   void end(base::BrokerId broker, base::BrokerEpoch epoch);
   // Leaves each session at least half the timeout, once between two heartbeats: a controller that
@@ -51,7 +53,9 @@ class Sessions {
   // Whether this incarnation was heard, or assumed to live, within the timeout.
   [[nodiscard]] bool valid(base::BrokerId broker, base::BrokerEpoch epoch, base::Instant now) const;
   [[nodiscard]] base::Instant expires_at(base::BrokerId broker) const;
-  [[nodiscard]] base::Duration timeout() const { return timeout_; }
+  [[nodiscard]] base::Duration timeout_of(const Session& session) const {
+    return session.kafka ? kafka_timeout_ : timeout_;
+  }
   // A disk that stalls for so long hangs. From half of it on the disk is slow.
   [[nodiscard]] base::Duration disk_stall_max() const {
     return std::max<base::Duration>(timeout_, std::chrono::seconds(5));
@@ -59,6 +63,7 @@ class Sessions {
 
  private:
   base::Duration timeout_;
+  base::Duration kafka_timeout_;
   std::map<base::BrokerId, Session> sessions_;
 };
 

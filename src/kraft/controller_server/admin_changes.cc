@@ -156,6 +156,9 @@ class ChangeReader {
   void read(const wire::UnregisterBrokerRecord& record) {
     add("unregistered broker " + std::to_string(record.broker_id.value()));
   }
+  void read(const wire::UnregisterControllerRecord& record) {
+    add("unregistered controller " + std::to_string(record.controller_id.value()));
+  }
   void read(const auto&) {}
 
   AdminChanges finish() {

@@ -37,6 +37,8 @@
 #include "wire/list_partition_reassignments_response.h"
 #include "wire/unregister_broker_request.h"
 #include "wire/unregister_broker_response.h"
+#include "wire/unregister_controller_request.h"
+#include "wire/unregister_controller_response.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
 
@@ -76,6 +78,7 @@ MOLDAU_RESPONSE(IncrementalAlterConfigs);
 MOLDAU_RESPONSE(ListPartitionReassignments);
 MOLDAU_RESPONSE(RenewDelegationToken);
 MOLDAU_RESPONSE(UnregisterBroker);
+MOLDAU_RESPONSE(UnregisterController);
 MOLDAU_RESPONSE(UpdateFeatures);
 #undef MOLDAU_RESPONSE
 template <class Request>

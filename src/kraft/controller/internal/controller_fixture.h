@@ -42,10 +42,13 @@ inline Settings settings(std::int16_t kraft_version = 1) {
 // A controller with a log of its own that commits at once.
 class ControllerTest : public testing::Test {
  protected:
-  explicit ControllerTest(Settings with = settings()) : controller_(std::move(with)) { activate(); }
+  explicit ControllerTest(Settings with = settings(), const BootstrapOptions& options = {})
+      : controller_(std::move(with)) {
+    activate(options);
+  }
 
-  void activate() {
-    const auto bootstrap = bootstrap_records({});
+  void activate(const BootstrapOptions& options = {}) {
+    const auto bootstrap = bootstrap_records(options);
     append(controller_.activate(context(), bootstrap).records);
   }
   Context context() {

@@ -50,6 +50,11 @@ Decision<wire::UnregisterControllerResponse> unregister_controller(
     const View& view, const wire::UnregisterControllerRequest& request) {
   Decision<wire::UnregisterControllerResponse> decision;
   decision.response.error_message = std::nullopt;
+  if (request.controller_id == view.settings.node_id) {
+    decision.response.error_code = ErrorCode::kInvalidRequest;
+    decision.response.error_message = "Controller cannot unregister itself while it is active.";
+    return decision;
+  }
   if (!view.version().controller_unregistration()) {
     decision.response.error_code = ErrorCode::kUnsupportedVersion;
     decision.response.error_message =

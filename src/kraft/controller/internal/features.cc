@@ -58,14 +58,19 @@ std::optional<std::string> reason_not_supported(const View& view, std::string_vi
   if (!view.version().controller_registration()) return std::nullopt;
   for (const auto& [id, controller] : view.image().controllers()) {
     if (id == view.settings.node_id) continue;
-    // A controller that was replaced stays registered, and would hold this level back for good.
-    if (feature == metadata::kMoldauVersionFeature &&
-        std::ranges::count(view.settings.voters, id) == 0)
+    const bool votes = std::ranges::count(view.settings.voters, id) > 0;
+    // A controller that was replaced stays registered. It must not hold a level back for good, nor
+    // one that the controller raises by itself.
+    if (!votes && (feature == metadata::kMoldauVersionFeature ||
+                   !view.version().controller_unregistration())) {
       continue;
-    const std::string who = "Controller " + std::to_string(id.value());
-    if (auto why = not_supported_by(who, range_of(controller.features, feature), level)) {
-      return why;
     }
+    const std::string node = std::to_string(id.value());
+    auto why =
+        not_supported_by("Controller " + node, range_of(controller.features, feature), level);
+    if (!why) continue;
+    if (!votes) *why += " (if it is gone for good: moldau quorum unregister " + node + ")";
+    return why;
   }
   for (const auto voter : view.settings.voters) {
     if (voter == view.settings.node_id || view.image().controllers().contains(voter)) continue;

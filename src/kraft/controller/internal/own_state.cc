@@ -10,17 +10,19 @@
 #include "config/lineage_settings.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
+#include "metadata/node_kind.h"
 #include "wire/link_commands.h"
 
 namespace moldau::controller {
 namespace {
 
 using metadata::kMoldauVersionFeature;
+using metadata::runs_first_release;
+using metadata::runs_kafka;
 
 // Never finalized. In a controller's registration it says that the node has run release 0.1.0, so
 // that the cluster must stay able to go back.
 constexpr std::string_view kUpgradedFeature = "moldau.upgraded";
-constexpr std::int16_t kFirstReleaseMetadataVersion = 30;
 // Links and topics that an error names; it counts the others.
 constexpr std::size_t kLossesNamedMax = 50;
 
@@ -72,19 +74,8 @@ bool has_own_state(const metadata::Image& image) {
   return at != image.configs().end();
 }
 
-// Every Kafka that reaches the metadata.version of release 0.1.0 lists share.version too.
-bool runs_first_release(const metadata::Features& features) {
-  const auto version = features.find(metadata::kMetadataVersionFeature);
-  return !features.contains(kMoldauVersionFeature) && !features.contains("share.version") &&
-         version != features.end() && version->second.max == kFirstReleaseMetadataVersion;
-}
-
 bool has_run_first_release(const metadata::Features& features) {
   return features.contains(kUpgradedFeature) || runs_first_release(features);
-}
-
-bool runs_kafka(const metadata::Features& features) {
-  return !features.contains(kMoldauVersionFeature) && !runs_first_release(features);
 }
 
 struct NodeCensus {

@@ -9,6 +9,10 @@ namespace {
 // The controller is node 100.
 class OwnState : public ControllerTest {
  protected:
+  // As the earlier releases formatted it.
+  OwnState()
+      : ControllerTest(settings(), {.metadata_version = metadata::metadata_version_of(30)}) {}
+
   enum class Runs : std::uint8_t { kThis, kFourthRelease, kThirdRelease, kFirstRelease, kKafka };
 
   wire::BrokerRegistrationRequest node(int id, Runs runs) {
@@ -23,8 +27,13 @@ class OwnState : public ControllerTest {
         return feature.name == metadata::kMoldauVersionFeature;
       });
     }
-    if (runs == Runs::kKafka)
-      request.features.push_back({.name = "share.version", .max_supported_version = 1});
+    if (runs == Runs::kThis || runs == Runs::kKafka) return request;
+    std::erase_if(request.features, [](const auto& feature) {
+      return feature.name == metadata::kShareFeature || feature.name == metadata::kStreamsFeature;
+    });
+    for (auto& feature : request.features) {
+      if (feature.name == metadata::kMetadataVersionFeature) feature.max_supported_version = 30;
+    }
     return request;
   }
   bool broker_joins(int id, Runs runs) {

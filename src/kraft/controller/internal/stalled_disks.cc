@@ -40,7 +40,8 @@ bool is_fenced_for_disk(const View& view, const metadata::BrokerRegistration& br
     if (session == nullptr || !session->heard) continue;
     if (now < session->slow_until) {
       ++slow;
-    } else if (other.active() && now - session->last_contact < view.sessions.timeout() / 2) {
+    } else if (other.active() &&
+               now - session->last_contact < view.sessions.timeout_of(*session) / 2) {
       well.insert(id);
     }
   }
