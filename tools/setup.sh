@@ -69,6 +69,7 @@ BUILD_LIBRARIES=(
   snappy.h=libsnappy-dev liburing.h=liburing-dev zstd.h=libzstd-dev zlib.h=zlib1g-dev
   google/protobuf=libprotobuf-dev re2/re2.h=libre2-dev openssl/ssl.h=libssl-dev
   sqlite3.h=libsqlite3-dev google/protobuf/compiler/parser.h=libprotoc-dev
+  pugixml.hpp=libpugixml-dev
 )
 # Only tests use it, yet it is installed before the first build. Its 32-bit libraries make apt
 # upgrade glibc and libstdc++ with their headers, after which everything must be compiled again.

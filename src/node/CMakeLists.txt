@@ -1,6 +1,6 @@
 add_module(node
   PARTS api_tests
   DEPS base config rt wire record security logstate metadata raft controller replica coord txn storage
-       client tunnel peers server quorum replication coordinator membership controller_server apis
+       objects client tunnel peers server quorum replication coordinator membership controller_server apis
        gateway links linker fork audit key_lookup registry_host
   TEST_DEPS sim_runtime)

@@ -29,6 +29,7 @@
 #include "membership/replica_directories.h"
 #include "node/node_security.h"
 #include "node/shard.h"
+#include "objects/stores.h"
 #include "peers/controller_channel.h"
 #include "quorum/quorum_check.h"
 #include "quorum/quorum_connections.h"
@@ -116,6 +117,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] const SessionLease& session_lease() const override { return session_lease_; }
   [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
   [[nodiscard]] const PeerSecurity& peer_security() const override { return security_.peers(); }
+  [[nodiscard]] objects::Stores& object_stores() override { return object_stores_; }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
   [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
   [[nodiscard]] bool serving() const override { return serving_.load(std::memory_order_acquire); }
@@ -231,6 +233,7 @@ class Broker final : public BrokerServices {
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
   SessionLease session_lease_;
   ReplicationThrottles throttles_;
+  objects::Stores object_stores_{loops_, config_};  // before all whose tasks call a store
   std::unique_ptr<storage::Storage> storage_;
   DiskProbe disk_probe_{*loops_.front()};
   std::string fenced_for_disk_;                   // as unready() words it; else empty

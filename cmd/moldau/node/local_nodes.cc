@@ -130,6 +130,8 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   std::error_code ignored;
   properties.set("log.dirs",
                  std::filesystem::absolute(node_folder(options, id) + "/data", ignored).string());
+  properties.set("moldau.tier.url",
+                 "file://" + std::filesystem::absolute(options.folder + "/tier", ignored).string());
   properties.set("default.replication.factor", replicas);
   properties.set("offsets.topic.replication.factor", replicas);
   properties.set("min.insync.replicas",

@@ -9,6 +9,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/node/image_mounts.h"
 #include "cmd/moldau/node/settings_file.h"
+#include "config/aws_variables.h"
 #include "config/environment.h"
 #include "io/runtime.h"
 
@@ -45,6 +46,7 @@ std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
     }
     set(pair.substr(0, equals), pair.substr(equals + 1));
   }
+  config::apply_aws_variables(sources.environment, properties);
   return gathered;
 }
 

@@ -14,6 +14,10 @@
 #include "rt/published_to_loops.h"
 #include "storage/storage.h"
 
+namespace moldau::objects {
+class Stores;
+}
+
 namespace moldau::broker {
 
 using ImagePtr = std::shared_ptr<const metadata::Image>;
@@ -27,6 +31,7 @@ class ReplicationServices {
   [[nodiscard]] ImagePtr image() const { return images().load(); }
   [[nodiscard]] virtual ReplicationThrottles& throttles() = 0;
   [[nodiscard]] virtual const PeerSecurity& peer_security() const = 0;
+  [[nodiscard]] virtual objects::Stores& object_stores() = 0;
   // Once storage is open.
   [[nodiscard]] virtual storage::Storage& storage() const = 0;
   [[nodiscard]] rt::Loop& loop0() const { return *loops().front(); }

@@ -1,11 +1,14 @@
-// The HTTP client: one request on a connection of its own. It follows no redirects. Any loop.
+// The HTTP client. call_http() makes one request on a connection of its own, and HttpPool keeps
+// connections for later requests. Neither follows redirects or tries again. One loop.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <string>
+#include <vector>
 
+#include "base/bytes.h"
 #include "rt/loop.h"
 #include "rt/net.h"
 #include "rt/task.h"
@@ -20,6 +23,8 @@ struct HttpCall {
   base::Duration connect_timeout{0};   // for the connection, and again for the TLS handshake
   base::Duration read_timeout{0};      // from the request to the end of the response
   std::size_t response_bytes_max = 0;  // with the head
+  base::SharedBytes body{};            // sent after `request`, without a copy
+  base::Duration quiet_timeout{0};     // without any progress; 0 for none
 };
 
 // The caller words the message, because it knows the setting or the flag that helps.
@@ -43,5 +48,29 @@ struct HttpError {
 using HttpResult = std::expected<security::HttpResponse, HttpError>;
 
 rt::Task<HttpResult> call_http(rt::Loop* loop, HttpCall call, rt::StopToken token = {});
+
+struct HttpReply {
+  security::HttpResponse head;  // with an empty body
+  base::SharedBytes body;
+};
+
+// All calls of one pool go to the same server, and any number may be in flight.
+class HttpPool {
+ public:
+  explicit HttpPool(rt::Loop& loop) : loop_(&loop) {}
+
+  // The server may have closed a kept connection meanwhile: the caller tries again if it may.
+  rt::Task<std::expected<HttpReply, HttpError>> call(HttpCall call, rt::StopToken token);
+  void close_idle() { idle_.clear(); }
+
+ private:
+  struct Idle {
+    rt::ConnectionPtr connection;
+    base::Instant since;
+  };
+
+  rt::Loop* loop_;
+  std::vector<Idle> idle_;  // the oldest first
+};
 
 }  // namespace moldau::client

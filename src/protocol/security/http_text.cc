@@ -35,7 +35,26 @@ std::string framing_head(std::string_view head) {
   return status + "\r\n" + (chunks.empty() ? length : chunks) + "\r\n";
 }
 
+void keep_fields(std::string_view head, HttpResponse& response) {
+  constexpr std::size_t kFieldsMax = 200;
+  for (const std::string_view line : split_at(head, '\n')) {
+    const std::size_t colon = line.find(':');
+    if (colon == std::string_view::npos || response.fields.size() == kFieldsMax) continue;
+    response.fields.emplace_back(ascii_lower(line.substr(0, colon)),
+                                 without_blanks(line.substr(colon + 1)));
+  }
+  response.keeps_alive =
+      head.starts_with("HTTP/1.1") && !ascii_lower(response.field("connection")).contains("close");
+}
+
 }  // namespace
+
+std::string_view HttpResponse::field(std::string_view name) const {
+  for (const auto& [known, value] : fields) {
+    if (known == name) return value;
+  }
+  return {};
+}
 
 std::optional<UrlAuthority> parse_url_authority(std::string_view text, std::uint16_t default_port) {
   // Boost 1.81 rejects a name that starts like an address, such as 10.0.0.1.example.com.
@@ -134,6 +153,7 @@ HttpResponseReader::State HttpResponseReader::read(std::string_view bytes) {
     }
     const std::size_t end = unparsed_.find(kHeadEnd);
     if (end == std::string::npos) return state_;
+    keep_fields(std::string_view(unparsed_).substr(0, end), parser_->response);
     unparsed_.replace(0, end + kHeadEnd.size(), framing_head(unparsed_.substr(0, end)));
   }
   std::string_view rest = unparsed_;
@@ -142,7 +162,11 @@ HttpResponseReader::State HttpResponseReader::read(std::string_view bytes) {
     rest.remove_prefix(parser_->put_text(rest, error));
   }
   unparsed_.erase(0, unparsed_.size() - rest.size());
-  if (parser_->is_done()) state_ = State::kComplete;
+  if (parser_->is_done()) {
+    state_ = State::kComplete;
+    // The line that ends a chunked response may come later, and would begin the next one.
+    if (unparsed_ != (parser_->chunked() ? "\r\n" : "")) parser_->response.keeps_alive = false;
+  }
   if (error && error != boost::beast::http::error::need_more) state_ = State::kMalformed;
   return state_;
 }
@@ -150,8 +174,14 @@ HttpResponseReader::State HttpResponseReader::read(std::string_view bytes) {
 HttpResponseReader::State HttpResponseReader::read_end() {
   if (state_ == State::kIncomplete && parser_->is_header_done() && parser_->need_eof()) {
     state_ = State::kComplete;
+    parser_->response.keeps_alive = false;
   }
   return state_;
+}
+
+std::uint64_t HttpResponseReader::body_bytes_left() const {
+  if (state_ != State::kIncomplete || !parser_->is_header_done()) return 0;
+  return parser_->content_length_remaining().value_or(0);
 }
 
 HttpResponse HttpResponseReader::take() { return std::move(parser_->response); }

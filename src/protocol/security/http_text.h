@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace moldau::security {
 
@@ -25,6 +27,11 @@ struct HttpResponse {
   int status = 0;
   std::string reason;
   std::string body;
+  std::vector<std::pair<std::string, std::string>> fields;  // names in lower case
+  bool keeps_alive = false;  // the connection may carry another request
+
+  // The first of that name; empty when there is none.
+  [[nodiscard]] std::string_view field(std::string_view name) const [[clang::lifetimebound]];
 };
 
 // Reads one response as it arrives. It holds no more bytes than it was given: the caller limits
@@ -40,6 +47,9 @@ class HttpResponseReader {
   State read(std::string_view bytes);
   // The server has closed the connection, which ends a response that names no length.
   State read_end();
+  // What is still to come of a body whose length the head has named; else 0. The caller may take()
+  // now, and receive those bytes by itself.
+  [[nodiscard]] std::uint64_t body_bytes_left() const;
   [[nodiscard]] HttpResponse take();
 
  private:

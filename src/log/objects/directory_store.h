@@ -1,0 +1,16 @@
+// A Store in a directory: each object is the file of its key. Processes that share the directory
+// exclude each other by POSIX locks. A call cannot end while the file system hangs.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "objects/store.h"
+#include "rt/loop.h"
+
+namespace moldau::objects {
+
+// The first write makes the directory. Until then every object is absent.
+[[nodiscard]] std::unique_ptr<Store> open_directory(rt::Loop& loop, std::string path);
+
+}  // namespace moldau::objects

@@ -1,0 +1,18 @@
+// Some stores accept conditional writes and ignore the condition, or check it without a lock. On
+// such a store two leaders could both commit a manifest, so a node probes it before it writes.
+#pragma once
+
+#include <string>
+
+#include "objects/store.h"
+#include "rt/loop.h"
+
+namespace moldau::objects {
+
+// Races creations and replacements of an object with a random name under the prefix (which ends
+// with '/'), and removes it. kRefused when more than one writer of a race wins, or a stale version
+// does. Any other error means that the store has not been judged.
+[[nodiscard]] rt::Task<Result<void>> probe_conditions(rt::Loop* loop, Store* store,
+                                                      std::string prefix, Limit limit);
+
+}  // namespace moldau::objects

@@ -1,0 +1,182 @@
+#include "objects/settings.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "security/identity_provider.h"
+#include "security/sasl_text.h"
+
+namespace moldau::objects {
+namespace {
+
+template <class T>
+using Read = std::expected<T, std::string>;
+
+std::string setting_text(const config::Layers& layers, std::string_view key) {
+  return std::string(security::without_blanks(layers.get(key).value_or("")));
+}
+
+// Without "." and "..", and without a '/' at its end.
+std::string plain_path(std::string_view path) {
+  std::vector<std::string_view> names;
+  for (const std::string_view name : security::split_at(path, '/')) {
+    if (name == ".." && !names.empty() && names.back() != "..") {
+      names.pop_back();
+    } else if (!name.empty() && name != ".") {
+      names.push_back(name);
+    }
+  }
+  std::string plain;
+  for (const std::string_view name : names) plain.append("/").append(name);
+  return path.starts_with('/') || plain.empty() ? plain : plain.substr(1);
+}
+
+Read<StoreSettings> read_directory(const config::BrokerConfig& config, std::string_view path) {
+  const std::string plain = plain_path(path);
+  if (plain.empty()) return std::unexpected("moldau.tier.url must name a directory other than /");
+  std::vector<std::string> taken = config.log.dirs;
+  taken.push_back(config.metadata_log.dir);
+  for (const std::string& each : taken) {
+    const std::string data = plain_path(config.log.absolute_path(each));
+    if (each.empty() || !(plain + "/").starts_with(data + "/")) continue;
+    return std::unexpected("the object store " + plain + " lies in the data directory " + data +
+                           ", which may hold only partitions: set moldau.tier.url to a directory "
+                           "outside it");
+  }
+  return DirectorySettings{plain};
+}
+
+// The value is not shown, because a malformed URL may hold a password.
+Read<Server> read_server(const config::Layers& layers, std::string_view key) {
+  using Scheme = security::ProviderUrl::Scheme;
+  const auto url = security::parse_provider_url(setting_text(layers, key));
+  if (!url || url->scheme == Scheme::kFile || url->path != "/") {
+    return std::unexpected(std::string(key) +
+                           " must be https://HOST, https://HOST:PORT or the same with http, "
+                           "without a user or a path");
+  }
+  return Server{.endpoint = {.host = url->host, .port = url->port},
+                .tls = url->scheme == Scheme::kHttps};
+}
+
+Server aws_server(std::string_view service, const std::string& region) {
+  const std::string domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
+  return {.endpoint = {.host = std::string(service) + "." + region + domain, .port = 443},
+          .tls = true};
+}
+
+Read<AccessKey> read_access_key(const config::Layers& layers) {
+  AccessKey key{.id = setting_text(layers, "moldau.tier.s3.access.key"),
+                .secret = setting_text(layers, "moldau.tier.s3.secret.key"),
+                .session_token = setting_text(layers, "moldau.tier.s3.session.token")};
+  if (key.id.empty() != key.secret.empty()) {
+    return std::unexpected(
+        "set both moldau.tier.s3.access.key and moldau.tier.s3.secret.key, or both "
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+  if (!std::ranges::all_of(key.id.reveal() + key.session_token.reveal(),
+                           [](char c) { return c > ' ' && c <= '~'; })) {
+    return std::unexpected(
+        "moldau.tier.s3.access.key or moldau.tier.s3.session.token has a blank, or a character "
+        "that is not ASCII");
+  }
+  return key;
+}
+
+Read<void> read_credentials(const config::Layers& layers, S3Settings& s3) {
+  const auto has = [&](std::string_view key) { return !setting_text(layers, key).empty(); };
+  AccessKey key = TRY(read_access_key(layers));
+  if (!key.id.empty()) {
+    s3.credentials = std::move(key);
+  } else if (has("moldau.tier.s3.web.identity.token.file")) {
+    WebIdentity identity{
+        .sts = aws_server("sts", s3.region),
+        .token_file = setting_text(layers, "moldau.tier.s3.web.identity.token.file"),
+        .role = setting_text(layers, "moldau.tier.s3.role.arn")};
+    // A token for another store must not go to AWS.
+    for (const char* endpoint : {"moldau.tier.s3.endpoint", "moldau.tier.s3.sts.endpoint"}) {
+      if (has(endpoint)) identity.sts = TRY(read_server(layers, endpoint));
+    }
+    if (identity.role.empty() && !has("moldau.tier.s3.endpoint")) {
+      return std::unexpected(
+          "a web identity token needs a role: set moldau.tier.s3.role.arn or AWS_ROLE_ARN");
+    }
+    s3.credentials = std::move(identity);
+  } else if (has("moldau.tier.s3.instance.endpoint")) {
+    s3.credentials = InstanceRole{TRY(read_server(layers, "moldau.tier.s3.instance.endpoint"))};
+  } else {
+    return std::unexpected(
+        "moldau.tier.url names S3, and there are no credentials: set moldau.tier.s3.access.key and "
+        "moldau.tier.s3.secret.key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+        "moldau.tier.s3.web.identity.token.file, or moldau.tier.s3.instance.endpoint");
+  }
+  return {};
+}
+
+Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place) {
+  constexpr std::size_t kPlaceBytesMax = 300;
+  if (place.ends_with('/')) place.remove_suffix(1);
+  if (!is_key(place) || place.size() > kPlaceBytesMax) {
+    return std::unexpected(
+        "moldau.tier.url must be s3://BUCKET or s3://BUCKET/PREFIX, with at most 300 characters. "
+        "Its names may have letters, digits, '.', '_' and '-', and none may begin with '.'");
+  }
+  S3Settings s3;
+  s3.url = "s3://" + std::string(place);
+  s3.bucket = place.substr(0, place.find('/'));
+  s3.prefix = (std::string(place) + "/").substr(s3.bucket.size() + 1);
+  s3.ca_file = setting_text(layers, "moldau.tier.s3.ca.file");
+  s3.region = setting_text(layers, "moldau.tier.s3.region");
+  const bool at_aws = setting_text(layers, "moldau.tier.s3.endpoint").empty();
+  if (s3.region.empty() && at_aws) {
+    return std::unexpected(
+        "moldau.tier.url names S3: set moldau.tier.s3.region for a bucket at AWS, or "
+        "moldau.tier.s3.endpoint for another server");
+  }
+  if (s3.region.empty()) s3.region = "us-east-1";
+  if (!is_key(s3.region) || s3.region.contains('/') || s3.region.contains('.')) {
+    return std::unexpected("moldau.tier.s3.region must be a name such as eu-central-1");
+  }
+  s3.server = aws_server("s3", s3.region);
+  if (!at_aws) s3.server = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
+  const std::string addressing = setting_text(layers, "moldau.tier.s3.addressing");
+  // AWS's certificates do not cover a bucket whose name has a dot.
+  s3.bucket_in_path =
+      addressing == "auto" ? !at_aws || s3.bucket.contains('.') : addressing == "path";
+  if (!s3.bucket_in_path) s3.server.endpoint.host.insert(0, s3.bucket + ".");
+  TRY(read_credentials(layers, s3));
+  return s3;
+}
+
+}  // namespace
+
+std::string Server::host() const {
+  const std::string text = endpoint.to_string();
+  return endpoint.port == (tls ? 443 : 80) ? text.substr(0, text.rfind(':')) : text;
+}
+
+std::string store_url(const config::BrokerConfig& config) {
+  std::string url = setting_text(config.layers, "moldau.tier.url");
+  if (!url.empty()) return url;
+  if (config.log.dirs.empty()) return "none";
+  return "file://" + plain_path(config.log.absolute_path(config.log.dirs.front())) + "-tier";
+}
+
+std::expected<StoreSettings, std::string> read_settings(const config::BrokerConfig& config) {
+  const std::string url = store_url(config);
+  const bool is_default = setting_text(config.layers, "moldau.tier.url").empty();
+  if (url == "none") {
+    return std::unexpected(
+        "this node has no object store: set moldau.tier.url, or in a container mount a volume at "
+        "/var/lib/moldau-tier");
+  }
+  if (url.starts_with("s3://")) return read_s3(config.layers, std::string_view(url).substr(5));
+  if (url.starts_with("file:///") || is_default) return read_directory(config, url.substr(7));
+  return std::unexpected(
+      "moldau.tier.url must be s3://BUCKET/PREFIX, file:///PATH with three slashes, or none");
+}
+
+}  // namespace moldau::objects

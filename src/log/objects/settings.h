@@ -1,0 +1,66 @@
+// moldau.tier.url and moldau.tier.s3.* as values. Any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <variant>
+
+#include "base/secret.h"
+#include "config/broker_config.h"
+#include "objects/store.h"
+#include "rt/net.h"
+
+namespace moldau::objects {
+
+struct Server {
+  rt::Endpoint endpoint;
+  bool tls = false;
+
+  // As the field Host has it: without the usual port.
+  [[nodiscard]] std::string host() const;
+  [[nodiscard]] std::string url() const { return (tls ? "https://" : "http://") + host(); }
+};
+
+struct AccessKey {
+  base::Secret id;
+  base::Secret secret;
+  base::Secret session_token;
+};
+struct WebIdentity {
+  Server sts;
+  std::string token_file;
+  std::string role;
+};
+struct InstanceRole {
+  Server metadata;
+};
+
+struct S3Settings {
+  std::string url;
+  Server server;  // with the bucket in its name, unless `bucket_in_path`
+  bool bucket_in_path = false;
+  std::string bucket;
+  std::string prefix;  // empty, or ends with '/'
+  std::string region;
+  std::string ca_file;
+  std::variant<AccessKey, WebIdentity, InstanceRole> credentials;
+  // No setting names these; tests make them small.
+  std::size_t part_bytes = kPieceBytes;
+  std::uint64_t copy_part_bytes = std::uint64_t{256} << 20;
+};
+
+struct DirectorySettings {
+  std::string path;
+};
+
+using StoreSettings = std::variant<DirectorySettings, S3Settings>;
+
+// moldau.tier.url, or its default. It may be malformed.
+[[nodiscard]] std::string store_url(const config::BrokerConfig& config);
+// The error is a sentence that names the setting, without a full stop.
+[[nodiscard]] std::expected<StoreSettings, std::string> read_settings(
+    const config::BrokerConfig& config);
+
+}  // namespace moldau::objects

@@ -1,0 +1,82 @@
+#include "objects/stores.h"
+
+#include <utility>
+
+#include "objects/directory_store.h"
+#include "objects/s3_store.h"
+#include "objects/settings.h"
+#include "rt/call.h"
+
+namespace moldau::objects {
+namespace {
+
+class RefusingStore final : public Store {
+ public:
+  RefusingStore(std::string url, std::string reason)
+      : url_(std::move(url)),
+        refusal_(Error{.kind = Error::Kind::kRefused, .message = std::move(reason)}) {}
+
+  [[nodiscard]] const std::string& url() const override { return url_; }
+  rt::Task<Result<void>> put(std::string, Source*, Limit) override { co_return refusal_; }
+  rt::Task<Result<Version>> put_if(std::string, base::SharedBytes, std::optional<Version>,
+                                   Limit) override {
+    co_return refusal_;
+  }
+  rt::Task<Result<void>> copy(std::string, std::string, Limit) override { co_return refusal_; }
+  rt::Task<Result<void>> remove(std::string, Limit) override { co_return refusal_; }
+  rt::Task<Result<Object>> get(std::string, Limit) override { co_return refusal_; }
+  rt::Task<Result<base::SharedBytes>> get_range(std::string, std::uint64_t, std::size_t,
+                                                Limit) override {
+    co_return refusal_;
+  }
+  rt::Task<Result<std::uint64_t>> size(std::string, Limit) override { co_return refusal_; }
+  rt::Task<Result<Page>> list(ListRequest, Limit) override { co_return refusal_; }
+  rt::Task<Result<std::size_t>> sweep(std::string, base::Duration, Limit) override {
+    co_return refusal_;
+  }
+
+ private:
+  std::string url_;
+  std::unexpected<Error> refusal_;
+};
+
+}  // namespace
+
+Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
+    : loops_(loops), url_(store_url(config)), stores_(loops.size()) {
+  auto settings = read_settings(config);
+  if (!settings && url_ == config.layers.get("moldau.tier.url") && url_ != "none") {
+    problem_ = settings.error();
+  }
+  opener_ = [settings = std::move(settings), url = url_](rt::Loop& loop) -> std::unique_ptr<Store> {
+    if (!settings) return std::make_unique<RefusingStore>(url, settings.error());
+    if (const auto* s3 = std::get_if<S3Settings>(&*settings)) return open_s3(loop, *s3);
+    return open_directory(loop, std::get<DirectorySettings>(*settings).path);
+  };
+}
+
+std::expected<void, std::string> Stores::check_settings() const {
+  if (problem_.empty()) return {};
+  return std::unexpected(problem_);
+}
+
+Store& Stores::of(rt::Loop& loop) {
+  std::unique_ptr<Store>& store = stores_[loop.index()];
+  if (store == nullptr) {
+    store = opener_(loop);
+    used_.store(true);
+  }
+  return *store;
+}
+
+rt::Task<> Stores::close_on(std::size_t loop) {
+  if (stores_[loop] != nullptr) stores_[loop]->close_idle();
+  co_return;
+}
+
+rt::Task<> Stores::close() {
+  if (!used_.load()) co_return;
+  for (rt::Loop* loop : loops_) co_await rt::call(*loops_.front(), *loop, close_on(loop->index()));
+}
+
+}  // namespace moldau::objects

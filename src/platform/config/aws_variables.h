@@ -1,0 +1,13 @@
+// The AWS_* variables that AWS's own tools read, as settings of the object store. Pure.
+#pragma once
+
+#include "config/properties.h"
+#include "config/value.h"
+
+namespace moldau::config {
+
+// Only when moldau.tier.url names S3. A setting beats a variable, and credentials come whole from
+// one source: the settings, else an access key in the variables, else a web identity there.
+void apply_aws_variables(const Values& environment, Properties& properties);
+
+}  // namespace moldau::config
