@@ -157,7 +157,7 @@ class Bucket::Client final : public objects::Store {
   // Yields the fault that is left for the call to act out.
   rt::Task<Result<BucketFault>> arrive(BucketCall call, std::string key, Limit limit) {
     const BucketFault fault =
-        bucket_->fault ? bucket_->fault(*loop_, call, key) : BucketFault::kNone;
+        bucket_->choose_fault ? bucket_->choose_fault(*loop_, call, key) : BucketFault::kNone;
     const bool writes = call <= BucketCall::kRemove;
     if (fault == BucketFault::kStall || fault == BucketFault::kSlow) {
       const bool stalls = fault == BucketFault::kStall;

@@ -53,7 +53,7 @@ class Bucket {
   [[nodiscard]] std::size_t late_writes() const { return late_writes_; }
 
   // Asked once for each call. A fault that does not fit the call counts as kNone.
-  std::function<BucketFault(const rt::Loop&, BucketCall, const std::string& key)> fault;
+  std::function<BucketFault(const rt::Loop&, BucketCall, const std::string& key)> choose_fault;
   // After each change of an object.
   std::function<void(const std::string& key)> changed;
   base::Duration latency_max = std::chrono::milliseconds(15);  // of each direction
