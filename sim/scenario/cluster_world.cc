@@ -21,7 +21,7 @@ WorldOptions with_cluster(WorldOptions options, base::Rng& rng) {
   return options;
 }
 
-TrialOptions cluster_trial(ClusterShape shape, base::Rng& rng) {
+TrialOptions cluster_trial(const ClusterShape& shape, base::Rng& rng) {
   config::Properties properties = server_properties(rng);
   const auto set = [&](std::string key, int value) {
     properties.set(std::move(key), std::to_string(value));
@@ -43,6 +43,7 @@ TrialOptions cluster_trial(ClusterShape shape, base::Rng& rng) {
     set("transaction.state.log.num.partitions", one_of(rng, {1, 3}));
     set("transaction.abort.timed.out.transaction.cleanup.interval.ms", 200);
   }
+  for (const auto& [key, value] : shape.more) properties.set(key, value);
   properties.set("moldau.disk.reserve.bytes", std::to_string(kClusterReserveBytes));
   return {.broker = std::move(properties),
           .loops = 1 + rng.below(2),
@@ -69,7 +70,7 @@ WorkloadOptions cluster_workload(base::Rng& rng) {
 
 }  // namespace
 
-ClusterWorld::ClusterWorld(const WorldOptions& options, ClusterShape shape)
+ClusterWorld::ClusterWorld(const WorldOptions& options, const ClusterShape& shape)
     : rng_(options.seed ^ kClusterStream),
       trial_{with_cluster(options, rng_), cluster_trial(shape, rng_), rng_.fork()},
       clients_(trial_.world().add_node({.name = "clients", .loops = 2})),

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
@@ -34,6 +35,7 @@ struct ClusterShape {
       false;  // for a long script: fewer records, which followers fetch in small parts
   std::optional<BankHabits> bank;  // with transactions beside the other load
   bool table = false;  // the script brings transactions and a compacted topic of its own
+  std::vector<std::pair<std::string, std::string>> more = {};  // settings of all servers
 };
 
 class ClusterWorld {
@@ -42,7 +44,7 @@ class ClusterWorld {
   using Script = bool (*)(ClusterWorld& world);
 
   // With fewer nodes in the options than a cluster has, the seed draws their number.
-  explicit ClusterWorld(const WorldOptions& options, ClusterShape shape = {});
+  explicit ClusterWorld(const WorldOptions& options, const ClusterShape& shape = {});
   [[nodiscard]] WorldReport run(Script script);
 
   [[nodiscard]] base::Rng& rng() { return rng_; }

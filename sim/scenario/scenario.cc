@@ -16,6 +16,7 @@
 #include "sim/scenario/lookups.h"
 #include "sim/scenario/one_address.h"
 #include "sim/scenario/produce_consume.h"
+#include "sim/scenario/queue.h"
 #include "sim/scenario/returning_replica.h"
 #include "sim/scenario/swarm.h"
 #include "sim/scenario/topics.h"
@@ -150,7 +151,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
-constexpr std::array<Scenario, 41> kScenarios = {{
+constexpr std::array<Scenario, 42> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -235,6 +236,7 @@ constexpr std::array<Scenario, 41> kScenarios = {{
      .required_marks = kOperatorMarks,
      .needs_cluster = true},
     of_cluster("lookups", run_lookups, kLookupMarks, 20),
+    of_cluster("queue", run_queue, kQueueMarks, 8),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

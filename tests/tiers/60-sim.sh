@@ -48,6 +48,7 @@ start cluster worlds cluster 50
 start swarm worlds swarm 40
 start transfers worlds transfers 20
 start lookups worlds lookups 20
+start queue worlds queue 8
 for scenario in late-produce late-end late-commit moved-coordinator aborted-read aborted-codecs \
   unclean-election swarm-transfers swarm-lookups edge-groups edge-transfers; do
   start "$scenario" worlds "$scenario" 5

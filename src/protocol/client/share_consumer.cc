@@ -22,7 +22,8 @@ ClientError without_share_groups(ClientError error) {
   if (error.kind == ClientErrorKind::kUnsupported ||
       error.code == wire::ErrorCode::kUnsupportedVersion) {
     error.message +=
-        "; share groups need the feature share.version, whose level `moldau cluster` shows";
+        "; an older cluster gets share groups by `moldau cluster features upgrade "
+        "--release-version 4.4`";
   }
   return error;
 }

@@ -1,0 +1,139 @@
+#include "sim/scenario/queue_ledger.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include <fmt/core.h>
+
+#include "base/assert.h"
+
+namespace moldau::sim {
+namespace {
+
+// A fetch that its member has given up may still be served for so long.
+constexpr base::Duration kLostFetchLingers = std::chrono::seconds(20);
+
+std::int64_t queue_millis(base::Instant at) {
+  return at.since_start / std::chrono::milliseconds(1);
+}
+
+}  // namespace
+
+void QueueLedger::complain(JobPlace place, const std::string& text) {
+  problems_->add(fmt::format("group {}, partition {}, offset {}: {}", group_,
+                             place.partition.value(), place.offset.value(), text));
+}
+
+void QueueLedger::delivered(const Delivery& delivery) {
+  Job& job = jobs_[delivery.place];
+  if (!job.tenures.empty() && job.value != delivery.value) {
+    complain(delivery.place, "it was " + job.value + ", and now is " + delivery.value);
+  }
+  if (rules_.read_committed && !delivery.commit_asked) {
+    complain(delivery.place, delivery.value + " is delivered, and is aborted or open");
+  }
+  if (delivery.epoch && job.confirmed_at < delivery.asked) {
+    complain(delivery.place,
+             fmt::format("delivered again at {} ms, after the {} that was confirmed at {} ms",
+                         queue_millis(delivery.received),
+                         job.confirmed == client::Verdict::kAccept ? "accept" : "reject",
+                         queue_millis(job.confirmed_at)));
+  }
+  if (delivery.count < 1 || delivery.count > rules_.delivery_limit) {
+    complain(delivery.place, fmt::format("delivered with the count {}, and the limit is {}",
+                                         delivery.count, rules_.delivery_limit));
+  }
+  job.value = delivery.value;
+  job.count = std::max(job.count, delivery.count);
+  job.tenures.push_back({.member = delivery.member,
+                         .from = delivery.received,
+                         .expires = delivery.asked + delivery.lock_time,
+                         .lock_time = delivery.lock_time,
+                         .until = delivery.received});
+}
+
+void QueueLedger::decided(JobPlace place, client::Verdict verdict) {
+  Job& job = jobs_[place];
+  job.accept_sent = job.accept_sent || verdict == client::Verdict::kAccept;
+  job.reject_sent = job.reject_sent || verdict == client::Verdict::kReject;
+}
+
+void QueueLedger::responded(const Response& response) {
+  Job& job = jobs_[response.place];
+  extend_tenure(job, response);
+  const bool final =
+      response.verdict == client::Verdict::kAccept || response.verdict == client::Verdict::kReject;
+  if (!response.confirmed || !final || job.confirmed) return;
+  job.confirmed = response.verdict;
+  job.confirmed_at = response.ended;
+  ++confirmed_;
+}
+
+// A lock ends by its time, with its session, or by the member's word. So a response in the session
+// shows that the member had it until it spoke, or until the time was over.
+void QueueLedger::extend_tenure(Job& job, const Response& response) {
+  const auto own =
+      std::ranges::find(job.tenures.rbegin(), job.tenures.rend(), response.member, &Tenure::member);
+  ASSERT(own != job.tenures.rend());
+  // The member has acquired it again since, and the response may be about that lock.
+  if (own->from != response.received || !response.epoch) return;
+  own->until = std::max(own->until, std::min(response.sent, own->expires));
+  own->epoch = response.epoch;
+  if (response.confirmed && response.verdict == client::Verdict::kRenew) {
+    own->expires = std::max(own->expires, response.sent + own->lock_time);
+  }
+  for (const Tenure& other : job.tenures) {
+    const base::Instant both = std::max(own->from, other.from);
+    if (&other == &*own || other.epoch != own->epoch || both >= std::min(own->until, other.until)) {
+      continue;
+    }
+    complain(response.place, fmt::format("locked twice at {} ms, for {} and {}", queue_millis(both),
+                                         other.member, own->member));
+  }
+}
+
+bool QueueLedger::may_be_at_limit(const Job& job) const {
+  const base::Instant since =
+      job.tenures.empty() ? base::Instant() : job.tenures.back().from - kLostFetchLingers;
+  const auto unseen = lost_fetches_.end() - std::ranges::lower_bound(lost_fetches_, since);
+  return job.count + unseen >= rules_.delivery_limit;
+}
+
+void QueueLedger::judge_letter(JobPlace place, int count) {
+  const Job& job = jobs_[place];
+  if (job.confirmed == client::Verdict::kAccept) {
+    complain(place, "it has a dead letter, and its accept was confirmed");
+  } else if (!job.reject_sent && count < rules_.delivery_limit) {
+    complain(place, fmt::format("it has a dead letter after {} deliveries, and nobody rejected it",
+                                count));
+  }
+}
+
+void QueueLedger::judge(const JobLog& log, const std::map<JobPlace, int>& letters) {
+  for (const auto& [place, job] : jobs_) {
+    const auto span = log.whole.find(place.partition);
+    if (!job.tenures.empty() && !log.values.contains(place) && span != log.whole.end() &&
+        place.offset >= span->second.first && place.offset < span->second.end) {
+      complain(place, job.value + " was delivered, and is aborted or not in the log");
+    }
+  }
+  for (const auto& [place, count] : letters) judge_letter(place, count);
+  for (const auto& [place, value] : log.values) {
+    const Job& job = jobs_[place];
+    if (!job.tenures.empty() && job.value != value) {
+      complain(place, job.value + " was delivered, and the log has " + value);
+    }
+    if (letters.contains(place) || (job.accept_sent && job.confirmed != client::Verdict::kReject)) {
+      continue;
+    }
+    if (!job.reject_sent && job.count < rules_.delivery_limit &&
+        (rules_.dead_letters || !may_be_at_limit(job))) {
+      complain(place, fmt::format("{} is lost: nobody accepted or rejected it in {} deliveries",
+                                  value, job.count));
+    } else if (rules_.dead_letters) {
+      complain(place, value + " was given up, and has no dead letter");
+    }
+  }
+}
+
+}  // namespace moldau::sim

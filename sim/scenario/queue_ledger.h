@@ -1,0 +1,122 @@
+// QueueLedger is the memory of one share group: what its members were given, what they said about
+// it, and what was confirmed. It finds a record that two members have locked at once in one leader
+// epoch, one that is delivered after a confirmed accept or reject, an aborted one under
+// read_committed, and in the end one that is lost, or has a dead letter wrongly or not at all.
+// Instants are the world's. Outside the seam.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/share_consumer.h"
+#include "sim/scenario/ledger.h"
+
+namespace moldau::sim {
+
+struct JobPlace {
+  base::PartitionIndex partition;
+  base::Offset offset;
+  friend auto operator<=>(const JobPlace&, const JobPlace&) = default;
+};
+
+struct QueueRules {
+  bool read_committed = false;
+  bool dead_letters = false;
+  int delivery_limit = 2;
+};
+
+// What a consumer with the group's isolation level reads in the end.
+struct JobLog {
+  std::map<JobPlace, std::string> values;
+  // Offsets from which nothing was deleted or compacted.
+  struct Span {
+    base::Offset first;
+    base::Offset end;
+  };
+  std::map<base::PartitionIndex, Span> whole;
+};
+
+class QueueLedger {
+ public:
+  // The leader epoch that all brokers had from before a fetch was sent until now. Without one, a
+  // deposed leader may have served it, which neither knows of later locks nor of acknowledgements.
+  using SteadyEpoch = std::optional<base::LeaderEpoch>;
+
+  struct Delivery {
+    std::string member;
+    JobPlace place;
+    std::string value;
+    int count = 1;
+    base::Instant asked;
+    base::Instant received;
+    base::Duration lock_time{0};
+    SteadyEpoch epoch;
+    bool commit_asked = true;  // or it is of no transaction
+  };
+  // Of a request in the session that the delivery came in, and that was still open.
+  struct Response {
+    std::string member;
+    JobPlace place;
+    base::Instant received;  // names the delivery
+    client::Verdict verdict = client::Verdict::kAccept;
+    base::Instant sent;
+    base::Instant ended;
+    bool confirmed = true;
+    SteadyEpoch epoch;
+  };
+
+  QueueLedger(std::string group, QueueRules rules, Problems& problems)
+      : group_(std::move(group)), rules_(rules), problems_(&problems) {}
+
+  void delivered(const Delivery& delivery);
+  // Before it is sent.
+  void decided(JobPlace place, client::Verdict verdict);
+  void responded(const Response& response);
+  // A fetch may have acquired records that nobody saw.
+  void fetch_lost(base::Instant at) { lost_fetches_.push_back(at); }
+
+  // When the group says that it has finished all of `log`. `letters`: their delivery counts.
+  void judge(const JobLog& log, const std::map<JobPlace, int>& letters);
+
+  [[nodiscard]] const QueueRules& rules() const { return rules_; }
+  [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
+
+ private:
+  struct Tenure {
+    std::string member;
+    base::Instant from;
+    base::Instant expires;  // not before
+    base::Duration lock_time{0};
+    base::Instant until;  // for certain; `from` while nothing says so
+    SteadyEpoch epoch;
+  };
+  struct Job {
+    std::string value;
+    int count = 0;
+    std::vector<Tenure> tenures;
+    bool accept_sent = false;
+    bool reject_sent = false;
+    std::optional<client::Verdict> confirmed;  // an accept or reject
+    base::Instant confirmed_at = base::kNever;
+  };
+
+  void extend_tenure(Job& job, const Response& response);
+  [[nodiscard]] bool may_be_at_limit(const Job& job) const;
+  void judge_letter(JobPlace place, int count);
+  void complain(JobPlace place, const std::string& text);
+
+  std::string group_;
+  QueueRules rules_;
+  Problems* problems_;
+  std::map<JobPlace, Job> jobs_;
+  std::vector<base::Instant> lost_fetches_;  // in order
+  std::uint64_t confirmed_ = 0;
+};
+
+}  // namespace moldau::sim

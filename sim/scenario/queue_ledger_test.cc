@@ -1,0 +1,132 @@
+#include "sim/scenario/queue_ledger.h"
+
+#include <chrono>
+#include <string>
+
+#include <gtest/gtest.h>
+
+namespace moldau::sim {
+namespace {
+
+using client::Verdict;
+
+class QueueLedgerTest : public ::testing::Test {
+ protected:
+  static constexpr JobPlace kJob{.partition = base::PartitionIndex(0), .offset = base::Offset(7)};
+
+  static base::Instant at(int ms) { return {std::chrono::milliseconds(ms)}; }
+  static QueueLedger::Delivery delivery(std::string member, int ms, int count = 1) {
+    return {.member = std::move(member),
+            .place = kJob,
+            .value = "job",
+            .count = count,
+            .asked = at(ms - 1),
+            .received = at(ms),
+            .lock_time = std::chrono::seconds(1),
+            .epoch = base::LeaderEpoch(0)};
+  }
+  void say(std::string member, int received, int sent, Verdict verdict, int epoch = 0) {
+    ledger_.decided(kJob, verdict);
+    ledger_.responded({.member = std::move(member),
+                       .place = kJob,
+                       .received = at(received),
+                       .verdict = verdict,
+                       .sent = at(sent),
+                       .ended = at(sent + 1),
+                       .epoch = base::LeaderEpoch(epoch)});
+  }
+  void use(QueueRules rules) { ledger_ = QueueLedger("g", rules, problems_); }
+  void judge(const std::map<JobPlace, int>& letters = {}) {
+    ledger_.judge({.values = {{kJob, "job"}}}, letters);
+  }
+  // Since the last call.
+  std::string found() {
+    std::string all;
+    for (const std::string& text : problems_.texts()) all += text.substr(text.find(": ") + 2);
+    problems_ = Problems();
+    return all;
+  }
+
+  Problems problems_;
+  QueueLedger ledger_{"g", {.delivery_limit = 3}, problems_};
+};
+
+TEST_F(QueueLedgerTest, FindsTwoLocksAtOnce) {
+  ledger_.delivered(delivery("a", 100));
+  ledger_.delivered(delivery("b", 200, 2));
+  say("b", 200, 250, Verdict::kRelease);
+  EXPECT_EQ(found(), "") << "the session of a may be lost";
+  say("a", 100, 300, Verdict::kRelease);
+  EXPECT_EQ(found(), "locked twice at 200 ms, for b and a");
+}
+
+TEST_F(QueueLedgerTest, AllowsALockAfterAnExpiryOrInAnotherEpoch) {
+  ledger_.delivered(delivery("a", 100));
+  ledger_.delivered(delivery("b", 1200, 2));
+  ledger_.delivered(delivery("c", 1250, 2));
+  say("a", 100, 1300, Verdict::kRelease);
+  say("b", 1200, 1300, Verdict::kRelease);
+  say("c", 1250, 1300, Verdict::kRelease, 1);
+  EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueLedgerTest, CountsARenewedLock) {
+  ledger_.delivered(delivery("a", 100));
+  say("a", 100, 900, Verdict::kRenew);
+  ledger_.delivered(delivery("b", 1200, 2));
+  say("b", 1200, 1300, Verdict::kRelease);
+  say("a", 100, 1500, Verdict::kAccept);
+  EXPECT_EQ(found(), "locked twice at 1200 ms, for b and a");
+}
+
+TEST_F(QueueLedgerTest, FindsADeliveryAfterAConfirmedEnd) {
+  ledger_.delivered(delivery("a", 100));
+  say("a", 100, 110, Verdict::kReject);
+  QueueLedger::Delivery again = delivery("b", 200, 2);
+  again.epoch.reset();
+  ledger_.delivered(again);
+  EXPECT_EQ(found(), "") << "a deposed leader does not know";
+  ledger_.delivered(delivery("b", 300, 2));
+  EXPECT_EQ(found(), "delivered again at 300 ms, after the reject that was confirmed at 111 ms");
+}
+
+TEST_F(QueueLedgerTest, FindsAnAbortedRecordOnlyUnderReadCommitted) {
+  QueueLedger::Delivery aborted = delivery("a", 100);
+  aborted.commit_asked = false;
+  ledger_.delivered(aborted);
+  EXPECT_EQ(found(), "");
+  use({.read_committed = true});
+  ledger_.delivered(aborted);
+  EXPECT_EQ(found(), "job is delivered, and is aborted or open");
+  ledger_.judge({.whole = {{kJob.partition, {.first = kJob.offset, .end = kJob.offset + 1}}}}, {});
+  EXPECT_EQ(found(), "job was delivered, and is aborted or not in the log");
+}
+
+TEST_F(QueueLedgerTest, FindsALostRecordUnlessLostFetchesExplainIt) {
+  ledger_.fetch_lost(at(0));
+  ledger_.delivered(delivery("a", 60'000));
+  ledger_.fetch_lost(at(61'000));
+  judge();
+  EXPECT_EQ(found(), "job is lost: nobody accepted or rejected it in 1 deliveries");
+  ledger_.fetch_lost(at(62'000));
+  judge();
+  EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueLedgerTest, WantsADeadLetterForWhatWasGivenUpAndNoOther) {
+  use({.dead_letters = true, .delivery_limit = 3});
+  ledger_.delivered(delivery("a", 100));
+  judge({{kJob, 3}});
+  EXPECT_EQ(found(), "");
+  judge({{kJob, 2}});
+  EXPECT_EQ(found(), "it has a dead letter after 2 deliveries, and nobody rejected it");
+  ledger_.decided(kJob, Verdict::kReject);
+  judge();
+  EXPECT_EQ(found(), "job was given up, and has no dead letter");
+  say("a", 100, 110, Verdict::kAccept);
+  judge({{kJob, 3}});
+  EXPECT_EQ(found(), "it has a dead letter, and its accept was confirmed");
+}
+
+}  // namespace
+}  // namespace moldau::sim
