@@ -77,6 +77,16 @@ void describe(const metadata::Image& image, const std::string& listener, base::P
   }
 }
 
+// Clients of version 0 look every replica up in the list of brokers.
+void leave_out_unreachable(const metadata::Image& image, const std::string& listener,
+                           wire::MetadataResponse::MetadataResponsePartition& entry) {
+  const auto away = [&](base::BrokerId id) { return reachable(image, id, listener) == nullptr; };
+  const auto gone = std::erase_if(entry.replica_nodes, away) + std::erase_if(entry.isr_nodes, away);
+  if (gone > 0 && entry.error_code == wire::ErrorCode::kNone) {
+    entry.error_code = wire::ErrorCode::kReplicaNotAvailable;
+  }
+}
+
 class MetadataAnswer {
  public:
   MetadataAnswer(ApiContext& shard, const RequestContext& context,
@@ -163,6 +173,9 @@ class MetadataAnswer {
       if (described.error_code == wire::ErrorCode::kListenerNotFound &&
           context_.api_version < kListenerNotFoundVersion) {
         described.error_code = wire::ErrorCode::kLeaderNotAvailable;
+      }
+      if (context_.api_version == 0) {
+        leave_out_unreachable(*image_, context_.listener->name, described);
       }
     }
     set_operations(entry, topic.name.view());

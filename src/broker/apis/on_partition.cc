@@ -20,17 +20,21 @@ std::expected<Located, wire::ErrorCode> locate(ApiContext& asking, const metadat
 }
 
 rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
-    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch) {
+    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch,
+    bool leader_only) {
   Partition* partition = shard.partitions().find(id);
   if (partition == nullptr) co_return std::unexpected(wire::ErrorCode::kNotLeaderOrFollower);
   const Partition::Use use(*partition);
   co_await partition->wait_open();
-  wire::ErrorCode error = partition->check_read(current_leader_epoch);
+  const auto check = [&] {
+    return partition->check_read(current_leader_epoch, leader_only || !partition->in_isr());
+  };
+  wire::ErrorCode error = check();
   if (error != wire::ErrorCode::kNone) co_return std::unexpected(error);
   if (!partition->log()->prepared()) {
     const auto prepared = co_await partition->log()->prepare();
     if (!prepared) co_return std::unexpected(error_of(prepared.error()));
-    error = partition->check_read(current_leader_epoch);
+    error = check();
     if (error != wire::ErrorCode::kNone) co_return std::unexpected(error);
   }
   co_return partition;

@@ -16,6 +16,9 @@ namespace moldau::broker {
 
 class ApiContext;
 
+// The replica id with which tools read from a replica of their choice.
+inline constexpr base::BrokerId kDebuggingReplica{-2};
+
 struct Located {
   ApiContext* shard = nullptr;
   base::TopicIdPartition id;
@@ -28,8 +31,10 @@ struct Located {
                                                              base::PartitionIndex partition);
 
 // On the partition's loop: led by us in the epoch asked for (-1: any), open, and its state loaded.
+// Without `leader_only` an in-sync follower will do.
 [[nodiscard]] rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
-    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch);
+    ApiContext& shard, base::TopicIdPartition id, base::LeaderEpoch current_leader_epoch,
+    bool leader_only = true);
 
 // Whether another broker may lead the partition by now, unknown to this one. The caller holds a
 // Partition::Use.

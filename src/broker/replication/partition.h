@@ -327,6 +327,7 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] bool throttled_as_follower() const;
   // Whether consumers may read here although another replica leads.
   [[nodiscard]] bool serves_as_follower() const;
+  [[nodiscard]] bool in_isr() const { return follows_in_sync_; }
 
   // Before the first registration: trouble with the log makes the replica withdraw.
   void expect_other_replicas() { replicated_ = true; }

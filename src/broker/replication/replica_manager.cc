@@ -89,6 +89,14 @@ storage::LogOptions ReplicaManager::log_options(const config::TopicConfig& confi
       config, log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck);
 }
 
+void ReplicaManager::wish_directory(base::TopicPartition partition,
+                                    const storage::DataDirectory& directory) {
+  // A wish that is forgotten costs a move: Kafka's tool repeats it until the replica is there.
+  constexpr std::size_t kWishedDirectoriesMax = 10'000;
+  if (wished_directories_.size() >= kWishedDirectoriesMax) wished_directories_.clear();
+  wished_directories_[std::move(partition)] = &directory;
+}
+
 rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicName topic,
                                                                   base::TopicIdPartition id,
                                                                   bool is_new,
@@ -102,6 +110,9 @@ rt::Task<storage::Result<storage::Log*>> ReplicaManager::open_log(base::TopicNam
   storage::ReplicaOrigin origin{.is_new = is_new};
   if (const auto* registration = image()->partition(id); registration != nullptr) {
     origin.assigned = registration->directory_of(node_id());
+  }
+  if (const auto wish = wished_directories_.extract(partition)) {
+    if (is_new && !wish.mapped()->cordoned()) origin.assigned = wish.mapped()->id();
   }
   for (const auto& feature : features_) {
     if (const storage::DataDirectory* staged = CO_TRY(co_await feature->find_staged_log(spec))) {

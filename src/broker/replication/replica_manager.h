@@ -87,6 +87,9 @@ class ReplicaManager {
                                                     storage::LogOptions options,
                                                     storage::LogListener* listener);
 
+  // Where the replica shall be made, should it come to this loop. Wishes end with the process.
+  void wish_directory(base::TopicPartition partition, const storage::DataDirectory& directory);
+
   // Removes the files that topics left whose deletion a crash has cut short, and sets those aside
   // of partitions that the image does not give to this broker. Before any log is opened, once, with
   // an image that is caught up.
@@ -121,6 +124,7 @@ class ReplicaManager {
   FetchSessionCache fetch_sessions_;
   FollowerSessions follower_sessions_;
   FetchContacts fetch_contacts_;
+  std::map<base::TopicPartition, const storage::DataDirectory*> wished_directories_;
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   BrokerChannels brokers_;

@@ -26,6 +26,8 @@ struct FoundTopic {
   // The name to authorize before the error is told, or the error would reveal which topics exist.
   // Empty for an unknown id.
   std::string_view name;
+
+  [[nodiscard]] bool has_name() const { return error != wire::ErrorCode::kUnknownTopicId; }
 };
 
 [[nodiscard]] inline FoundTopic find_topic(const metadata::Image& image,

@@ -22,6 +22,27 @@ constexpr std::size_t kLookupBytes = std::size_t{256} << 10;
 
 using Found = std::optional<record::OffsetAndTimestamp>;
 
+// The last offset of the first batch with the largest timestamp; -1 for both without any.
+rt::Task<Result<FoundOffset>> newest_batch(Log* log, base::Offset from, base::Offset upto) {
+  FoundOffset newest{.offset = base::kNoOffset, .timestamp = base::kNoTimestamp};
+  while (from < upto) {
+    const ReadResult part = CO_TRY(co_await log->read(
+        {.from = from, .upto = upto, .bytes_max = kLookupBytes, .at_least_one_batch = true}));
+    if (part.next_offset == from) break;
+    record::BatchIterator batches(part.batches.flatten());
+    for (;;) {
+      const auto batch = batches.next();
+      if (!batch) co_return error(batch.error());
+      if (!batch->has_value()) break;
+      const record::BatchHeader& header = (*batch)->header();
+      if (header.max_timestamp <= newest.timestamp) continue;
+      newest = {.offset = header.last_offset(), .timestamp = header.max_timestamp};
+    }
+    from = part.next_offset;
+  }
+  co_return newest;
+}
+
 }  // namespace
 
 std::optional<Result<ReadResult>> Log::read_cached(const ReadRequest& request) const {
@@ -184,14 +205,23 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::look_for_max_timestamp() {
   const auto segments = log.segments;
   base::Timestamp largest{-1};
   base::Offset offset{-1};
-  for (const auto& segment : segments) {
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    const auto& segment = segments[i];
     CO_TRY(co_await internal::learn_largest(log, segment));
     const bool active = segment == log.segments.back();
-    const base::Timestamp here =
-        active ? segment->index.max_timestamp() : segment->largest_timestamp;
-    if (segment->deleted || here <= largest) continue;
-    largest = here;
-    offset = active ? segment->index.max_timestamp_offset() : segment->largest_timestamp_offset;
+    FoundOffset here{
+        .offset =
+            active ? segment->index.max_timestamp_offset() : segment->largest_timestamp_offset,
+        .timestamp = active ? segment->index.max_timestamp() : segment->largest_timestamp};
+    if (segment->deleted || here.timestamp <= largest) continue;
+    // DeleteRecords has taken that batch, and no index knows the largest of the others.
+    if (here.offset < log.log_start) {
+      const base::Offset upto = i + 1 < segments.size() ? segments[i + 1]->base_offset : log.end;
+      here = CO_TRY(co_await newest_batch(this, log.log_start, upto));
+      if (here.timestamp <= largest) continue;
+    }
+    largest = here.timestamp;
+    offset = here.offset;
   }
   if (largest < base::Timestamp(0)) co_return std::optional<FoundOffset>();
   // `offset` is the last one of the batch that has it.

@@ -7,6 +7,7 @@
 #include "rt/sleep.h"
 #include "security/sasl_messages.h"
 #include "server/processor.h"
+#include "wire/api_versions_response.h"
 #include "wire/frame.h"
 #include "wire/registry.h"
 #include "wire/sasl_authenticate_request.h"
@@ -37,6 +38,16 @@ Answer login_answer(const RequestContext& context, const Response& response) {
           .errors = out.take_error_codes()};
 }
 
+Answer illegal_state_answer(RequestContext context) {
+  constexpr wire::ErrorCode kError = wire::ErrorCode::kIllegalSaslState;
+  if (context.api_key == wire::ApiKey::kSaslHandshake) {
+    return login_answer(context, wire::SaslHandshakeResponse{.error_code = kError});
+  }
+  if (context.api_version < 0 || context.api_version > wire::ApiVersionsResponse::kStableVersion)
+    context.api_version = 0;
+  return login_answer(context, wire::ApiVersionsResponse{.error_code = kError});
+}
+
 template <class Message>
 bool read_login_body(const Request& request, Message& message) {
   wire::Reader in(request.frame.slice(request.body_from), kLoginFrameBytesMax);
@@ -63,7 +74,11 @@ LoginSession::Verdict LoginSession::judge(wire::ApiKey key, std::int16_t version
                  ? Verdict::kServe
                  : Verdict::kRefuse;
     case State::kExchange:
-      return key == wire::ApiKey::kSaslAuthenticate ? Verdict::kLogIn : Verdict::kRefuse;
+      // The other two have a response that says what is wrong.
+      return key == wire::ApiKey::kSaslAuthenticate || key == wire::ApiKey::kSaslHandshake ||
+                     key == wire::ApiKey::kApiVersions
+                 ? Verdict::kLogIn
+                 : Verdict::kRefuse;
     case State::kLoggedIn:
       break;
     case State::kFailed:
@@ -112,6 +127,13 @@ rt::Task<bool> LoginSession::times_out() {
 }
 
 rt::Task<Answer> LoginSession::serve(Request request) {
+  const wire::ApiKey key = request.context.api_key;
+  if (state_ == State::kExchange && !bare_ && key != wire::ApiKey::kSaslAuthenticate) {
+    Answer answer = illegal_state_answer(request.context);
+    co_return co_await fail(request.context,
+                            "it sent " + std::string(name(key)) + " in the middle of its login",
+                            std::move(answer));
+  }
   if (request.context.api_key == wire::ApiKey::kSaslHandshake) {
     co_return co_await handshake(std::move(request));
   }

@@ -46,10 +46,30 @@ bool all_work(const BrokerServices& broker) {
   });
 }
 
-rt::Task<BegunMove> move_here(ApiContext& shard, base::TopicIdPartition id,
+using DirectoryWishes = std::map<base::TopicPartition, const storage::DataDirectory*>;
+
+rt::Task<bool> wish_here(ApiContext* shard, DirectoryWishes wishes) {
+  for (const auto& [name, to] : wishes) shard->replicas().wish_directory(name, *to);
+  co_return true;
+}
+
+// The loop of a partition follows from its topic's id, which is not drawn yet.
+rt::Task<> wish_everywhere(ApiContext* shard, DirectoryWishes wishes) {
+  rt::CallAll<bool> calls(shard->loop());
+  for (std::size_t i = 0; i < shard->broker().shard_count(); ++i) {
+    ApiContext& other = shard->broker().shard(i);
+    calls.add(other.loop(), wish_here(&other, wishes));
+  }
+  static_cast<void>(co_await calls);
+}
+
+rt::Task<BegunMove> move_here(ApiContext& shard, base::TopicIdPartition id, base::TopicName topic,
                               storage::DataDirectory& to) {
   Partition* partition = shard.partitions().find(id);
-  if (partition == nullptr) co_return BegunMove{.error = ErrorCode::kReplicaNotAvailable};
+  if (partition == nullptr) {
+    shard.replicas().wish_directory({std::move(topic), id.partition}, to);
+    co_return BegunMove{.error = ErrorCode::kReplicaNotAvailable};
+  }
   const Partition::Use use(*partition);
   co_await partition->wait_open();
   storage::Log* log = partition->log();
@@ -75,6 +95,7 @@ rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
   const WantedPaths wanted = wanted_paths_of(request);
   rt::CallAll<BegunMove> calls(shard.loop());
   std::map<base::TopicPartition, ErrorCode> refused;
+  DirectoryWishes wishes;
   for (const auto& [name, path] : wanted) {
     const metadata::Topic* topic = image->topic(name.topic.view());
     // Clients know a directory by its absolute path; the setting's own text names it too.
@@ -95,13 +116,15 @@ rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
       refused[name] = ErrorCode::kInvalidReplicaAssignment;
     } else if (topic == nullptr) {
       refused[name] = ErrorCode::kUnknownTopicOrPartition;
+      wishes[name] = to;
     } else {
       const base::TopicIdPartition id{.topic_id = topic->id, .partition = name.partition};
       ApiContext& holder = broker.shard(loop_of(id, broker.shard_count()));
-      calls.add(holder.loop(), move_here(holder, id, *to));
+      calls.add(holder.loop(), move_here(holder, id, name.topic, *to));
     }
   }
   const auto begun = co_await calls;
+  if (!wishes.empty()) co_await wish_everywhere(&shard, std::move(wishes));
   auto next = begun.begin();
   AdminChanges changes;
   wire::AlterReplicaLogDirsResponse response;

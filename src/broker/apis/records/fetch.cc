@@ -11,6 +11,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/on_partition.h"
 #include "apis/records/fetch_poll.h"
 #include "apis/records/follower_fetch.h"
 #include "apis/records/leader_hint.h"
@@ -77,7 +78,9 @@ class FetchOperation {
     committed_ = request.isolation_level == kReadCommitted;
     from_followers_ =
         context.api_version >= kFetchRackVersion && shard.replicas().serves_from_followers();
-    if (from_followers_) rack_ = request.rack_id;
+    if (from_followers_ || !context.listener->routed) rack_ = request.rack_id;
+    debugging_ = request.replica_id == kDebuggingReplica ||
+                 request.replica_state.replica_id == kDebuggingReplica;
     const ImagePtr image = shard.image();
     items_.reserve(plan_.targets.size());
     const ResidencyGate gate(shard, context, *image);
@@ -161,8 +164,8 @@ class FetchOperation {
     };
     const FoundTopic found = find_topic(image, target.topic, target.topic_id,
                                         context.api_version >= kFetchTopicIdVersion);
-    if (!found.name.empty() && !shard_.authorizer().authorize(context, Operation::kRead,
-                                                              ResourceType::kTopic, found.name)) {
+    if (found.has_name() && !shard_.authorizer().authorize(context, Operation::kRead,
+                                                           ResourceType::kTopic, found.name)) {
       return refuse(wire::ErrorCode::kTopicAuthorizationFailed);
     }
     if (found.topic == nullptr) return refuse(found.error);
@@ -217,7 +220,8 @@ class FetchOperation {
                      .hold = &holds_.emplace_front(shard_.answer_budget()),
                      .committed = committed_,
                      .from_followers = from_followers_,
-                     .rack = rack_};
+                     .rack = rack_,
+                     .debugging = debugging_};
     if (granted_ && granted_->loop == group.loop) terms.granted_bytes = granted_->bytes;
     if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
       terms.lease = plan_.lease;
@@ -295,6 +299,7 @@ class FetchOperation {
   std::size_t bytes_asked_ = 0;
   bool committed_ = false;
   bool from_followers_ = false;
+  bool debugging_ = false;
   std::string rack_;
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items

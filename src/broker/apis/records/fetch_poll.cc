@@ -102,20 +102,27 @@ class LoopReads {
   // Who has begun to read may go on while memory lasts; who has the turn, to the end of its bytes.
   [[nodiscard]] bool has_memory_for(const Partition& partition, const FetchItem& item) {
     if (has_turn_ || hold_.budget().has_room()) return true;
-    return partition.check_read(item.current_leader_epoch, leader_only(partition)) !=
+    return partition.check_read(item.current_leader_epoch,
+                                leader_only(partition, item.current_leader_epoch)) !=
                wire::ErrorCode::kNone ||
            partition.readable_end(terms_.committed) <= item.next_offset;
   }
 
   [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {
-    return partition.check_read(quiet.current_leader_epoch, leader_only(partition)) ==
+    return partition.check_read(quiet.current_leader_epoch,
+                                leader_only(partition, quiet.current_leader_epoch)) ==
                wire::ErrorCode::kNone &&
            partition.readable_end(terms_.committed) <= quiet.fetch_offset &&
            partition.readable_end(false) == quiet.high_watermark &&
            partition.replica()->log_start() == quiet.log_start_offset;
   }
 
-  [[nodiscard]] bool leader_only(const Partition& partition) const {
+  // A consumer with a rack that knows the leader's epoch was sent here, perhaps by a selector that
+  // this broker lacks. Any other has missed a change of leader, and would stay on a follower that
+  // learns late of new records.
+  [[nodiscard]] bool leader_only(const Partition& partition, base::LeaderEpoch told) const {
+    const bool was_sent = !terms_.rack.empty() && told != base::kNoLeaderEpoch;
+    if (terms_.debugging || was_sent) return !partition.in_isr();
     return !terms_.from_followers || !partition.serves_as_follower();
   }
 
@@ -141,7 +148,7 @@ class LoopReads {
                          // Where the read goes on it follows what this log has just said.
                          .last_fetched_epoch =
                              has_records(item) ? base::kNoLeaderEpoch : item.last_fetched_epoch,
-                         .leader_only = leader_only(partition),
+                         .leader_only = leader_only(partition, item.current_leader_epoch),
                          .isolation = terms_.committed ? replica::Isolation::kCommitted
                                                        : replica::Isolation::kHighWatermark},
             .bytes_max = std::min(item.bytes_left, bytes_left_),
@@ -185,7 +192,8 @@ class LoopReads {
   [[nodiscard]] bool has_news(const FetchItem& item) const {
     const Partition* partition = shard_.partitions().find(item.id);
     if (partition == nullptr) return true;
-    if (partition->check_read(item.current_leader_epoch, leader_only(*partition)) !=
+    if (partition->check_read(item.current_leader_epoch,
+                              leader_only(*partition, item.current_leader_epoch)) !=
         wire::ErrorCode::kNone) {
       return true;
     }

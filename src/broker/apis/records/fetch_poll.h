@@ -51,7 +51,8 @@ struct FetchTerms {
   bool committed = false;
   // The consumer may be sent to, and read from, a follower in its rack.
   bool from_followers = false;
-  std::string rack;
+  std::string rack;        // only a consumer that may be sent elsewhere has one
+  bool debugging = false;  // it has chosen this replica
   // Of a session with quiet partitions on this loop; a change of one of them ends the wait.
   QuietLease lease;
   std::vector<QuietPartition> newly_quiet;

@@ -90,7 +90,8 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
 rt::Task<ListedOffset> list_here(ApiContext& shard, base::TopicIdPartition id, ListTerms terms) {
   ListedOffset listed;
   listed.partition_index = id.partition;
-  auto ready = co_await prepared_partition(shard, id, terms.current_leader_epoch);
+  auto ready = co_await prepared_partition(shard, id, terms.current_leader_epoch,
+                                           terms.replica != kDebuggingReplica);
   if (!ready) {
     listed.error_code = ready.error();
     co_return listed;

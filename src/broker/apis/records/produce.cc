@@ -282,7 +282,7 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
                            const FoundTopic& found) {
   ProduceOutcome outcome;
   outcome.error = found.error;
-  if (found.name.empty()) return outcome;
+  if (!found.has_name()) return outcome;
   if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
     outcome.error = wire::ErrorCode::kTopicAuthorizationFailed;
   } else if (passes_others(context) && found.topic != nullptr) {

@@ -24,10 +24,10 @@ rt::Task<NextId> next_producer_id(BrokerServices& broker) {
 
 using Described = wire::DescribeProducersResponse::PartitionResponse;
 
-rt::Task<Described> describe_here(ApiContext& shard, base::TopicIdPartition id) {
+rt::Task<Described> describe_here(ApiContext& shard, base::TopicIdPartition id, bool leader_only) {
   Described described;
   described.partition_index = id.partition;
-  auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch);
+  auto ready = co_await prepared_partition(shard, id, base::kNoLeaderEpoch, leader_only);
   if (!ready) {
     described.error_code = ready.error();
     co_return described;
@@ -112,8 +112,10 @@ rt::Task<wire::DescribeProducersResponse> handle_describe_producers(
         described.error_code = wire::ErrorCode::kInvalidRequest;
         described.error_message = "The request names this partition too often.";
       } else {
+        // Behind one address no client has chosen this broker.
+        const bool leader_only = context.listener->routed;
         described = co_await rt::call(shard.loop(), located->shard->loop(),
-                                      describe_here(*located->shard, located->id));
+                                      describe_here(*located->shard, located->id, leader_only));
         if (seen.insert(located->id).second) continue;
         repeated_bytes += described.active_producers.size() * sizeof(described.active_producers[0]);
       }

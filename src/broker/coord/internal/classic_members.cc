@@ -107,16 +107,17 @@ void join_consumer_group(Shard& shard, Step& step, const Caller& caller,
                          const wire::JoinGroupRequest& request, const std::string& fresh_id) {
   ConsumerStep turn(shard, step, request.group_id);
   const Waiting waiting{.token = caller.token, .version = caller.version};
-  const auto refuse = [&](ErrorCode error) {
-    refuse_join(step, waiting, request.member_id, error);
-  };
+  // Without the member's id, as Kafka.
+  const auto refuse = [&](ErrorCode error) { refuse_join(step, waiting, "", error); };
   if (const ErrorCode error = check_classic_join(turn, request); error != ErrorCode::kNone) {
     return refuse(error);
   }
   const auto said = read_classic_subscription(request.protocols.front().metadata);
-  if (!said) return refuse(ErrorCode::kInconsistentGroupProtocol);
   const std::string& member_id = request.member_id.empty() ? fresh_id : request.member_id;
   const auto& instance = request.group_instance_id;
+  const bool needs_id = request.member_id.empty() && !instance && caller.version >= kIdFirstVersion;
+  const auto give_id = [&] { refuse_join(step, waiting, member_id, ErrorCode::kMemberIdRequired); };
+  if (!said) return needs_id ? give_id() : refuse(ErrorCode::kInconsistentGroupProtocol);
   const std::string* holder = instance ? turn.group().static_member(*instance) : nullptr;
   const std::string before_id = holder == nullptr ? member_id : *holder;
   const ConsumerMember* before = turn.group().find(before_id);
@@ -125,9 +126,7 @@ void join_consumer_group(Shard& shard, Step& step, const Caller& caller,
   if (const auto full = turn.check_room(caller, before, charged_bytes(next))) {
     return refuse(full->code);
   }
-  if (request.member_id.empty() && !instance && caller.version >= kIdFirstVersion) {
-    return refuse_join(step, waiting, member_id, ErrorCode::kMemberIdRequired);
-  }
+  if (needs_id) return give_id();
   const bool replaces = before != nullptr && before->classic() == nullptr;
   const bool same = before != nullptr && before->subscription() == next;
   if (before_id != member_id) turn.replace_member(before_id, member_id);
