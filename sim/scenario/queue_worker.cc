@@ -143,8 +143,8 @@ void QueueWorker::collect() {
     if (!more.value_or(false)) break;
     const client::Acquisition& from = *one.lock.acquisition;
     const std::string value(base::as_text(one.record.value.value_or(base::Bytes())));
-    LOG_DEBUG(loop().log(), "sim", "{member} has {partition} at {offset} for time {count}", name_,
-              from.partition.to_string(), one.lock.offset.value(), one.delivery_count);
+    LOG_INFO(loop().log(), "sim", "{member} has {partition} at {offset} for time {count}", name_,
+             from.partition.to_string(), one.lock.offset.value(), one.delivery_count);
     if (one.delivery_count > 1) loop().mark("record delivered again");
     ledger_->delivered({.member = name_,
                         .place = job_place_of(one.lock),
@@ -172,9 +172,9 @@ void QueueWorker::take(const client::AcknowledgeOutcome& outcome) {
       outcome.result || (refused && desk_->trial().servers().setup().front == Front::kNone);
   for (const auto& [lock, verdict] : outcome.acknowledgements) {
     const client::Acquisition& from = *lock.acquisition;
-    LOG_DEBUG(loop().log(), "sim", "{member} said {verdict} of {partition} at {offset}: {result}",
-              name_, static_cast<int>(verdict), from.partition.to_string(), lock.offset.value(),
-              outcome.result ? std::string("confirmed") : outcome.result.error().message);
+    LOG_INFO(loop().log(), "sim", "{member} said {verdict} of {partition} at {offset}: {result}",
+             name_, static_cast<int>(verdict), from.partition.to_string(), lock.offset.value(),
+             outcome.result ? std::string("confirmed") : outcome.result.error().message);
     if (!in_session || verdict == client::Verdict::kGap) continue;
     if (!refused && verdict == client::Verdict::kRenew) loop().mark("lock renewed");
     ledger_->responded(
