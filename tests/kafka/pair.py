@@ -14,9 +14,6 @@ sys.path.insert(0, str(HERE.parent))
 import ports  # noqa: E402
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"  # start.sh's
-RELEASE = "4.3"  # the metadata.version that Moldau formats
-# What Moldau does not serve yet is switched off in Apache Kafka too.
-LATER_FEATURES = ["share", "streams"]
 # Instead of brief.jvm's plain logger: tools change a broker's loggers, and print through theirs.
 WHOLE_LOG4J = "-Dlog4j.provider=org.apache.logging.log4j.core.impl.Log4jProvider"
 READY_SECONDS_MAX = 60
@@ -58,9 +55,7 @@ class Kafka:
         self.folder, self.port = folder, port
         self.properties = [*PROPERTIES, *properties]
         command = [HERE / "start.sh", home, folder, str(port), *self.properties]
-        levels = [f"--feature {name}.version=0" for name in LATER_FEATURES]
-        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1", "KAFKA_OPTS": WHOLE_LOG4J,
-                       "FORMAT": " ".join([f"--release-version {RELEASE}", *levels])}
+        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1", "KAFKA_OPTS": WHOLE_LOG4J}
         self.starting = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
 
     def server_properties(self):

@@ -181,7 +181,7 @@ void add_format(CLI::App& parent, Action& action) {
   command->add_flag("--no-initial-controllers,-N", options->request.no_initial_controllers,
                     "This node joins a quorum that exists");
   command->add_option("--release-version,-r", options->request.release_version,
-                      "Feature levels of that Kafka release, for example 4.3");
+                      "Feature levels of that Kafka release, for example 4.0 (default: 4.4)");
   command->add_option("--feature,-f", options->features, "The level that a feature starts with")
       ->allow_extra_args(false)
       ->type_name("NAME=LEVEL");

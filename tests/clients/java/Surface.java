@@ -100,7 +100,7 @@ public final class Surface {
     var features = checks.works("describe features",
         () -> get(admin.describeFeatures().featureMetadata()));
     var version = features.finalizedFeatures().get("metadata.version");
-    checks.check("metadata.version is 30", version != null && version.maxVersionLevel() == 30,
+    checks.check("metadata.version is 33", version != null && version.maxVersionLevel() == 33,
         features);
   }
 

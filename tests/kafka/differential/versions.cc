@@ -102,6 +102,8 @@
 #include "wire/fields/sync_group_response.h"
 #include "wire/fields/unregister_broker_request.h"
 #include "wire/fields/unregister_broker_response.h"
+#include "wire/fields/unregister_controller_request.h"
+#include "wire/fields/unregister_controller_response.h"
 #include "wire/fields/update_features_request.h"
 #include "wire/fields/update_features_response.h"
 
@@ -155,6 +157,11 @@ rt::Task<> ask_of_cluster(World& world) {
   wire::UnregisterBrokerRequest unregister;
   unregister.broker_id = base::BrokerId(77);  // There is only one, and it stays.
   co_await ask_each<wire::UnregisterBrokerResponse>(world, unregister);
+  for (const int id : {1, 77}) {  // The active one, and none.
+    wire::UnregisterControllerRequest controller;
+    controller.controller_id = base::BrokerId(id);
+    co_await ask_each<wire::UnregisterControllerResponse>(world, controller);
+  }
   // The voters are fixed, so both refuse.
   wire::AddRaftVoterRequest add;
   add.cluster_id.reset();

@@ -39,10 +39,8 @@ CASES = [  # name, how the settings name the quorum, options of both tools
     ("fixed voters", "controller.quorum.voters=1@127.0.0.1:9093", []),
     ("no initial controllers", VOTERS_IN_THE_LOG, ["--no-initial-controllers"]),
 ]
-# What we format without being asked for it.
-KAFKA_OPTIONS = ["--release-version", pair.RELEASE,
-                 *(word for name in pair.LATER_FEATURES
-                   for word in ("--feature", f"{name}.version=0"))]
+# Moldau keeps the layout of this release: 4.4 puts the first records into another file.
+RELEASE = ["--release-version", "4.3"]
 # We keep others out while we format, as a node that runs does. A node leaves the file, too.
 OURS_ALONE = {".lock"}
 CHECKSUM_AT, CHECKSUM_BYTES = 17, 4  # in a batch
@@ -103,8 +101,8 @@ def formatted(tool, folder, quorum, options):
 def compare(moldau, kafka_home, folder, quorum, options):
     shutil.rmtree(folder, ignore_errors=True)
     theirs = formatted([f"{kafka_home}/bin/kafka-storage.sh"], folder / "kafka", quorum,
-                       [*options, *KAFKA_OPTIONS])
-    ours = formatted([moldau, "storage"], folder / "moldau", quorum, options)
+                       [*options, *RELEASE])
+    ours = formatted([moldau, "storage"], folder / "moldau", quorum, [*options, *RELEASE])
     ours = {name: content for name, content in ours.items()
             if pathlib.Path(name).name not in OURS_ALONE}
     different = [f"\n  {name}:\n    Kafka  {theirs.get(name)}\n    Moldau {ours.get(name)}"

@@ -1,4 +1,4 @@
-"""Records of what Moldau does not serve yet outlive its compaction of Kafka's own topics."""
+"""The records of Kafka's own topics outlive their compaction by Moldau."""
 
 import io
 import subprocess

@@ -85,8 +85,12 @@ class Place:
         self.expected = []  # of them, what is acknowledged and must be there
         self.starts = 0
         tool = {"moldau": [moldau, "storage"], "kafka": [f"{kafka_home}/bin/kafka-storage.sh"]}
+        options = [] if static_quorum else ["--standalone"]
+        if formatted_by == "moldau" and kafka_home:
+            # That Kafka must be able to open it.
+            options += ["--release-version", pathlib.Path(kafka_home).name.removeprefix("kafka-")]
         self.command([*tool[formatted_by], "format", "-t", CLUSTER_ID, "-c", str(self.properties),
-                      *([] if static_quorum else ["--standalone"])])
+                      *options])
 
     def __enter__(self):
         return self
