@@ -32,7 +32,7 @@ void QueueLedger::delivered(const Delivery& delivery) {
   if (rules_.read_committed && !delivery.commit_asked) {
     complain(delivery.place, delivery.value + " is delivered, and is aborted or open");
   }
-  if (delivery.epoch && job.confirmed_at < delivery.asked) {
+  if (job.confirmed_at < delivery.asked) {
     complain(delivery.place,
              fmt::format("delivered again at {} ms, after the {} that was confirmed at {} ms",
                          queue_millis(delivery.received),
@@ -60,10 +60,12 @@ void QueueLedger::decided(JobPlace place, client::Verdict verdict) {
 
 void QueueLedger::responded(const Response& response) {
   Job& job = jobs_[response.place];
-  extend_tenure(job, response);
+  const bool locked = extend_tenure(job, response);
   const bool final =
       response.verdict == client::Verdict::kAccept || response.verdict == client::Verdict::kReject;
-  if (!response.confirmed || !final || job.confirmed) return;
+  if (!response.confirmed || !final) return;
+  if (locked) job.binding = response.verdict;
+  if (job.confirmed) return;
   job.confirmed = response.verdict;
   job.confirmed_at = response.ended;
   ++confirmed_;
@@ -71,12 +73,12 @@ void QueueLedger::responded(const Response& response) {
 
 // A lock ends by its time, with its session, or by the member's word. So a response in the session
 // shows that the member had it until it spoke, or until the time was over.
-void QueueLedger::extend_tenure(Job& job, const Response& response) {
+bool QueueLedger::extend_tenure(Job& job, const Response& response) {
   const auto own =
       std::ranges::find(job.tenures.rbegin(), job.tenures.rend(), response.member, &Tenure::member);
   ASSERT(own != job.tenures.rend());
   // The member has acquired it again since, and the response may be about that lock.
-  if (own->from != response.received || !response.epoch) return;
+  if (own->from != response.received || !response.epoch) return false;
   own->until = std::max(own->until, std::min(response.sent, own->expires));
   own->epoch = response.epoch;
   if (response.confirmed && response.verdict == client::Verdict::kRenew) {
@@ -90,6 +92,7 @@ void QueueLedger::extend_tenure(Job& job, const Response& response) {
     complain(response.place, fmt::format("locked twice at {} ms, for {} and {}", queue_millis(both),
                                          other.member, own->member));
   }
+  return response.ended < own->expires;
 }
 
 bool QueueLedger::may_be_at_limit(const Job& job) const {
@@ -101,7 +104,7 @@ bool QueueLedger::may_be_at_limit(const Job& job) const {
 
 void QueueLedger::judge_letter(JobPlace place, int count) {
   const Job& job = jobs_[place];
-  if (job.confirmed == client::Verdict::kAccept) {
+  if (job.binding == client::Verdict::kAccept) {
     complain(place, "it has a dead letter, and its accept was confirmed");
   } else if (!job.reject_sent && count < rules_.delivery_limit) {
     complain(place, fmt::format("it has a dead letter after {} deliveries, and nobody rejected it",
@@ -123,7 +126,7 @@ void QueueLedger::judge(const JobLog& log, const std::map<JobPlace, int>& letter
     if (!job.tenures.empty() && job.value != value) {
       complain(place, job.value + " was delivered, and the log has " + value);
     }
-    if (letters.contains(place) || (job.accept_sent && job.confirmed != client::Verdict::kReject)) {
+    if (letters.contains(place) || (job.accept_sent && job.binding != client::Verdict::kReject)) {
       continue;
     }
     if (!job.reject_sent && job.count < rules_.delivery_limit &&

@@ -45,7 +45,7 @@ struct JobLog {
 class QueueLedger {
  public:
   // The leader epoch that all brokers had from before a fetch was sent until now. Without one, a
-  // deposed leader may have served it, which neither knows of later locks nor of acknowledgements.
+  // deposed leader may have served it, whose locks its successor does not know.
   using SteadyEpoch = std::optional<base::LeaderEpoch>;
 
   struct Delivery {
@@ -56,7 +56,6 @@ class QueueLedger {
     base::Instant asked;
     base::Instant received;
     base::Duration lock_time{0};
-    SteadyEpoch epoch;
     bool commit_asked = true;  // or it is of no transaction
   };
   // Of a request in the session that the delivery came in, and that was still open.
@@ -104,9 +103,13 @@ class QueueLedger {
     bool reject_sent = false;
     std::optional<client::Verdict> confirmed;  // an accept or reject
     base::Instant confirmed_at = base::kNever;
+    // One that was confirmed within its lock. A later one is confirmed too, and has no effect, when
+    // the start offset has passed the record.
+    std::optional<client::Verdict> binding;
   };
 
-  void extend_tenure(Job& job, const Response& response);
+  // Yields whether the member had the lock until the response.
+  bool extend_tenure(Job& job, const Response& response);
   [[nodiscard]] bool may_be_at_limit(const Job& job) const;
   void judge_letter(JobPlace place, int count);
   void complain(JobPlace place, const std::string& text);

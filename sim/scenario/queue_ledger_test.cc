@@ -22,8 +22,7 @@ class QueueLedgerTest : public ::testing::Test {
             .count = count,
             .asked = at(ms - 1),
             .received = at(ms),
-            .lock_time = std::chrono::seconds(1),
-            .epoch = base::LeaderEpoch(0)};
+            .lock_time = std::chrono::seconds(1)};
   }
   void say(std::string member, int received, int sent, Verdict verdict, int epoch = 0) {
     ledger_.decided(kJob, verdict);
@@ -83,9 +82,9 @@ TEST_F(QueueLedgerTest, FindsADeliveryAfterAConfirmedEnd) {
   ledger_.delivered(delivery("a", 100));
   say("a", 100, 110, Verdict::kReject);
   QueueLedger::Delivery again = delivery("b", 200, 2);
-  again.epoch.reset();
+  again.asked = at(105);
   ledger_.delivered(again);
-  EXPECT_EQ(found(), "") << "a deposed leader does not know";
+  EXPECT_EQ(found(), "") << "it was asked for before";
   ledger_.delivered(delivery("b", 300, 2));
   EXPECT_EQ(found(), "delivered again at 300 ms, after the reject that was confirmed at 111 ms");
 }
@@ -123,6 +122,9 @@ TEST_F(QueueLedgerTest, WantsADeadLetterForWhatWasGivenUpAndNoOther) {
   ledger_.decided(kJob, Verdict::kReject);
   judge();
   EXPECT_EQ(found(), "job was given up, and has no dead letter");
+  say("a", 100, 5000, Verdict::kAccept);
+  judge({{kJob, 3}});
+  EXPECT_EQ(found(), "") << "the lock had expired";
   say("a", 100, 110, Verdict::kAccept);
   judge({{kJob, 3}});
   EXPECT_EQ(found(), "it has a dead letter, and its accept was confirmed");

@@ -153,7 +153,6 @@ void QueueWorker::collect() {
                         .asked = of_world(from.asked),
                         .received = of_world(from.received),
                         .lock_time = from.lock_time,
-                        .epoch = desk_->epoch_since(from.partition.partition, of_world(from.asked)),
                         .commit_asked = !desk_->uncommitted.contains(value)});
     held_.push_back(one.lock);
   }

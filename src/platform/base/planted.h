@@ -35,15 +35,11 @@ enum class PlantedBug : std::uint8_t {
   kStableCannotCommit,     // a stable group's commits are to be repeated, for ever
   kAssignedBeforeRevoked,  // a member gets a partition that another has not given up
   // Of share groups.
-  kShareLockIgnored,       // a member acquires records that another one holds
-  kShareAcceptNotStored,   // an acknowledgement gets its response, and is only in memory
-  kShareAbortedDelivered,  // under read_committed
-  kShareExpiryAccepts,     // a record whose lock has expired counts as accepted
-  kDeadLetterSkipped,      // a record is archived without it
-  // Of share groups.
-  kLockedTwice,      // a record that was delivered stays available
-  kReleaseAccepts,   // a released record counts as accepted
-  kAcceptNotStored,  // accepted records behind the start offset are left out of the stored state
+  kAbortedAcquired,    // under read_committed
+  kDeadLetterSkipped,  // a record is archived without it
+  kLockedTwice,        // a record that was delivered stays available
+  kReleaseAccepts,     // a released record counts as accepted
+  kAcceptNotStored,    // accepted records behind the start offset are left out of the stored state
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction
