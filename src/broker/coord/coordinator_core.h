@@ -52,6 +52,7 @@ struct Append {
 struct LoadedRecord {
   RecordBytes record;
   base::ProducerId producer_id = base::kNoProducerId;  // of its batch
+  base::Offset offset{0};
 };
 // The number of what was loaded; appends follow it.
 inline constexpr std::uint64_t kLoadedBatch = 0;

@@ -13,6 +13,7 @@
 #include "coord/internal/rebalance.h"
 #include "coord/internal/response_error.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/share_groups.h"
 #include "coord/refusal.h"
 
 namespace moldau::coord {
@@ -70,6 +71,8 @@ void GroupCoordinator::activate(const Moment& moment) {
     if (stored != nullptr && stored->type == GroupType::kConsumer) {
       ConsumerStep(shard, step, id).watch_members();
     }
+    if (stored != nullptr && stored->type == GroupType::kShare)
+      watch_share_members(shard, step, id);
     if (stored == nullptr || !stored->metadata || stored->metadata->members.empty()) continue;
     ClassicGroup& group = shard.live.add(ClassicGroup(id, *stored->metadata));
     for (auto& [member_id, member] : group.members()) restart_session(step, group, member);
@@ -131,6 +134,11 @@ Output GroupCoordinator::step(const Caller& caller,
   return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
     consumer_heartbeat(shard, step, caller, request, *match);
   });
+}
+
+Output GroupCoordinator::step(const Caller& caller, const ShareRequest& request,
+                              const Moment& moment) {
+  return serve(*shard_, caller, request, moment, serve_share_group);
 }
 
 Output GroupCoordinator::step(const Caller& caller, const wire::TxnOffsetCommitRequest& request,
@@ -202,6 +210,11 @@ Output GroupCoordinator::step(Tick, const Moment& moment) {
          ++i) {
       run_consumer_timers(shard, step);
     }
+    for (std::size_t i = 0; i < kGroupsInTickMax && shard.shares.wake_at() <= moment.now &&
+                            step.records.size() < kRecordsInTickMax;
+         ++i) {
+      run_share_timers(shard, step);
+    }
     run_upkeep(shard, step);
   }
   return finish(shard, std::move(step));
@@ -212,7 +225,7 @@ base::Instant GroupCoordinator::wake_at() const {
   if (!shard.active) return base::kNever;
   if (shard.appends.full()) return shard.appends.wake_at();
   return std::min({shard.appends.wake_at(), shard.live.wake_at(), shard.consumers.wake_at(),
-                   shard.upkeep.wake_at()});
+                   shard.shares.wake_at(), shard.upkeep.wake_at()});
 }
 
 void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
@@ -254,6 +267,15 @@ wire::DescribeGroupsResponse GroupCoordinator::describe_groups(
 wire::ConsumerGroupDescribeResponse GroupCoordinator::describe_consumer_groups(
     const wire::ConsumerGroupDescribeRequest& request) const {
   return coord::describe_consumer_groups(*shard_, request);
+}
+
+wire::ShareGroupDescribeResponse GroupCoordinator::describe_share_groups(
+    const wire::ShareGroupDescribeRequest& request) const {
+  return coord::describe_share_groups(*shard_, request);
+}
+
+std::optional<Places> GroupCoordinator::share_partitions(const base::GroupId& id) const {
+  return coord::share_partitions(*shard_, id);
 }
 
 GroupMetrics GroupCoordinator::metrics() const { return metrics_of(*shard_); }

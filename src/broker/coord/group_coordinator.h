@@ -25,7 +25,7 @@
 //   metadata  set_image() for each image; a topic was deleted: topics_deleted().
 //   resigned  resign(), give its answers, drop the object.
 //
-// Not served: share and streams groups. Their records are left as they are and such a group
+// Not served: streams groups. Their records are left as they are and such a group
 // refuses members and deletion. Sources, in group-coordinator (4.4): GroupMetadataManager.java,
 // OffsetMetadataManager.java, GroupCoordinatorService.java; KIP-134, 211, 345, 394, 447, 800, 814,
 // 848, 1251.
@@ -49,6 +49,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "coord/coordinator_core.h"
+#include "coord/share_requests.h"
 #include "wire/consumer_group_describe_request.h"
 #include "wire/consumer_group_describe_response.h"
 #include "wire/consumer_group_heartbeat_request.h"
@@ -73,6 +74,8 @@
 #include "wire/offset_delete_response.h"
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
+#include "wire/share_group_describe_request.h"
+#include "wire/share_group_describe_response.h"
 #include "wire/sync_group_request.h"
 #include "wire/sync_group_response.h"
 #include "wire/txn_offset_commit_request.h"
@@ -131,6 +134,16 @@ struct ConsumerSettings {
   base::BrokerId broker{-1};  // whose settings in the image count
 };
 
+// group.share.*
+struct ShareSettings {
+  using Ms = base::Milliseconds32;
+  BoundedTime session_timeout{.value = Ms(45'000), .min = Ms(45'000), .max = Ms(60'000)};
+  BoundedTime heartbeat_interval{.value = Ms(5'000), .min = Ms(5'000), .max = Ms(15'000)};
+  BoundedTime assignment_interval{.value = Ms(1'000), .min = Ms(0), .max = Ms(15'000)};
+  Ms initialize_retry_interval{30'000};
+  std::int32_t size_max = 200;
+};
+
 struct GroupSettings {
   base::Milliseconds32 session_timeout_min{6'000};      // group.min.session.timeout.ms
   base::Milliseconds32 session_timeout_max{1'800'000};  // group.max.session.timeout.ms
@@ -141,6 +154,7 @@ struct GroupSettings {
   base::Milliseconds64 retention_check_interval{600'000};  // offsets.retention.check.interval.ms
   base::Milliseconds32 commit_timeout{5'000};              // offsets.commit.timeout.ms
   ConsumerSettings consumers;
+  ShareSettings shares;
 };
 
 struct Caller {
@@ -187,7 +201,7 @@ using Response =
                  wire::LeaveGroupResponse, wire::OffsetCommitResponse, OffsetFetchResponseGroup,
                  wire::OffsetDeleteResponse, wire::DeleteGroupsResponse,
                  wire::ConsumerGroupHeartbeatResponse, wire::TxnOffsetCommitResponse,
-                 MarkerResponse>;
+                 MarkerResponse, ShareOutcome>;
 
 struct Answer {
   Token token = 0;
@@ -236,6 +250,8 @@ struct GroupMetrics {
   std::uint64_t consumer_groups_assigning = 0;
   std::uint64_t consumer_groups_reconciling = 0;
   std::uint64_t consumer_groups_stable = 0;
+  std::uint64_t share_groups_empty = 0;
+  std::uint64_t share_groups_stable = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t batches_in_flight = 0;
@@ -243,6 +259,7 @@ struct GroupMetrics {
   // Counters since activate().
   std::uint64_t rebalances_completed = 0;
   std::uint64_t consumer_rebalances = 0;  // group epochs
+  std::uint64_t share_rebalances = 0;     // likewise
   std::uint64_t offset_commits = 0;       // by partition, as the next two
   std::uint64_t offset_expirations = 0;
   std::uint64_t offset_deletions = 0;
@@ -278,6 +295,9 @@ class GroupCoordinator {
   // `match` is used only during the call.
   [[nodiscard]] Output step(const Caller& caller,
                             const wire::ConsumerGroupHeartbeatRequest& request, RegexMatch* match,
+                            const Moment& moment);
+  // The driver does the outcome's work, and steps again with ShareWorkDone.
+  [[nodiscard]] Output step(const Caller& caller, const ShareRequest& request,
                             const Moment& moment);
   // Topics that do not exist, or may not be read, are the driver's to refuse; the others carry
   // their name and their id in all versions.
@@ -327,6 +347,11 @@ class GroupCoordinator {
       const wire::DescribeGroupsRequest& request, std::int16_t version) const;
   [[nodiscard]] wire::ConsumerGroupDescribeResponse describe_consumer_groups(
       const wire::ConsumerGroupDescribeRequest& request) const;
+  [[nodiscard]] wire::ShareGroupDescribeResponse describe_share_groups(
+      const wire::ShareGroupDescribeRequest& request) const;
+  // Those that have state; nothing unless it is a share group.
+  [[nodiscard]] std::optional<std::vector<base::TopicIdPartition>> share_partitions(
+      const base::GroupId& id) const;
   // Of the groups that do not belong to partition `own` of so many. Looks at every group.
   [[nodiscard]] std::vector<MovedOffsets> misplaced(base::PartitionIndex own,
                                                     std::int32_t partitions) const;

@@ -108,6 +108,23 @@ OffsetFetchResponseGroup refusal(const OffsetFetchRequestGroup& request, std::in
   return response;
 }
 
+ShareOutcome refusal(const ShareRequest&, std::int16_t, ErrorCode error) {
+  ShareOutcome outcome;
+  outcome.error_code = error;
+  return outcome;
+}
+
+wire::ShareGroupDescribeResponse refusal(const wire::ShareGroupDescribeRequest& request,
+                                         std::int16_t, ErrorCode error) {
+  wire::ShareGroupDescribeResponse response;
+  for (const base::GroupId& id : request.group_ids) {
+    auto& described = response.groups.emplace_back();
+    described.group_id = id;
+    described.error_code = error;
+  }
+  return response;
+}
+
 wire::OffsetDeleteResponse refusal(const wire::OffsetDeleteRequest&, std::int16_t,
                                    ErrorCode error) {
   wire::OffsetDeleteResponse response;

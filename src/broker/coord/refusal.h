@@ -30,6 +30,10 @@ namespace moldau::coord {
     wire::ErrorCode error);
 [[nodiscard]] wire::ConsumerGroupDescribeResponse refusal(
     const wire::ConsumerGroupDescribeRequest& request, std::int16_t version, wire::ErrorCode error);
+[[nodiscard]] ShareOutcome refusal(const ShareRequest& request, std::int16_t version,
+                                   wire::ErrorCode error);
+[[nodiscard]] wire::ShareGroupDescribeResponse refusal(
+    const wire::ShareGroupDescribeRequest& request, std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] OffsetFetchResponseGroup refusal(const OffsetFetchRequestGroup& request,
                                                std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] wire::OffsetDeleteResponse refusal(const wire::OffsetDeleteRequest& request,

@@ -29,6 +29,12 @@ wire::ConsumerGroupDescribeResponse GroupDriver::describe(
                                          : coord::refusal(request, version, error);
 }
 
+std::expected<const coord::GroupCoordinator*, wire::ErrorCode> GroupDriver::reader() const {
+  const wire::ErrorCode error = refusal_error();
+  if (error != wire::ErrorCode::kNone) return std::unexpected(error);
+  return core_.get();
+}
+
 rt::Task<wire::ErrorCode> GroupDriver::write_marker(coord::TxnMarker marker) {
   const coord::MarkerResponse response = co_await serve(GroupCaller{}, marker);
   switch (response.error_code) {

@@ -158,6 +158,17 @@ void ConsumerGroup::swap_in(const std::string& name, Stored<MatchedTopics>& valu
   matches_.erase(at);
 }
 
+void ConsumerGroup::swap_in(const std::string&, Stored<ShareTopics>& value) {
+  charge(charged_bytes(share_topics()), -1);
+  share_topics_.swap(value);
+  charge(charged_bytes(share_topics()), 1);
+}
+
+const ShareTopics& ConsumerGroup::share_topics() const {
+  static const ShareTopics kNoTopics;
+  return share_topics_ ? *share_topics_ : kNoTopics;
+}
+
 void ConsumerGroup::count(const std::string& member_id, const Subscription& subscription, int by) {
   charge(charged_bytes(subscription), by);
   for (const auto& topic : subscription.subscribed_topic_names) tally(topics_, topic.value(), by);
@@ -243,7 +254,8 @@ bool ConsumerGroup::all_classic_members_know(std::string_view protocol) const {
 }
 
 bool ConsumerGroup::vacant() const {
-  return !epoch_ && !target_ && !topic_sizes_ && members_.empty() && matches_.empty();
+  return !epoch_ && !target_ && !topic_sizes_ && !share_topics_ && members_.empty() &&
+         matches_.empty();
 }
 
 void ConsumerGroup::add_to(base::Fnv64& digest) const {
@@ -252,6 +264,12 @@ void ConsumerGroup::add_to(base::Fnv64& digest) const {
   digest.add(target_epoch());
   digest.add(bytes_);
   for (const auto& [topic, subscribers] : topics_) digest.add(topic);
+  for (const auto& [id, topic] : share_topics()) {
+    digest.add(id.value().lsb);
+    digest.add(topic.initializing.size());
+    digest.add(topic.initialized.size());
+    digest.add(topic.deleting ? 1 : 0);
+  }
   for (const auto& [id, member] : members_) {
     const CurrentAssignment& current = member.current();
     digest.add(id);

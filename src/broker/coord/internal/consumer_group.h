@@ -1,7 +1,7 @@
-// What the records of one group of the consumer protocol add up to, with the counts that keep a
-// heartbeat from looking at other members. It changes only by exchange(), in any order of records,
-// since compaction keeps none. It decides nothing. One owner; one loop. Source: ConsumerGroup.java,
-// ModernGroup.java (4.4).
+// What the records of one group of the consumer protocol, or of one share group, add up to, with
+// the counts that keep a heartbeat from looking at other members. It changes only by exchange(), in
+// any order of records, since compaction keeps none. It decides nothing. One owner; one loop.
+// Source: ConsumerGroup.java, ModernGroup.java (4.4).
 #pragma once
 
 #include <cstddef>
@@ -68,6 +68,8 @@ class ConsumerGroup {
     return target_ ? target_->assignment_timestamp : base::Timestamp(0);
   }
   [[nodiscard]] bool has_topic_sizes() const { return topic_sizes_ != nullptr; }
+  // Empty unless it is a share group.
+  [[nodiscard]] const ShareTopics& share_topics() const;
   // Looks at every member.
   [[nodiscard]] ConsumerGroupState state() const;
 
@@ -107,6 +109,7 @@ class ConsumerGroup {
   void swap_in(const std::string& name, Stored<Places>& value);
   void swap_in(const std::string& name, Stored<CurrentAssignment>& value);
   void swap_in(const std::string& name, Stored<MatchedTopics>& value);
+  void swap_in(const std::string& name, Stored<ShareTopics>& value);
   template <class Value>
   void swap_of_member(const std::string& member_id, Stored<Value> ConsumerMember::* part,
                       Stored<Value>& value);
@@ -120,6 +123,7 @@ class ConsumerGroup {
   Stored<GroupEpoch> epoch_;
   Stored<TargetEpoch> target_;
   Stored<TopicSizes> topic_sizes_;
+  Stored<ShareTopics> share_topics_;
   Members members_;
   Matches matches_;
 

@@ -71,6 +71,10 @@ void write_key_of(wire::Writer& out, const ConsumerRecord& record, const Stored<
   encode(key, 0, out);
 }
 
+void write_key_of(wire::Writer&, const ConsumerRecord&, const Stored<ShareTopics>&) {
+  UNREACHABLE();
+}
+
 std::vector<CurrentOnWire::TopicPartitions> holdings_on_wire(const Holdings& holdings) {
   std::vector<CurrentOnWire::TopicPartitions> topics;
   list_places(places_of(holdings), topics);
@@ -88,6 +92,7 @@ void write_body(wire::Writer& out, const Value& value) {
 }
 
 void write_body(wire::Writer&, const TopicSizes&) { UNREACHABLE(); }
+void write_body(wire::Writer&, const ShareTopics&) { UNREACHABLE(); }
 
 void write_body(wire::Writer& out, const Places& target) {
   TargetOnWire value;

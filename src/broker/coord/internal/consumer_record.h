@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "coord/internal/share_topics.h"
 #include "wire/consumer_group_member_metadata_value.h"
 #include "wire/consumer_group_metadata_value.h"
 #include "wire/consumer_group_regular_expression_value.h"
@@ -60,14 +61,15 @@ struct TopicSizes {};
 
 template <class T>
 using Stored = std::shared_ptr<const T>;  // null: a tombstone
-using ConsumerValue =
-    std::variant<Stored<GroupEpoch>, Stored<TargetEpoch>, Stored<TopicSizes>, Stored<Subscription>,
-                 Stored<Places>, Stored<CurrentAssignment>, Stored<MatchedTopics>>;
+using ConsumerValue = std::variant<Stored<GroupEpoch>, Stored<TargetEpoch>, Stored<TopicSizes>,
+                                   Stored<Subscription>, Stored<Places>, Stored<CurrentAssignment>,
+                                   Stored<MatchedTopics>, Stored<ShareTopics>>;
 
 struct ConsumerRecord {
   base::GroupId group;
   std::string name;  // a member's id, a regular expression, or nothing
   ConsumerValue value;
+  bool of_share_group = false;  // it has other keys and forms: share_record.h
 
   [[nodiscard]] bool is_tombstone() const;
 };

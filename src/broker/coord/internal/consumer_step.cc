@@ -13,7 +13,6 @@
 #include "coord/internal/target.h"
 
 namespace moldau::coord {
-namespace {
 
 // The controller has checked the value against its own bounds, which may not be this broker's.
 base::Milliseconds32 time_in(const metadata::ConfigValues& values, std::string_view key,
@@ -28,6 +27,8 @@ base::Milliseconds32 time_in(const metadata::ConfigValues& values, std::string_v
   }
   return std::max(broker.min, std::min(base::Milliseconds32(number), broker.max));
 }
+
+namespace {
 
 ConsumerTimes times_of(const Shard& shard, const base::GroupId& id) {
   const ConsumerSettings& settings = shard.settings.consumers;

@@ -12,6 +12,7 @@
 #include "coord/internal/consumer_group.h"
 #include "coord/internal/live_consumers.h"
 #include "coord/internal/step.h"
+#include "metadata/image.h"
 
 namespace moldau::coord {
 
@@ -24,6 +25,10 @@ struct GroupError {
 };
 [[nodiscard]] GroupError group_is_full(std::int32_t size_max);
 [[nodiscard]] GroupError groups_lack_memory();
+
+// The value of a key among those stored for a group or a broker, within this broker's bounds.
+[[nodiscard]] base::Milliseconds32 time_in(const metadata::ConfigValues& values,
+                                           std::string_view key, const BoundedTime& broker);
 
 // The broker's settings, or the group's own.
 struct ConsumerTimes {

@@ -120,7 +120,9 @@ std::uint64_t DurableState::digest() const {
     if (const StoredGroup* group = entry.group.latest()) {
       digest.add(id.view());
       add(digest, *group);
-      if (group->type == GroupType::kConsumer) entry.consumer_state().add_to(digest);
+      if (group->type == GroupType::kConsumer || group->type == GroupType::kShare) {
+        entry.consumer_state().add_to(digest);
+      }
     }
     for (const auto& [topic, partitions] : entry.topics) {
       for (const auto& [partition, timeline] : partitions) {
@@ -160,9 +162,10 @@ void DurableState::apply(const ConsumerRecord& record, base::ProducerId, bool co
   const auto group = groups_.try_emplace(record.group).first;
   GroupEntry& entry = group->second;
   const StoredGroup* now = entry.group.latest();
-  const bool was_there = now != nullptr && now->type == GroupType::kConsumer;
+  const GroupType type = record.of_share_group ? GroupType::kShare : GroupType::kConsumer;
+  const bool was_there = now != nullptr && now->type == type;
   if (!record.is_tombstone() && !was_there) {
-    set_group(group, StoredGroup{.type = GroupType::kConsumer, .metadata = {}}, committed);
+    set_group(group, StoredGroup{.type = type, .metadata = {}}, committed);
   }
   ConsumerValue before = exchange(entry, record.name, record.value);
   if (!committed) {

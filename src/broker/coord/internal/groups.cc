@@ -8,6 +8,7 @@
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/share_groups.h"
 
 namespace moldau::coord {
 namespace {
@@ -52,6 +53,10 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
     status.protocol_type = kConsumerProtocolType;
     return status;
   }
+  if (stored->type == GroupType::kShare) {
+    status.shares = &shard.durable.entry(id)->consumer_state();
+    return status;
+  }
   status.live = shard.live.find(id);
   if (status.live != nullptr) {
     status.state = status.live->state();
@@ -64,9 +69,10 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
   return status;
 }
 
-// What ListGroups shows as the state. Nobody here knows that of a share or streams group.
+// What ListGroups shows as the state. Nobody here knows that of a streams group.
 std::string_view state_name(const GroupStatus& status) {
   if (status.consumers != nullptr) return to_string(status.consumers->state());
+  if (status.shares != nullptr) return share_group_state(*status.shares);
   return status.type == GroupType::kClassic ? to_string(status.state) : "Unknown";
 }
 
@@ -102,6 +108,10 @@ void describe_members(const ClassicGroup& group,
 
 ErrorCode check_delete(const GroupStatus& status) {
   if (!status.exists) return ErrorCode::kGroupIdNotFound;
+  // The driver has had its state deleted; a member has come and gone since.
+  if (status.shares != nullptr && !status.shares->share_topics().empty()) {
+    return ErrorCode::kNonEmptyGroup;
+  }
   return status.is_empty() ? ErrorCode::kNone : ErrorCode::kNonEmptyGroup;
 }
 
@@ -161,6 +171,7 @@ wire::DescribeGroupsResponse describe_groups(const Shard& shard,
 
 void delete_group(Shard& shard, Step& step, const base::GroupId& id) {
   if (consumer_group(shard, id) != nullptr) return forget_consumer_group(shard, step, id);
+  if (share_group(shard, id) != nullptr) return forget_share_group(shard, step, id);
   step.records.push_back(GroupRecord{.group = id, .value = {}});
   step.sequels.push_back(GroupDeleted{.group = id, .live = shard.live.take(id)});
 }
@@ -227,6 +238,12 @@ void count_consumer_group(const ConsumerGroup& group, GroupMetrics& metrics) {
   }
 }
 
+void count_share_group(const ConsumerGroup& group, GroupMetrics& metrics) {
+  metrics.members += group.members().size();
+  metrics.memory_bytes += base::heap_bytes(sizeof(ConsumerGroup)) + group.bytes();
+  ++(group.members().empty() ? metrics.share_groups_empty : metrics.share_groups_stable);
+}
+
 }  // namespace
 
 GroupMetrics metrics_of(const Shard& shard) {
@@ -237,6 +254,7 @@ GroupMetrics metrics_of(const Shard& shard) {
     ++metrics.groups;
     metrics.memory_bytes += group_bytes(entry.group.latest(), status.live);
     if (status.consumers != nullptr) count_consumer_group(*status.consumers, metrics);
+    if (status.shares != nullptr) count_share_group(*status.shares, metrics);
     if (status.type != GroupType::kClassic) continue;
     if (status.live != nullptr) metrics.members += status.live->members().size();
     switch (status.state) {
@@ -259,6 +277,7 @@ GroupMetrics metrics_of(const Shard& shard) {
   metrics.batches_in_flight = shard.appends.entries.size();
   metrics.rebalances_completed = shard.totals.rebalances_completed;
   metrics.consumer_rebalances = shard.totals.consumer_rebalances;
+  metrics.share_rebalances = shard.totals.share_rebalances;
   metrics.offset_commits = shard.totals.offset_commits;
   metrics.offset_expirations = shard.totals.offset_expirations;
   metrics.offset_deletions = shard.totals.offset_deletions;

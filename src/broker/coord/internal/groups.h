@@ -25,10 +25,12 @@ struct GroupStatus {
   base::Timestamp state_since{-1};           // -1: not known, or a simple group
   const ClassicGroup* live = nullptr;        // null: a classic group without members
   const ConsumerGroup* consumers = nullptr;  // of a consumer group
+  const ConsumerGroup* shares = nullptr;     // of a share group
 
-  // Without members. Of a share or streams group nobody here can tell.
+  // Without members. Of a streams group nobody here can tell.
   [[nodiscard]] bool is_empty() const {
     if (consumers != nullptr) return consumers->members().empty();
+    if (shares != nullptr) return shares->members().empty();
     return type == GroupType::kClassic && state == GroupState::kEmpty;
   }
   [[nodiscard]] bool is_subscribed_to(const base::TopicName& topic) const {

@@ -31,6 +31,14 @@ struct LiveConsumer {
   }
 };
 
+// What only a share group has.
+struct LiveShares {
+  std::uint64_t ticket = 0;        // of the ShareWork that is under way
+  base::Instant next_try;          // no heartbeat begins work before
+  bool all_initialized = false;    // as last seen, of the subscribed partitions
+  std::size_t places_vacated = 0;  // what the target had before members left
+};
+
 struct LiveConsumerGroup {
   struct Matching {
     std::uint64_t names_version = 0;
@@ -44,6 +52,7 @@ struct LiveConsumerGroup {
   // The partitions of members that have left stay charged until the others have them.
   std::shared_ptr<const MemoryCharge> vacated;
   bool lacks_room = false;  // for its next target
+  LiveShares share;
   base::Instant queued = base::kNever;
 };
 

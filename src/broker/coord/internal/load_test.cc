@@ -2,8 +2,8 @@
 #include "coord/internal/record.h"
 #include "wire/legacy_offset_commit_key.h"
 #include "wire/legacy_offset_commit_value.h"
-#include "wire/share_group_member_metadata_key.h"
-#include "wire/share_group_metadata_key.h"
+#include "wire/streams_group_member_metadata_key.h"
+#include "wire/streams_group_metadata_key.h"
 
 namespace moldau::coord {
 namespace {
@@ -25,8 +25,8 @@ class Load : public CoordinatorTest {
     const auto replayed = coordinator_->replay(record);
     EXPECT_TRUE(replayed.has_value()) << replayed.error();
   }
-  LoadedRecord share_group(bool exists) {
-    wire::ShareGroupMetadataKey key;
+  LoadedRecord streams_group(bool exists) {
+    wire::StreamsGroupMetadataKey key;
     key.group_id = GroupId("new");
     LoadedRecord record{.record = {.key = framed(key.kRecordType, key, 0), .value = {}}};
     if (exists) record.record.value = bytes(std::string(6, '\0'));
@@ -117,15 +117,15 @@ TEST_F(Load, AnOpenTransactionKeepsOffsetsFromExpiring) {
 
 TEST_F(Load, GroupsOfOtherTypesAreLeftAlone) {
   coordinator_ = fresh();
-  replay(share_group(true));
-  wire::ShareGroupMemberMetadataKey member;
+  replay(streams_group(true));
+  wire::StreamsGroupMemberMetadataKey member;
   member.group_id = GroupId("new");
   replay({.record = {.key = framed(member.kRecordType, member, 0), .value = bytes("not read")}});
   replay({.record = {.key = framed(99, member, 0), .value = bytes("from the future")}});
   coordinator_->activate(moment());
   const auto groups = coordinator_->list_groups({}).groups;
   ASSERT_EQ(groups.size(), 1u);
-  EXPECT_EQ(groups[0].group_type, "share");
+  EXPECT_EQ(groups[0].group_type, "streams");
   EXPECT_EQ(groups[0].group_state, "Unknown");
   EXPECT_EQ(state("new"), "Dead");
   EXPECT_EQ(join_error({.group = "new"}), ErrorCode::kInconsistentGroupProtocol);
@@ -142,8 +142,8 @@ TEST_F(Load, GroupsOfOtherTypesAreLeftAlone) {
 
 TEST_F(Load, AGroupOfAnotherTypeMayHaveGone) {
   coordinator_ = fresh();
-  replay(share_group(true));
-  replay(share_group(false));
+  replay(streams_group(true));
+  replay(streams_group(false));
   coordinator_->activate(moment());
   EXPECT_EQ(coordinator_->metrics().groups, 0u);
 }

@@ -11,6 +11,7 @@
 #include "coord/internal/memory.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/share_groups.h"
 #include "coord/internal/utf16.h"
 #include "coord/offset_fetch_forms.h"
 #include "coord/refusal.h"
@@ -117,6 +118,7 @@ ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& 
     if (request.producer_id.value() < 0 || request.producer_epoch.value() < 0)
       return ErrorCode::kInvalidProducerIdMapping;
   }
+  if (share_group(shard, request.group_id) != nullptr) return ErrorCode::kGroupIdNotFound;
   // Producers before Kafka 2.5 name no member, and are fenced by their transactional id alone.
   if (kInTransaction<Request> && !names_member(request)) return ErrorCode::kNone;
   if (is_copy(request)) return ErrorCode::kNone;  // each topic is checked by itself
@@ -303,7 +305,7 @@ void delete_offsets(Shard& shard, Step& step, const Caller& caller,
   const GroupStatus status = status_of(shard, request.group_id);
   if (request.group_id.empty()) {
     response.error_code = ErrorCode::kInvalidGroupId;
-  } else if (!status.exists) {
+  } else if (!status.exists || status.shares != nullptr) {
     response.error_code = ErrorCode::kGroupIdNotFound;
   } else if (!status.is_empty() && status.protocol_type != kConsumerProtocolType) {
     response.error_code = ErrorCode::kNonEmptyGroup;

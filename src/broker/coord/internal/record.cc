@@ -5,11 +5,11 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "coord/internal/record_parts.h"
+#include "coord/internal/share_record.h"
 #include "wire/group_metadata_key.h"
 #include "wire/legacy_offset_commit_key.h"
 #include "wire/legacy_offset_commit_value.h"
 #include "wire/offset_commit_key.h"
-#include "wire/share_group_metadata_key.h"
 #include "wire/streams_group_metadata_key.h"
 #include "wire/writer.h"
 
@@ -50,9 +50,9 @@ Extent write(wire::Writer& out, const OffsetRecord& record) {
 }
 
 Extent write(wire::Writer& out, const ConsumerRecord& record) {
-  write_consumer_key(out, record);
+  (record.of_share_group ? write_share_key : write_consumer_key)(out, record);
   const std::size_t key_end = out.size();
-  write_consumer_value(out, record);
+  (record.of_share_group ? write_share_value : write_consumer_value)(out, record);
   return {.key_end = key_end, .end = out.size()};
 }
 
@@ -155,14 +155,13 @@ Decoded decode(const RecordBytes& bytes) {
       return read_offset(in, bytes.value);
     case wire::GroupMetadataKey::kRecordType:
       return read_group(in, bytes.value);
-    case wire::ShareGroupMetadataKey::kRecordType:
-      return read_other<wire::ShareGroupMetadataKey>(in, GroupType::kShare, exists);
     case wire::StreamsGroupMetadataKey::kRecordType:
       return read_other<wire::StreamsGroupMetadataKey>(in, GroupType::kStreams, exists);
     default:
       break;
   }
   auto of_consumers = TRY(read_consumer_record(type, in, bytes.value));
+  if (!of_consumers) of_consumers = TRY(read_share_record(type, in, bytes.value));
   if (!of_consumers) return std::nullopt;
   return std::move(*of_consumers);
 }

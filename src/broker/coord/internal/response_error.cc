@@ -29,6 +29,11 @@ void refuse(wire::ConsumerGroupHeartbeatResponse& response, ErrorCode error) {
   response.error_code = error;
 }
 
+void refuse(ShareOutcome& outcome, ErrorCode error) {
+  outcome = {};
+  outcome.error_code = error;
+}
+
 void refuse(OffsetFetchResponseGroup& response, ErrorCode error) {
   response.topics.clear();
   // Consumers before 3.9 do not ask again after kCoordinatorNotAvailable.

@@ -6,6 +6,7 @@
 #include "coord/internal/rebalance.h"
 #include "coord/internal/response_error.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/share_groups.h"
 
 namespace moldau::coord {
 namespace {
@@ -98,6 +99,12 @@ void follow_one(Shard& shard, Step& step, StaticMemberReplaced& replaced,
 void follow_one(Shard& shard, Step& step, const ConsumersChanged& changed,
                 const AppendOutcome& outcome) {
   if (outcome.fate == Fate::kRefused) ConsumerStep(shard, step, changed.group).watch_members();
+}
+
+void follow_one(Shard& shard, Step& step, const SharesChanged& changed,
+                const AppendOutcome& outcome) {
+  if (outcome.fate != Fate::kCommitted) abandon_share_work(shard, changed);
+  if (outcome.fate == Fate::kRefused) watch_share_members(shard, step, changed.group);
 }
 
 void follow_one(Shard& shard, Step& step, const OffsetsRemoved& removed,

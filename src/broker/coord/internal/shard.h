@@ -18,6 +18,7 @@ namespace moldau::coord {
 struct Totals {
   std::uint64_t rebalances_completed = 0;
   std::uint64_t consumer_rebalances = 0;
+  std::uint64_t share_rebalances = 0;
   std::uint64_t offset_commits = 0;
   std::uint64_t offset_expirations = 0;
   std::uint64_t offset_deletions = 0;
@@ -29,6 +30,7 @@ struct Shard {
   DurableState durable;
   LiveGroups live;
   LiveConsumers consumers;
+  LiveConsumers shares;
   std::shared_ptr<const metadata::Image> image = std::make_shared<const metadata::Image>();
   std::uint64_t topics_version = 1;  // rises when any topic of the image changes
   std::uint64_t names_version = 1;   // rises when topics or ACLs come or go

@@ -51,6 +51,11 @@ struct StaticMemberReplaced {
 struct ConsumersChanged {
   base::GroupId group;
 };
+// Records of a share group.
+struct SharesChanged {
+  base::GroupId group;
+  std::uint64_t ticket = 0;  // of the work that they begin
+};
 // Topics that were deleted; several may have had one name.
 using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
 // Tombstones of a slice of upkeep, and the topics whose offsets they remove.
@@ -59,7 +64,7 @@ struct OffsetsRemoved {
   DeletedTopics topics;
 };
 using Sequel = std::variant<GroupCreated, GroupEmptied, GroupDeleted, AssignmentStored,
-                            StaticMemberReplaced, ConsumersChanged, OffsetsRemoved>;
+                            StaticMemberReplaced, ConsumersChanged, SharesChanged, OffsetsRemoved>;
 
 struct Step {
   explicit Step(const Moment& at) : moment(at) {}

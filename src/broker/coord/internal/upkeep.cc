@@ -6,6 +6,7 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/share_groups.h"
 
 namespace moldau::coord {
 namespace {
@@ -64,10 +65,21 @@ Progress remove_offsets(Step& step, const base::GroupId& id, const GroupEntry& e
   return Progress::kDone;
 }
 
+Progress clean_share_group(const Shard& shard, Step& step, const base::GroupId& id,
+                           Budget& budget) {
+  const std::size_t before = step.records.size();
+  forget_deleted_share_topics(shard, step, id);
+  // Such a record may be large, so it ends the slice.
+  if (step.records.size() > before) budget.tombstones = 0;
+  return Progress::kDone;
+}
+
 Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const GroupEntry& entry,
                       Budget& budget) {
   const GroupStatus status = status_of(shard, id);
   if (!status.exists) return Progress::kDone;
+  // A share group never expires: the next member would skip what has come meanwhile.
+  if (status.shares != nullptr) return clean_share_group(shard, step, id, budget);
   const Retention retention = retention_of(status);
   bool kept = false;
   const std::size_t before = step.records.size();
@@ -85,6 +97,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
 
 Progress clean_group(Shard& shard, Step& step, const base::GroupId& id, const GroupEntry& entry,
                      Budget& budget) {
+  if (share_group(shard, id) != nullptr) return clean_share_group(shard, step, id, budget);
   bool kept = false;
   const auto& deleted = shard.upkeep.deleted;
   return remove_offsets(
