@@ -43,6 +43,11 @@ struct GroupsSnapshot {
   std::uint64_t consumer_reconciling = 0;
   std::uint64_t consumer_stable = 0;
   std::uint64_t consumer_rebalances = 0;
+  std::uint64_t share_empty = 0;  // this and the next two: share groups
+  std::uint64_t share_stable = 0;
+  std::uint64_t share_rebalances = 0;
+  std::uint64_t share_states = 0;  // this and the next: of the share coordinators
+  std::uint64_t share_state_records = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t rebalances = 0;

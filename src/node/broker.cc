@@ -417,6 +417,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   offsets_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kGroups);
   transactions_topic_ =
       std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kTransactions);
+  share_state_topic_ = std::make_unique<CoordinatorTopic>(*this, CoordinatorTopic::Of::kShares);
   lifecycle_->admit(*image());
   lifecycle_->applied(publisher_->image_offset());
   lifecycle_->start();

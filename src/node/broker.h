@@ -164,6 +164,7 @@ class Broker final : public BrokerServices {
   }
   [[nodiscard]] CoordinatorTopic& offsets_topic() override { return *offsets_topic_; }
   [[nodiscard]] CoordinatorTopic& transactions_topic() override { return *transactions_topic_; }
+  [[nodiscard]] CoordinatorTopic& share_state_topic() override { return *share_state_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
   [[nodiscard]] ActivitySource& activity() const override;
@@ -250,6 +251,7 @@ class Broker final : public BrokerServices {
   std::unique_ptr<ReplicaDirectories> replica_directories_;
   std::unique_ptr<CoordinatorTopic> offsets_topic_;
   std::unique_ptr<CoordinatorTopic> transactions_topic_;
+  std::unique_ptr<CoordinatorTopic> share_state_topic_;
   std::unique_ptr<Lifecycle> lifecycle_;
   std::unique_ptr<FollowerMonitor> follower_monitor_;
   FeatureList features_;  // after all that their tasks use; before the listeners, which call them

@@ -8,6 +8,9 @@
 
 #include "apis/handlers.h"
 #include "apis/response_sizes.h"
+#include "apis/share/share_members.h"
+#include "apis/share/share_offsets.h"
+#include "apis/share/share_state_calls.h"
 #include "apis/transactions/transactions.h"
 #include "apis/transactions/txn_markers.h"
 #include "node/node_test.h"
@@ -101,9 +104,19 @@ constexpr std::string_view kAdvertised =
     "73 AssignReplicasToDirs 0-0 controller\n"
     "74 ListConfigResources 0-1 broker\n"
     "75 DescribeTopicPartitions 0-0 broker\n"
+    "76 ShareGroupHeartbeat 1-1 broker\n"
+    "77 ShareGroupDescribe 1-1 broker\n"
     "80 AddRaftVoter 0-1 broker controller\n"
     "81 RemoveRaftVoter 0-0 broker controller\n"
     "82 UpdateRaftVoter 0-0 controller\n"
+    "83 InitializeShareGroupState 0-0 broker\n"
+    "84 ReadShareGroupState 0-0 broker\n"
+    "85 WriteShareGroupState 0-1 broker\n"
+    "86 DeleteShareGroupState 0-0 broker\n"
+    "87 ReadShareGroupStateSummary 0-1 broker\n"
+    "90 DescribeShareGroupOffsets 0-1 broker\n"
+    "91 AlterShareGroupOffsets 0-0 broker\n"
+    "92 DeleteShareGroupOffsets 0-0 broker\n"
     "94 UnregisterController 0-0 broker controller\n";
 
 std::string advertised(const ApiTable& table) {
@@ -387,6 +400,23 @@ class EveryApi : public ServingNodeTest {
   base::TopicId topic_id_;
   std::set<std::int16_t> asked_;
 };
+
+template <class Test>
+void ask_each_of_share_groups(Test& test) {
+  test.template each<wire::ShareGroupHeartbeatRequest, wire::ShareGroupHeartbeatResponse>();
+  test.template each<wire::ShareGroupDescribeRequest, wire::ShareGroupDescribeResponse>();
+  test.template each<wire::InitializeShareGroupStateRequest,
+                     wire::InitializeShareGroupStateResponse>();
+  test.template each<wire::ReadShareGroupStateRequest, wire::ReadShareGroupStateResponse>();
+  test.template each<wire::WriteShareGroupStateRequest, wire::WriteShareGroupStateResponse>();
+  test.template each<wire::DeleteShareGroupStateRequest, wire::DeleteShareGroupStateResponse>();
+  test.template each<wire::ReadShareGroupStateSummaryRequest,
+                     wire::ReadShareGroupStateSummaryResponse>();
+  test.template each<wire::DescribeShareGroupOffsetsRequest,
+                     wire::DescribeShareGroupOffsetsResponse>();
+  test.template each<wire::AlterShareGroupOffsetsRequest, wire::AlterShareGroupOffsetsResponse>();
+  test.template each<wire::DeleteShareGroupOffsetsRequest, wire::DeleteShareGroupOffsetsResponse>();
+}
 
 template <class Test>
 void ask_each_of_clients(Test& test) {

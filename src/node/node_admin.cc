@@ -28,12 +28,17 @@ GroupsSnapshot groups_of(Shard& shard) {
     groups.consumer_reconciling += metrics->consumer_groups_reconciling;
     groups.consumer_stable += metrics->consumer_groups_stable;
     groups.consumer_rebalances += metrics->consumer_rebalances;
+    groups.share_empty += metrics->share_groups_empty;
+    groups.share_stable += metrics->share_groups_stable;
+    groups.share_rebalances += metrics->share_rebalances;
     groups.members += metrics->members;
     groups.offsets += metrics->offsets;
     groups.rebalances += metrics->rebalances_completed;
     groups.offset_commits += metrics->offset_commits;
     groups.memory_bytes += metrics->memory_bytes;
   });
+  groups.share_states = shard.share_coordinators().key_count();
+  groups.share_state_records = shard.share_coordinators().records();
   return groups;
 }
 

@@ -14,20 +14,25 @@ Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& networ
       replica_manager_(broker, loop, traffic()),
       group_host_(replica_manager_, broker.config(), groups),
       transaction_host_(replica_manager_, broker.config().transactions, *this, transaction_bytes),
+      share_host_(replica_manager_, config::resolve_share_coordinator(broker.config().layers),
+                  group_host_),
       gateway_(*this, replica_manager_.brokers()) {}
 
 rt::Task<> Shard::stop(const FeatureList* features) {
   txn_verifier().shut();
+  share_states_.stop();
   for (const auto& feature : *features) co_await feature->stop_on_loop(this);
   co_await replica_manager_.stop();
   co_await group_host_.stop();
   matching().request_stop();
   co_await transaction_host_.stop();
+  co_await share_host_.stop();
 }
 
 rt::Task<> Shard::join() {
   co_await txn_verifier().stop();
   co_await transaction_host_.join();
+  co_await share_states_.join();
   co_await gateway_.local_clients().stop();
 }
 

@@ -4,7 +4,9 @@
 
 #include "apis/api_context.h"
 #include "apis/feature.h"
+#include "apis/share/share_state_client.h"
 #include "coordinator/group_host.h"
+#include "coordinator/share_host.h"
 #include "coordinator/transaction_host.h"
 #include "gateway/gateway.h"
 #include "membership/metadata_publisher.h"
@@ -26,6 +28,8 @@ class Shard final : public ApiContext, private TransactionServices {
     return gateway_.open_session(connection);
   }
   [[nodiscard]] TxnVerifier& txn_verifier() override { return txn_verifier_; }
+  [[nodiscard]] ShareHost& share_coordinators() override { return share_host_; }
+  [[nodiscard]] ShareStateClient& share_states() override { return share_states_; }
   rt::Task<> stop(const FeatureList* features);
   // After all shards have stopped: until then its tasks may be waiting on another loop.
   rt::Task<> join();
@@ -38,8 +42,11 @@ class Shard final : public ApiContext, private TransactionServices {
   ReplicaManager replica_manager_;
   GroupHost group_host_;
   TransactionHost transaction_host_;
+  ShareHost share_host_;
   Gateway gateway_;
-  TxnVerifier txn_verifier_{*this, loop()};  // last: its tasks hold channels of the replica manager
+  // Last: their tasks hold channels of the replica manager.
+  TxnVerifier txn_verifier_{*this, loop()};
+  ShareStateClient share_states_{*this};
 };
 
 }  // namespace moldau::broker

@@ -252,6 +252,11 @@ constexpr GroupsMetric kConsumerGroupStates[] = {
     {"stable", [](const ShardSnapshot& s) { return s.groups.consumer_stable; }},
 };
 
+constexpr GroupsMetric kShareGroupStates[] = {
+    {"empty", [](const ShardSnapshot& s) { return s.groups.share_empty; }},
+    {"stable", [](const ShardSnapshot& s) { return s.groups.share_stable; }},
+};
+
 constexpr GroupsMetric kGroupsMetrics[] = {
     {"numgroups", &classic_groups},
     {"numgroupsempty", [](const ShardSnapshot& s) { return s.groups.empty; }},
@@ -268,6 +273,12 @@ void kafka_groups(MetricsText& text, const NodeMetrics& metrics) {
   for (const GroupsMetric& metric : kGroupsMetrics) {
     text.single("kafka_coordinator_group_groupmetadatamanager_" + std::string(metric.name), "gauge",
                 "Of the groups that this broker coordinates.", sum(metrics.node, metric.of));
+  }
+  constexpr std::string_view kSharesByState =
+      "kafka_server_group_coordinator_metrics_share_group_count";
+  text.describe(kSharesByState, "gauge", "Share groups that this broker coordinates.");
+  for (const GroupsMetric& state : kShareGroupStates) {
+    text.value(kSharesByState, {{"state", state.name}}, sum(metrics.node, state.of));
   }
   constexpr std::string_view kByState =
       "kafka_server_group_coordinator_metrics_consumer_group_count";

@@ -100,10 +100,16 @@ constexpr ShardMetric kShardMetrics[] = {
     {"moldau_group_rebalances_total", "counter",
      "Rebalances of classic groups that came to their end, and new epochs of the others.",
      [](const ShardSnapshot& s) {
-       return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances);
+       return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances +
+                                  s.groups.share_rebalances);
      }},
     {"moldau_offset_commits_total", "counter", "Offsets committed, by partition.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offset_commits); }},
+    {"moldau_share_coordinator_partitions", "gauge",
+     "Partitions of share groups whose state this loop keeps.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.share_states); }},
+    {"moldau_share_coordinator_records_total", "counter", "Records for __share_group_state.",
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.share_state_records); }},
     {"moldau_transactional_ids", "gauge", "Transactional ids that this loop coordinates.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.transactions.ids); }},
     {"moldau_transactions_open", "gauge", "Their transactions that are open, or lack markers.",

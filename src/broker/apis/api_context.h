@@ -22,6 +22,8 @@ namespace moldau::broker {
 
 class ApiTable;
 class BrokerServices;
+class ShareHost;
+class ShareStateClient;
 class TransactionHost;
 
 class ApiContext : public Processor {
@@ -55,6 +57,8 @@ class ApiContext : public Processor {
   [[nodiscard]] GroupHost& groups() { return *groups_; }
   [[nodiscard]] TransactionHost& transactions() { return *transactions_; }
   [[nodiscard]] virtual TxnVerifier& txn_verifier() = 0;
+  [[nodiscard]] virtual ShareHost& share_coordinators() = 0;
+  [[nodiscard]] virtual ShareStateClient& share_states() = 0;
   [[nodiscard]] LatelyFenced& lately_fenced() { return lately_fenced_; }
   [[nodiscard]] LeaderCheck& leader_check() { return leader_check_; }
   [[nodiscard]] NewerLeaders& newer_leaders() { return newer_leaders_; }

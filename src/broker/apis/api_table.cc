@@ -11,6 +11,9 @@
 #include "apis/security/acls.h"
 #include "apis/security/credentials.h"
 #include "apis/served_apis.h"
+#include "apis/share/share_members.h"
+#include "apis/share/share_offsets.h"
+#include "apis/share/share_state_calls.h"
 #include "apis/transactions/transactions.h"
 #include "apis/transactions/txn_markers.h"
 #include "wire/describe_acls_request.h"
@@ -174,6 +177,8 @@ constexpr auto kRows = std::to_array<Api>({
         by_controller<wire::AssignReplicasToDirsRequest, Operation::kClusterAction>()),
     routed(kEntry, by_broker<&handle_list_config_resources>()),
     routed(kView, by_broker<&handle_describe_topic_partitions>()),
+    routed(kGroup, by_broker<&handle_share_group_heartbeat>()),
+    routed(kGroup, by_broker<&handle_share_group_describe>()),
     routed(kController,
            row<wire::AddRaftVoterRequest>(&forward<wire::AddRaftVoterRequest>,
                                           &serve_voter_change<wire::AddRaftVoterRequest>)),
@@ -182,6 +187,14 @@ constexpr auto kRows = std::to_array<Api>({
                                              &serve_voter_change<wire::RemoveRaftVoterRequest>)),
     controller_only<wire::UpdateRaftVoterRequest>(
         &serve_voter_change<wire::UpdateRaftVoterRequest>),
+    routed(kEntry, by_broker<&handle_initialize_share_state>()),
+    routed(kEntry, by_broker<&handle_read_share_state>()),
+    routed(kEntry, by_broker<&handle_write_share_state>()),
+    routed(kEntry, by_broker<&handle_delete_share_state>()),
+    routed(kEntry, by_broker<&handle_summarize_share_state>()),
+    routed(kGroup, by_broker<&handle_describe_share_offsets>()),
+    routed(kGroup, by_broker<&handle_alter_share_offsets>()),
+    routed(kGroup, by_broker<&handle_delete_share_offsets>()),
     forwarded<wire::UnregisterControllerRequest, Operation::kAlter>(),
 });
 

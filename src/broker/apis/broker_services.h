@@ -50,6 +50,7 @@ class BrokerServices : public ReplicationServices {
   // Only with the broker role.
   [[nodiscard]] virtual CoordinatorTopic& offsets_topic() = 0;
   [[nodiscard]] virtual CoordinatorTopic& transactions_topic() = 0;
+  [[nodiscard]] virtual CoordinatorTopic& share_state_topic() = 0;
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
   [[nodiscard]] virtual ActivitySource& activity() const = 0;
   // Why the listeners could not take the key and trust stores that these layers name.

@@ -9,6 +9,7 @@
 #include "apis/broker_services.h"
 #include "apis/forward.h"
 #include "apis/internal_replicas.h"
+#include "config/share_settings.h"
 #include "replication/topic_lookup.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -69,6 +70,29 @@ WantedTopic wanted_for(const config::BrokerConfig& config, std::int16_t offsets_
   return wanted;
 }
 
+// Likewise. Its coordinators prune it, so nothing else may remove a record.
+WantedTopic wanted_for_shares(const config::Layers& layers, std::int16_t offsets_replicas) {
+  config::ShareCoordinatorSettings settings = config::resolve_share_coordinator(layers);
+  WantedTopic wanted{.log_name = "groups",
+                     .users = "share groups",
+                     .factor_key = "share.coordinator.state.topic.replication.factor"};
+  if (!layers.is_set(wanted.factor_key)) settings.topic_replication_factor = offsets_replicas;
+  if (!layers.is_set("share.coordinator.state.topic.min.isr")) {
+    settings.topic_min_isr = std::min(settings.topic_min_isr, settings.topic_replication_factor);
+  }
+  wanted.topic.name = base::TopicName(std::string(kShareStateTopic));
+  wanted.topic.num_partitions = settings.topic_partitions;
+  wanted.topic.replication_factor = static_cast<std::int16_t>(settings.topic_replication_factor);
+  wanted.set("cleanup.policy", "delete");
+  wanted.set("compression.type", "producer");
+  wanted.set("min.insync.replicas", std::to_string(settings.topic_min_isr));
+  wanted.set("segment.bytes", std::to_string(settings.topic_segment_bytes));
+  wanted.set("retention.ms", "-1");
+  // Kafka leaves this to the broker's log.retention.bytes, which would delete live snapshots.
+  wanted.set("retention.bytes", "-1");
+  return wanted;
+}
+
 }  // namespace
 
 CoordinatorTopic::CoordinatorTopic(BrokerServices& broker, Of of)
@@ -82,8 +106,9 @@ rt::Task<> CoordinatorTopic::create() {
   const std::int16_t replicas =
       internal_replicas(config.offsets.topic_replication_factor, loop.now() - *wanted_since_,
                         config.layers, *broker_->image());
-  const WantedTopic wanted =
-      of_ == Of::kGroups ? wanted_for(config.offsets, replicas) : wanted_for(config, replicas);
+  const WantedTopic wanted = of_ == Of::kGroups   ? wanted_for(config.offsets, replicas)
+                             : of_ == Of::kShares ? wanted_for_shares(config.layers, replicas)
+                                                  : wanted_for(config, replicas);
   const base::TopicName& topic_name = wanted.topic.name;
   if (broker_->image()->topic(topic_name.view()) != nullptr || loop.now() < refused_until_)
     co_return;

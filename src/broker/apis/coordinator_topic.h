@@ -1,6 +1,6 @@
-// CoordinatorTopic creates __consumer_offsets or __transaction_state when the first client asks for
-// such a coordinator, with the partitions, replicas and settings that the node's configuration
-// names. Lives on loop 0. Source: DefaultAutoTopicCreationManager.java (4.4).
+// CoordinatorTopic creates __consumer_offsets, __transaction_state or __share_group_state when such
+// a coordinator is first needed, with the partitions, replicas and settings that the node's
+// configuration names. Lives on loop 0. Source: DefaultAutoTopicCreationManager.java (4.4).
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ class BrokerServices;
 
 class CoordinatorTopic {
  public:
-  enum class Of : std::uint8_t { kGroups, kTransactions };
+  enum class Of : std::uint8_t { kGroups, kTransactions, kShares };
 
   CoordinatorTopic(BrokerServices& broker, Of of);
 

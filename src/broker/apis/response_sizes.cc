@@ -114,14 +114,16 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
       kDescribeCluster, kUnregisterBroker, kUnregisterController, kAddRaftVoter, kRemoveRaftVoter,
-      kPlanFork, kStageFork, kManageLink,
+      kPlanFork, kStageFork, kManageLink, kAlterShareGroupOffsets, kDeleteShareGroupOffsets,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
-      kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat,
+      kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat, kShareGroupHeartbeat,
       // Only nodes send these, and they never wait. The broker has charged what an Envelope holds.
       kVote, kBeginQuorumEpoch, kEndQuorumEpoch, kAlterPartition, kEnvelope, kFetchSnapshot,
       kBrokerRegistration, kBrokerHeartbeat, kAllocateProducerIds, kControllerRegistration,
-      kAssignReplicasToDirs, kUpdateRaftVoter, kChangeLinks, kReportLinks, kReportTier};
+      kAssignReplicasToDirs, kUpdateRaftVoter, kInitializeShareGroupState, kReadShareGroupState,
+      kWriteShareGroupState, kDeleteShareGroupState, kReadShareGroupStateSummary, kChangeLinks,
+      kReportLinks, kReportTier};
   return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
@@ -156,6 +158,7 @@ std::optional<std::size_t> bytes_from_here(ApiContext& shard, const Request& req
     case kListGroups:
     case kDescribeGroups:
     case kConsumerGroupDescribe:
+    case kShareGroupDescribe:
       return sizes.groups();
     case kListTransactions:
       return sizes.transactions();
@@ -185,6 +188,11 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
     case kDescribeLinks:
     case kManageTier:
       return sizes.topics();
+    case kDescribeShareGroupOffsets:
+      // A partition that a group has counts 8 bytes, and one that is named takes 4 in the request.
+      return std::min(sizes.groups() / 8 * kListedPartitionBytes,
+                      sizes.with_repeats(sizes.topics())) +
+             (sizes.body() / 4 * kListedPartitionBytes);
     case kReadSource:
       return kSourceReadBytes;
     case kReadSchemas:

@@ -173,12 +173,25 @@ rt::Task<> CoordinatorRuntime::lead() {
       settle();
       if (!leads()) co_return;
       if (wake_at() <= loop().now()) tick();
+      if (const auto to = std::exchange(prune_to_, std::nullopt)) {
+        co_await prune(*to);
+        continue;
+      }
     }
     pause_until_ = active_ ? wake_at() : base::kNever;
     // What was decided just now is written on the next turn, with what comes until then.
     if (!unwritten_.empty()) pause_until_ = loop().now();
     co_await pause_.wait(pause_until_, scope_.token());
   }
+}
+
+// In the task of the term, so that the log's start never moves under the next load.
+rt::Task<> CoordinatorRuntime::prune(base::Offset to) {
+  if (to <= partition_->log()->log_start_offset()) co_return;
+  const auto pruned = co_await partition_->log()->delete_records_to(to);
+  if (pruned || !leads()) co_return;
+  kind_->notes.write(base::LogLevel::kWarn, "{}-{} keeps records that are not needed: {}",
+                     {partition_->topic(), partition_->id().partition, pruned.error().message});
 }
 
 void CoordinatorRuntime::end_term() {

@@ -93,6 +93,8 @@ class CoordinatorRuntime : public PartitionObserver, public RecordReplay {
   [[nodiscard]] Partition& partition() const { return *partition_; }
   // After every step of the core, which may also have moved wake_at().
   void submit(std::optional<coord::Append> append);
+  // From tick(): deletes the records below a committed offset.
+  void prune_to(base::Offset offset) { prune_to_ = offset; }
 
  private:
   struct InFlight {
@@ -107,6 +109,7 @@ class CoordinatorRuntime : public PartitionObserver, public RecordReplay {
   rt::Task<> wait_until_committed(base::Offset end);
   rt::Task<> lead();
   rt::Task<> write();
+  rt::Task<> prune(base::Offset to);
   void write_batch();
   [[nodiscard]] Written write_marker_batch(const coord::TxnMarker& marker);
   // `count`: how many appends went into the batch.
@@ -125,6 +128,7 @@ class CoordinatorRuntime : public PartitionObserver, public RecordReplay {
   bool running_ = false;
   bool lost_lead_ = false;                 // since run() looked
   std::optional<base::Offset> lost_from_;  // what the log has lost, until settled
+  std::optional<base::Offset> prune_to_;
   std::deque<coord::Append> unwritten_;
   std::deque<InFlight> in_flight_;
   rt::Signal pause_{loop()};  // of run()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/share_settings.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
@@ -36,6 +37,19 @@ coord::ConsumerSettings consumer_settings_of(const config::BrokerConfig& config)
       .broker = config.node_id};
 }
 
+coord::ShareSettings share_settings_of(const config::ShareMemberSettings& groups) {
+  return {
+      .session_timeout = bounded_time(groups.session_timeout, groups.session_timeout_min,
+                                      groups.session_timeout_max),
+      .heartbeat_interval = bounded_time(groups.heartbeat_interval, groups.heartbeat_interval_min,
+                                         groups.heartbeat_interval_max),
+      .assignment_interval =
+          bounded_time(groups.assignment_interval, groups.assignment_interval_min,
+                       groups.assignment_interval_max),
+      .initialize_retry_interval = groups.initialize_retry_interval,
+      .size_max = groups.members_max};
+}
+
 coord::GroupSettings settings_of(const config::BrokerConfig& config) {
   const config::GroupSettings& groups = config.groups;
   const config::OffsetsSettings& offsets = config.offsets;
@@ -47,7 +61,8 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
           .offsets_retention = offsets.retention,
           .retention_check_interval = offsets.retention_check_interval,
           .commit_timeout = short_of(offsets.commit_timeout),
-          .consumers = consumer_settings_of(config)};
+          .consumers = consumer_settings_of(config),
+          .shares = share_settings_of(config::resolve_share_members(config.layers))};
 }
 
 }  // namespace

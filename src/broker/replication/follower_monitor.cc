@@ -99,8 +99,10 @@ void FollowerMonitor::read_metadata() {
     tally_.follow(*image, *self);
   }
   tally_.fill(round_);
-  // Without transactions, both ends of a cut link can lead.
-  if (image->topic(kTransactionsTopic) == nullptr) round_.dropped_by.clear();
+  // Without transactions and share groups, both ends of a cut link can lead.
+  if (image->topic(kTransactionsTopic) == nullptr && image->topic(kShareStateTopic) == nullptr) {
+    round_.dropped_by.clear();
+  }
 }
 
 void FollowerMonitor::send(base::BrokerId to, bool probe) {

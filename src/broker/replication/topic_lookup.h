@@ -14,10 +14,12 @@ namespace moldau::broker {
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 // Where Apache Kafka's transaction coordinator keeps its transactions.
 inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
+// Where share groups keep what became of each record.
+inline constexpr std::string_view kShareStateTopic = "__share_group_state";
 
 // Topics that Kafka keeps for itself: clients may read but not write them.
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionsTopic || name == "__share_group_state";
+  return name == kOffsetsTopic || name == kTransactionsTopic || name == kShareStateTopic;
 }
 
 struct FoundTopic {

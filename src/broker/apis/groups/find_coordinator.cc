@@ -1,5 +1,6 @@
-// FindCoordinator: the leader of the partition that keeps a group or a transactional id. The first
-// client to ask for one makes the topic. Order of checks as in KafkaApis.scala (4.4).
+// FindCoordinator: the leader of the partition that keeps a group, a transactional id or the state
+// of a share partition. The first client to ask for one makes the topic. Order of checks as in
+// KafkaApis.scala (4.4).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "apis/coordinator_topic.h"
 #include "apis/handlers.h"
 #include "coord/group_partition.h"
+#include "coord/share_state.h"
 #include "replication/topic_lookup.h"
 
 namespace moldau::broker {
@@ -20,9 +22,11 @@ using Coordinator = wire::FindCoordinatorResponse::Coordinator;
 // The frozen numbers of key types.
 constexpr std::int8_t kGroupType = 0;
 constexpr std::int8_t kTransactionType = 1;
+constexpr std::int8_t kShareType = 2;
 
 // A request asks for several keys from here on.
 constexpr std::int16_t kManyKeysVersion = 4;
+constexpr std::int16_t kShareTypeVersion = 6;
 
 Coordinator refuse(std::string key, ErrorCode error, std::string message = {}) {
   Coordinator refused;
@@ -40,7 +44,7 @@ Coordinator refuse_type(std::string key, std::int8_t type) {
                 "This broker serves no coordinators of type " + std::to_string(type) + ".");
 }
 
-// Both kinds of keys have one hash.
+// All kinds of keys have one hash.
 Coordinator find(ApiContext& shard, const RequestContext& context, std::string_view topic_name,
                  std::string key) {
   const ImagePtr image = shard.image();
@@ -64,10 +68,41 @@ Coordinator find(ApiContext& shard, const RequestContext& context, std::string_v
   return found;
 }
 
+// Only brokers ask for these.
+rt::Task<wire::FindCoordinatorResponse> find_share_coordinators(ApiContext* shard,
+                                                                RequestContext context,
+                                                                std::vector<std::string> keys) {
+  const bool allowed = shard->authorizer().authorize(context, Operation::kClusterAction,
+                                                     ResourceType::kCluster, kClusterResource);
+  const auto is_valid = [](const auto& key) { return !coord::canonical_share_key(key).empty(); };
+  if (allowed && shard->image()->topic(kShareStateTopic) == nullptr &&
+      std::ranges::any_of(keys, is_valid)) {
+    BrokerServices& broker = shard->broker();
+    co_await rt::call(shard->loop(), broker.loop0(), broker.share_state_topic().create());
+  }
+  wire::FindCoordinatorResponse response;
+  for (std::string& key : keys) {
+    Coordinator& told = response.coordinators.emplace_back();
+    if (!allowed) {
+      told = refuse({}, ErrorCode::kClusterAuthorizationFailed);
+    } else if (!is_valid(key)) {
+      told = refuse({}, ErrorCode::kInvalidRequest, "The key is not GROUP:TOPIC-ID:PARTITION.");
+    } else {
+      told = find(*shard, context, kShareStateTopic, coord::canonical_share_key(key));
+    }
+    told.key = std::move(key);
+  }
+  co_return response;
+}
+
 }  // namespace
 
 rt::Task<wire::FindCoordinatorResponse> handle_find_coordinator(
     ApiContext& shard, RequestContext context, wire::FindCoordinatorRequest request) {
+  if (request.key_type == kShareType && context.api_version >= kShareTypeVersion) {
+    co_return co_await find_share_coordinators(&shard, std::move(context),
+                                               std::move(request.coordinator_keys));
+  }
   const bool many = context.api_version >= kManyKeysVersion;
   if (!many) request.coordinator_keys = {std::move(request.key)};
   const bool of_groups = request.key_type == kGroupType;

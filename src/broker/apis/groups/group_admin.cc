@@ -13,6 +13,7 @@
 #include "apis/groups/consumer_groups.h"
 #include "apis/handlers.h"
 #include "apis/security/allowed_operations.h"
+#include "apis/share/share_work.h"
 #include "controller_server/admin_changes.h"
 #include "rt/call_all.h"
 #include "wire/last_rebalance.h"
@@ -245,8 +246,8 @@ rt::Task<wire::DeleteGroupsResponse> handle_delete_groups(ApiContext& shard, Req
   rt::CallAll<wire::DeleteGroupsResponse> calls(shard.loop());
   for (auto& [id, part] :
        by_partition(shard, context, Operation::kDelete, request.groups_names, refuse)) {
-    calls.add(part.shard->loop(),
-              serve_group(*part.shard, id, caller_of(context), delete_of(std::move(part.groups))));
+    calls.add(part.shard->loop(), delete_groups_here(part.shard, id, caller_of(context),
+                                                     delete_of(std::move(part.groups))));
   }
   for (auto& deleted : co_await calls) append(response.results, std::move(deleted.results));
   AdminChanges changes;

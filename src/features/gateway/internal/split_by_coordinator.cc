@@ -5,13 +5,17 @@
 #include "gateway/internal/split.h"
 #include "wire/add_offsets_to_txn_request.h"
 #include "wire/add_partitions_to_txn_request.h"
+#include "wire/alter_share_group_offsets_request.h"
 #include "wire/consumer_group_describe_request.h"
 #include "wire/consumer_group_describe_response.h"
 #include "wire/consumer_group_heartbeat_request.h"
 #include "wire/delete_groups_request.h"
 #include "wire/delete_groups_response.h"
+#include "wire/delete_share_group_offsets_request.h"
 #include "wire/describe_groups_request.h"
 #include "wire/describe_groups_response.h"
+#include "wire/describe_share_group_offsets_request.h"
+#include "wire/describe_share_group_offsets_response.h"
 #include "wire/describe_transactions_request.h"
 #include "wire/describe_transactions_response.h"
 #include "wire/end_txn_request.h"
@@ -23,6 +27,9 @@
 #include "wire/offset_delete_request.h"
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
+#include "wire/share_group_describe_request.h"
+#include "wire/share_group_describe_response.h"
+#include "wire/share_group_heartbeat_request.h"
 #include "wire/sync_group_request.h"
 #include "wire/txn_offset_commit_request.h"
 
@@ -44,6 +51,11 @@ base::BrokerId coordinator_of(const Places& places,
 }
 base::BrokerId coordinator_of(const Places& places,
                               const wire::OffsetFetchRequest::OffsetFetchRequestGroup& group) {
+  return places.coordinator(group.group_id);
+}
+base::BrokerId coordinator_of(
+    const Places& places,
+    const wire::DescribeShareGroupOffsetsRequest::DescribeShareGroupOffsetsRequestGroup& group) {
   return places.coordinator(group.group_id);
 }
 
@@ -118,6 +130,22 @@ Splitter group_splitter(wire::ApiKey key) {
       using Message = wire::ConsumerGroupDescribeRequest;
       using Response = wire::ConsumerGroupDescribeResponse;
       return &split_ids<Message, &Message::group_ids, Response, &Response::groups>;
+    }
+    case wire::ApiKey::kShareGroupHeartbeat:
+      return kByGroupId<wire::ShareGroupHeartbeatRequest>;
+    case wire::ApiKey::kAlterShareGroupOffsets:
+      return kByGroupId<wire::AlterShareGroupOffsetsRequest>;
+    case wire::ApiKey::kDeleteShareGroupOffsets:
+      return kByGroupId<wire::DeleteShareGroupOffsetsRequest>;
+    case wire::ApiKey::kShareGroupDescribe: {
+      using Message = wire::ShareGroupDescribeRequest;
+      using Response = wire::ShareGroupDescribeResponse;
+      return &split_ids<Message, &Message::group_ids, Response, &Response::groups>;
+    }
+    case wire::ApiKey::kDescribeShareGroupOffsets: {
+      using Message = wire::DescribeShareGroupOffsetsRequest;
+      using Response = wire::DescribeShareGroupOffsetsResponse;
+      return &split_ids<Message, &Message::groups, Response, &Response::groups>;
     }
     case wire::ApiKey::kDeleteGroups:
       return &split_ids<wire::DeleteGroupsRequest, &wire::DeleteGroupsRequest::groups_names,

@@ -24,6 +24,7 @@ using Result = wire::CreateTopicsResponse::CreatableTopicResult;
 
 constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 constexpr std::string_view kTransactionStateTopic = "__transaction_state";
+constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 // Up to so many, the cluster's own topics are created also beyond moldau.metadata.bytes.
 constexpr std::size_t kOwnPartitionsAlways = 1'000;
 // What the settings of one new topic take in a response, roughly.
@@ -37,7 +38,7 @@ struct Plan {
 
 bool is_clusters_own(std::string_view name) {
   return name == "__consumer_offsets" || name == kTransactionStateTopic ||
-         name == config::kAuditTopic;
+         name == kShareGroupStateTopic || name == config::kAuditTopic;
 }
 
 Result refusal(const base::TopicName& name, ApiError error) {
@@ -139,9 +140,9 @@ std::int32_t replicas_of_new_topic(const View& view, const Context& context,
 }
 
 // The broker has sent the minimum that suits the replicas that it asked for.
-void raise_min_isr_of_transactions(const config::Layers& layers, const Creatable& topic,
+void raise_min_isr_of_coordinators(const config::Layers& layers, const Creatable& topic,
                                    Plan& plan) {
-  if (topic.name.view() != kTransactionStateTopic ||
+  if ((topic.name.view() != kTransactionStateTopic && topic.name.view() != kShareGroupStateTopic) ||
       config::replication_floor(layers) < config::kSafeReplicas ||
       std::ssize(plan.assignments.front().replicas) < config::kSafeReplicas)
     return;
@@ -288,7 +289,7 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
-  raise_min_isr_of_transactions(layers, topic, plan);
+  raise_min_isr_of_coordinators(layers, topic, plan);
   if (auto error = plan_fork(view, context, layers, topic, plan); error.failed()) {
     return std::unexpected(std::move(error));
   }

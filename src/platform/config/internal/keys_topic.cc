@@ -93,7 +93,7 @@ constexpr Key kTopicRows[] = {
      Update::kClusterWide, kNoTiers,
      "Whether remote data is deleted when tiered storage is switched off."},
     {"errors.deadletterqueue.group.enable", Type::kBoolean, "false", any(), Importance::kMedium,
-     Update::kClusterWide, kNoShareGroups,
+     Update::kClusterWide, kHonoured,
      "Whether the topic may take records that share groups gave up."},
     {"moldau.residency", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
      kHonoured,

@@ -16,7 +16,7 @@ inline constexpr std::string_view kNoTransactions = "transactions are not served
 inline constexpr std::string_view kAssignsInPlace =
     "the coordinator computes an assignment within the heartbeat that needs it";
 inline constexpr std::string_view kNoWriteBuffer = "the coordinator keeps no write buffer";
-inline constexpr std::string_view kNoShareGroups = "share groups are not served yet";
+inline constexpr std::string_view kOneShareAssignor = "share groups always use the simple assignor";
 inline constexpr std::string_view kNoStreamsGroups = "streams groups are not served yet";
 inline constexpr std::string_view kNoTiers = "tiered storage is not served yet";
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";

@@ -1,0 +1,270 @@
+// DescribeShareGroupOffsets: the start offsets from the share coordinators, and for the lag the
+// ends from the leaders. Order of checks as in KafkaApis.scala, GroupCoordinatorService.java (4.4).
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "apis/append.h"
+#include "apis/ask_coordinator.h"
+#include "apis/share/share_offsets.h"
+#include "apis/share/share_work.h"
+#include "rt/call_all.h"
+#include "wire/list_offsets_request.h"
+#include "wire/list_offsets_response.h"
+
+namespace moldau::broker {
+namespace {
+
+using ShareOffsetsAsked =
+    wire::DescribeShareGroupOffsetsRequest::DescribeShareGroupOffsetsRequestGroup;
+using ShareOffsetsTold =
+    wire::DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup;
+using SharePlaces = std::vector<base::TopicIdPartition>;
+using ShareSummaries = std::map<base::TopicIdPartition, ShareStateResult>;
+using PartitionEnds =
+    std::map<base::TopicIdPartition, std::expected<base::Offset, wire::ErrorCode>>;
+
+// Metrics do without a share coordinator that takes longer.
+constexpr base::Duration kStartsPatience = std::chrono::seconds(1);
+
+rt::Task<std::expected<SharePlaces, wire::ErrorCode>> share_places_here(
+    ApiContext* shard, base::TopicIdPartition coordinator, base::GroupId group) {
+  const GroupDriver* driver = shard->groups().find(coordinator);
+  if (driver == nullptr) co_return std::unexpected(wire::ErrorCode::kNotCoordinator);
+  const coord::GroupCoordinator* reader = CO_TRY(driver->reader());
+  co_return reader->share_partitions(group).value_or(SharePlaces());
+}
+
+rt::Task<ShareSummaries> summarize_shares(ApiContext* shard, base::GroupId group,
+                                          SharePlaces places) {
+  ShareSummaries summaries;
+  for (std::size_t from = 0; from < places.size(); from += kSharePartitionsAtOnceMax) {
+    const std::size_t end = std::min(places.size(), from + kSharePartitionsAtOnceMax);
+    rt::CallAll<ShareStateResult> calls(shard->loop());
+    for (std::size_t i = from; i < end; ++i) {
+      calls.add(shard->loop(), shard->share_states().summarize({.group = group,
+                                                                .topic = places[i].topic_id,
+                                                                .partition = places[i].partition}));
+    }
+    std::vector<ShareStateResult> results = co_await calls;
+    for (std::size_t i = from; i < end; ++i) summaries[places[i]] = std::move(results[i - from]);
+  }
+  co_return summaries;
+}
+
+rt::Task<PartitionEnds> end_of_own(ApiContext* shard, base::TopicIdPartition place) {
+  const auto ready = co_await prepared_partition(*shard, place, base::kNoLeaderEpoch);
+  if (!ready) co_return PartitionEnds{{place, std::unexpected(ready.error())}};
+  co_return PartitionEnds{{place, (*ready)->readable_end(false)}};
+}
+
+// `places` ascend.
+rt::Task<PartitionEnds> ends_at_leader(ApiContext* shard, ImagePtr image, base::BrokerId leader,
+                                       SharePlaces places) {
+  wire::ListOffsetsRequest request;
+  request.replica_id = base::kNoBroker;
+  request.timeout_ms = std::chrono::seconds(10);
+  for (const base::TopicIdPartition& place : places) {
+    const base::TopicName& topic = image->topic(place.topic_id)->name;
+    if (request.topics.empty() || request.topics.back().name != topic) {
+      request.topics.emplace_back().name = topic;
+    }
+    auto& partition = request.topics.back().partitions.emplace_back();
+    partition.partition_index = place.partition;
+    partition.timestamp = base::Timestamp(-1);  // the end
+  }
+  const auto response = co_await shard->replicas().brokers().call<wire::ListOffsetsResponse>(
+      leader, std::move(request));
+  PartitionEnds ends;
+  if (!response) co_return ends;
+  for (const auto& topic : response->topics) {
+    const metadata::Topic* known = image->topic(topic.name.view());
+    if (known == nullptr) continue;
+    for (const auto& partition : topic.partitions) {
+      auto& end = ends[{.topic_id = known->id, .partition = partition.partition_index}];
+      end = partition.offset;
+      if (partition.error_code != wire::ErrorCode::kNone)
+        end = std::unexpected(partition.error_code);
+    }
+  }
+  co_return ends;
+}
+
+bool has_share_lag(const ShareStateResult& summary) {
+  return summary.error == wire::ErrorCode::kNone && summary.state.start_offset.value() >= 0 &&
+         summary.state.delivery_complete_count >= 0;
+}
+
+// Without those whose leader does not respond.
+rt::Task<PartitionEnds> ends_for_lag(ApiContext* shard, const ShareSummaries* summaries) {
+  const ImagePtr image = shard->image();
+  std::map<base::BrokerId, SharePlaces> by_leader;
+  rt::CallAll<PartitionEnds> calls(shard->loop());
+  for (const auto& [place, summary] : *summaries) {
+    const metadata::Partition* partition = image->partition(place);
+    if (!has_share_lag(summary) || partition == nullptr || !partition->has_leader()) continue;
+    if (partition->leader != shard->node_id()) {
+      by_leader[partition->leader].push_back(place);
+    } else if (const auto at = locate(*shard, image->topic(place.topic_id),
+                                      wire::ErrorCode::kUnknownTopicId, place.partition)) {
+      calls.add(at->shard->loop(), end_of_own(at->shard, place));
+    }
+  }
+  for (auto& [leader, places] : by_leader) {
+    calls.add(shard->loop(), ends_at_leader(shard, image, leader, std::move(places)));
+  }
+  PartitionEnds ends;
+  for (PartitionEnds& some : co_await calls) ends.merge(some);
+  co_return ends;
+}
+
+void add_share_offset(ShareOffsetsTold& told, const base::TopicName& topic,
+                      const base::TopicIdPartition& place, wire::ErrorCode error) {
+  if (told.topics.empty() || told.topics.back().topic_name != topic) {
+    told.topics.emplace_back().topic_name = topic;
+    told.topics.back().topic_id = place.topic_id;
+  }
+  auto& partition = told.topics.back().partitions.emplace_back();
+  partition.partition_index = place.partition;
+  partition.start_offset = base::kNoOffset;
+  partition.error_code = error;
+  if (error != wire::ErrorCode::kNone) partition.error_message = name(error);
+}
+
+// Partitions that do not exist or may not be seen go into the response at once.
+void list_named_shares(ApiContext& shard, const RequestContext& context,
+                       const metadata::Image& image, const ShareOffsetsAsked& asked,
+                       ShareOffsetsTold& told, std::set<base::TopicIdPartition>& places) {
+  for (const auto& topic : asked.topics.value()) {
+    const bool allowed = may(shard, context, Operation::kDescribe, topic.topic_name);
+    const metadata::Topic* known = allowed ? image.topic(topic.topic_name.view()) : nullptr;
+    for (const base::PartitionIndex index : topic.partitions) {
+      if (known != nullptr) {
+        places.insert({.topic_id = known->id, .partition = index});
+        continue;
+      }
+      add_share_offset(
+          told, topic.topic_name, {.topic_id = {}, .partition = index},
+          allowed ? wire::ErrorCode::kNone : wire::ErrorCode::kTopicAuthorizationFailed);
+    }
+  }
+}
+
+// `image` has the topics of all summaries.
+void add_share_lags(const metadata::Image& image, const ShareSummaries& summaries,
+                    const PartitionEnds& ends, ShareOffsetsTold& told) {
+  for (const auto& [place, summary] : summaries) {
+    // Kafka says "no offset" for any error, and so hides a share coordinator that is away.
+    const bool absent = summary.error == wire::ErrorCode::kUnknownTopicOrPartition ||
+                        summary.error == wire::ErrorCode::kInvalidRequest;
+    wire::ErrorCode error = absent ? wire::ErrorCode::kNone : summary.error;
+    std::int64_t lag = -1;
+    if (has_share_lag(summary)) {
+      const auto end = ends.find(place);
+      if (end == ends.end() || !end->second) {
+        error = end == ends.end() ? wire::ErrorCode::kLeaderNotAvailable : end->second.error();
+      } else {
+        const std::int64_t above = end->second->value() - summary.state.start_offset.value();
+        lag = std::max<std::int64_t>(
+            std::max<std::int64_t>(above, 0) - summary.state.delivery_complete_count, 0);
+      }
+    }
+    add_share_offset(told, image.topic(place.topic_id)->name, place, error);
+    if (summary.error != wire::ErrorCode::kNone) continue;
+    auto& partition = told.topics.back().partitions.back();
+    partition.start_offset = summary.state.start_offset;
+    partition.leader_epoch = summary.state.leader_epoch;
+    partition.lag = lag;
+  }
+}
+
+rt::Task<ShareOffsetsTold> describe_share_offsets(ApiContext* shard, const RequestContext* context,
+                                                  ShareOffsetsAsked asked) {
+  ShareOffsetsTold told;
+  told.group_id = asked.group_id;
+  if (!why_no_share_groups(*shard).empty()) {
+    told.error_code = wire::ErrorCode::kUnsupportedVersion;
+  } else if (!may(*shard, *context, Operation::kDescribe, asked.group_id)) {
+    told.error_code = wire::ErrorCode::kGroupAuthorizationFailed;
+  }
+  if (told.error_code != wire::ErrorCode::kNone) co_return told;
+  const ImagePtr image = shard->image();
+  ShareOffsetsTold refused;
+  SharePlaces places;
+  if (asked.topics) {
+    std::set<base::TopicIdPartition> named;
+    list_named_shares(*shard, *context, *image, asked, refused, named);
+    places.assign(named.begin(), named.end());
+  } else {
+    std::expected<SharePlaces, wire::ErrorCode> all =
+        std::unexpected(wire::ErrorCode::kNotCoordinator);
+    if (const auto at = locate_coordinator(*shard, asked.group_id)) {
+      all = co_await rt::call(shard->loop(), at->shard->loop(),
+                              share_places_here(at->shard, at->id, asked.group_id));
+    }
+    if (!all) {
+      told.error_code = all.error();
+      co_return told;
+    }
+    places = std::move(*all);
+    std::erase_if(places, [&](const base::TopicIdPartition& place) {
+      const metadata::Topic* topic = image->topic(place.topic_id);
+      return topic == nullptr || !may_see(*shard, *context, topic->name);
+    });
+  }
+  const ShareSummaries summaries =
+      co_await summarize_shares(shard, asked.group_id, std::move(places));
+  const PartitionEnds ends = co_await ends_for_lag(shard, &summaries);
+  add_share_lags(*image, summaries, ends, told);
+  append(told.topics, std::move(refused.topics));
+  co_return told;
+}
+
+}  // namespace
+
+rt::Task<std::vector<ShareGroupStart>> share_group_starts(ApiContext* shard,
+                                                          std::size_t count_max) {
+  wire::ListGroupsRequest of_shares;
+  of_shares.types_filter = {"share"};
+  std::vector<SharePartitionKey> keys;
+  shard->groups().for_each([&](const GroupDriver& driver) {
+    const auto reader = driver.reader();
+    if (!reader) return;
+    for (const auto& group : (*reader)->list_groups(of_shares).groups) {
+      for (const auto& place :
+           (*reader)->share_partitions(group.group_id).value_or(SharePlaces())) {
+        if (keys.size() == count_max) return;
+        keys.push_back(
+            {.group = group.group_id, .topic = place.topic_id, .partition = place.partition});
+      }
+    }
+  });
+  rt::CallAll<ShareStateResult> calls(shard->loop());
+  for (const SharePartitionKey& key : keys) {
+    calls.add(shard->loop(), shard->share_states().summarize(key, kStartsPatience));
+  }
+  const std::vector<ShareStateResult> summaries = co_await calls;
+  std::vector<ShareGroupStart> starts;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const ShareState& state = summaries[i].state;
+    if (summaries[i].error != wire::ErrorCode::kNone || state.start_offset.value() < 0) continue;
+    starts.push_back({.key = std::move(keys[i]),
+                      .start_offset = state.start_offset,
+                      .delivery_complete_count = state.delivery_complete_count});
+  }
+  co_return starts;
+}
+
+rt::Task<wire::DescribeShareGroupOffsetsResponse> handle_describe_share_offsets(
+    ApiContext* shard, RequestContext context, wire::DescribeShareGroupOffsetsRequest request) {
+  wire::DescribeShareGroupOffsetsResponse response;
+  std::set<base::GroupId> whole;  // all offsets of a group are many, so they are given once
+  for (ShareOffsetsAsked& asked : request.groups) {
+    if (!asked.topics && !whole.insert(asked.group_id).second) continue;
+    response.groups.push_back(co_await describe_share_offsets(shard, &context, std::move(asked)));
+  }
+  co_return response;
+}
+
+}  // namespace moldau::broker
