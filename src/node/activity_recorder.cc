@@ -78,7 +78,7 @@ std::vector<ActivityLag> lags_in_order(const std::vector<GroupLag>& read) {
                     .topic = lag.partition.topic,
                     .records = lag.records,
                     .age_ms = lag.age ? activity_millis(*lag.age) : -1,
-                    .lost = std::max<std::int64_t>(0, lag.start - lag.committed),
+                    .lost = std::max<std::int64_t>(0, lag.start - lag.committed - lag.finished),
                     .partition = lag.partition.partition,
                     .committed = lag.committed,
                     .end = lag.end});

@@ -164,6 +164,7 @@ struct GroupLag {
   std::optional<base::Duration> age;
   base::Offset start{0};  // of the log
   base::Offset end{0};
+  std::int64_t finished = 0;  // of a share group, behind `committed`, which is its start offset
 };
 
 struct GroupLags {

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <optional>
 
+#include "apis/share/share_offsets.h"
 #include "coordinator/group_host.h"
 #include "node/broker.h"
 #include "node/remote_lags.h"
@@ -19,8 +20,13 @@ namespace {
 // Partitions that are looked at before others have their turn on the loop: some 100 us.
 constexpr std::size_t kLagsInTurnMax = 500;
 
+// A share group's offset is its start offset, and it may have finished records behind that.
+struct GroupPlace : coord::ListedOffset {
+  std::int64_t finished = 0;
+};
+
 struct ListedOffsets {
-  std::vector<coord::ListedOffset> offsets;
+  std::vector<GroupPlace> offsets;
   std::size_t left_out = 0;
 };
 
@@ -30,8 +36,19 @@ rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
     const std::uint64_t count = driver.offset_count();
     auto offsets = driver.list_offsets(count_max - listed.offsets.size());
     listed.left_out += count - std::min<std::uint64_t>(count, offsets.size());
-    std::ranges::move(offsets, std::back_inserter(listed.offsets));
+    for (coord::ListedOffset& one : offsets) listed.offsets.push_back({std::move(one)});
   });
+  const auto starts = co_await share_group_starts(&shard, count_max - listed.offsets.size());
+  for (const ShareGroupStart& start : starts) {
+    const metadata::Topic* topic = shard.image()->topic(start.key.topic);
+    if (topic == nullptr) continue;
+    listed.offsets.push_back(
+        {{.group = start.key.group,
+          .partition = {.topic = topic->name, .partition = start.key.partition},
+          .topic_id = topic->id,
+          .offset = start.start_offset},
+         std::max(start.delivery_complete_count, 0)});
+  }
   co_return listed;
 }
 
@@ -72,8 +89,10 @@ rt::Task<std::vector<LogStanding>> look_here(Shard& shard, std::vector<LogStandi
 
 // What can still be read, as `moldau group` counts. What retention has taken is lost to the group:
 // it cannot catch up on it.
-std::int64_t records_of(const LogStanding& standing) {
-  return standing.oldest ? standing.end - *standing.oldest : 0;
+std::int64_t records_of(const LogStanding& standing, std::int64_t finished) {
+  if (!standing.oldest) return 0;
+  const std::int64_t unfinished = standing.end - standing.committed - finished;
+  return std::max<std::int64_t>(0, std::min(standing.end - *standing.oldest, unfinished));
 }
 
 std::optional<base::Duration> age_of(const LogStanding& standing, base::Timestamp now) {
@@ -140,14 +159,16 @@ rt::Task<GroupLags> GroupLagReader::read() {
   for (const std::vector<LogStanding>& standings : co_await looks) {
     for (const LogStanding& standing : standings) {
       if (standing.end == base::kNoOffset) continue;
-      const coord::ListedOffset& one = listed.offsets[standing.number];
+      const GroupPlace& one = listed.offsets[standing.number];
+      const std::int64_t records = records_of(standing, one.finished);
       result.lags.push_back({.group = one.group,
                              .partition = one.partition,
                              .committed = standing.committed,
-                             .records = records_of(standing),
-                             .age = age_of(standing, now),
+                             .records = records,
+                             .age = records == 0 ? base::Duration(0) : age_of(standing, now),
                              .start = standing.start,
-                             .end = standing.end});
+                             .end = standing.end,
+                             .finished = one.finished});
       if (standing.from > standing.end) continue;  // The log was cut.
       known[{one.group, one.partition}] = {
           .topic_id = standing.id.topic_id,

@@ -1,9 +1,9 @@
-// GroupLagReader tells how far the groups of this node are behind: it lists their committed offsets
-// on the loops of the coordinators, and asks the loops of the partitions for their ends and for the
-// time of the first record that was not read. A group that is at the end, or has not moved since
-// the last time, costs no look into a log; one that keeps up is answered from the tail cache; one
-// that is far behind costs one read of batch headers. The leaders of other partitions are asked
-// (remote_lags.h). At most `offsets_max` offsets. Lives on loop 0.
+// GroupLagReader tells how far the groups of this node are behind: it lists their offsets, of share
+// groups the start offsets, on the loops of the coordinators, and asks the loops of the partitions
+// for their ends and for the time of the first record that was not read. A group that is at the
+// end, or has not moved since the last time, costs no look into a log; one that keeps up is
+// answered from the tail cache; one that is far behind costs one read of batch headers. The leaders
+// of other partitions are asked (remote_lags.h). At most `offsets_max` offsets. Lives on loop 0.
 #pragma once
 
 #include <map>
