@@ -16,7 +16,8 @@ RETRY_SECONDS = 0.01
 WAIT_SECONDS_MAX = 120
 CAUGHT_UP = 1 << 60  # as its offset in the metadata log
 FEATURES = ["metadata.version", "kraft.version", "eligible.leader.replicas.version",
-            "group.version", "transaction.version", "moldau.version", "moldau.synced.writes"]
+            "group.version", "share.version", "streams.version", "transaction.version",
+            "moldau.version", "moldau.synced.writes"]
 
 
 def compact(text):

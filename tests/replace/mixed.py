@@ -1,0 +1,178 @@
+"""Clusters whose nodes run Apache Kafka or Moldau, each on one directory and one settings file."""
+
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+
+from harness import CLUSTER_ID, MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, ClusterNode, expect
+
+sys.path.insert(0, str(ROOT / "tests" / "security"))
+
+from authority import Authority
+
+KAFKA_ENVIRONMENT = {"KAFKA_HEAP_OPTS": "-Xmx300m", "KAFKA_LOG_LEVEL": "INFO"}
+# Only what saves memory and time; all else is the default of whoever runs.
+SMALL = {"log.cleaner.dedupe.buffer.size": 8 << 20, "transaction.state.log.num.partitions": 3,
+         "share.coordinator.state.topic.num.partitions": 3}
+USERS = ("node", "admin", "app")
+PASSWORD = "the-secret"
+MODULES = "org.apache.kafka.common.security"
+
+
+def kafka_home(version):
+    found = subprocess.run([ROOT / "tests/kafka/home.sh", version], check=True, text=True,
+                           stdout=subprocess.PIPE).stdout
+    return pathlib.Path(found.splitlines()[-1])
+
+
+class MixedNode(ClusterNode):
+    """`runs` says what the next launch starts. Each launch has a log of its own."""
+
+    def __init__(self, folder, node_id, roles, home):
+        super().__init__(folder, node_id, roles)
+        self.home, self.runs, self.logs = home, "kafka", []
+        self.environment |= KAFKA_ENVIRONMENT
+
+    def format(self, *options):
+        if self.runs == "moldau":
+            super().format(*options)
+            return
+        self.write_settings()
+        done = subprocess.run([self.home / "bin/kafka-storage.sh", "format", "-t", CLUSTER_ID, "-c",
+                               self.file, *options], capture_output=True, text=True, check=False,
+                              timeout=WAIT_SECONDS_MAX)
+        expect(done.returncode == 0, f"kafka-storage: {done.stdout}{done.stderr}")
+
+    def launch(self):
+        program = {"kafka": [self.home / "bin/kafka-server-start.sh"],
+                   "moldau": [MOLDAU, "start", "--config"]}[self.runs]
+        self.command = [*program, self.file]
+        self.log = self.file.with_name(f"{len(self.logs) + 1}-{self.runs}.log")
+        self.logs.append(self.log)
+        super().launch()
+
+    def said(self):
+        return self.log.read_text(errors="replace")
+
+    def is_ready(self):
+        return "Kafka Server started" in self.said()
+
+    def stop(self):
+        if self.runs == "moldau":
+            super().stop()
+            return
+        self.check_alive()
+        self.process.terminate()
+        status, self.process = self.process.wait(WAIT_SECONDS_MAX), None
+        expect(status in (0, 128 + signal.SIGTERM), f"Kafka ended with {status}: {self.log}")
+
+
+class MixedCluster(Cluster):
+    """Combined nodes, neither formatted nor started."""
+
+    def __init__(self, folder, version, count, settings, dynamic):
+        super().__init__(folder, 0, start=False)
+        self.dynamic, self.flags = dynamic, []
+        home = kafka_home(version)
+        self.nodes = {number: MixedNode(self.folder, number, "broker,controller", home)
+                      for number in range(1, count + 1)}
+        self.voters = list(self)
+        key, form = (("bootstrap.servers", "{0.controller}") if dynamic
+                     else ("voters", "{0.id}@{0.controller}"))
+        for node in self:
+            node.settings |= {
+                f"controller.quorum.{key}": ",".join(form.format(each) for each in self),
+                "offsets.topic.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
+                **SMALL, **settings}
+
+    def run(self, *arguments, **options):
+        return super().run(*arguments, *self.flags, **options)
+
+    def expect_no_private_requests(self):
+        """Apache Kafka logs an error for each request that it cannot read."""
+        unreadable = re.compile("Error parsing request header|Unexpected api key|"
+                                "Error getting request for apiKey")
+        for log in (log for node in self for log in node.logs if "kafka" in log.name):
+            found = unreadable.search(log.read_text(errors="replace"))
+            expect(not found, f"{log}: {found}")
+
+
+class SecuredCluster(MixedCluster):
+    """Three nodes with TLS and ACLs. They log in with SCRAM at brokers, with PLAIN at controllers.
+
+    `node` and `admin` are super users; commands log in as `admin`.
+    """
+
+    def __init__(self, folder, version, dynamic):
+        self.authority = Authority(folder)
+        login = f'required username="node" password="{PASSWORD}"'
+        super().__init__(folder, version, 3, {
+            "default.replication.factor": 3, "min.insync.replicas": 2,
+            "listener.security.protocol.map": "CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL",
+            "inter.broker.listener.name": "CLIENTS",
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": self.authority.issue("node"),
+            "ssl.truststore.type": "PEM", "ssl.truststore.location": self.authority.pem,
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+            "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+            "listener.name.clients.scram-sha-512.sasl.jaas.config":
+                f"{MODULES}.scram.ScramLoginModule {login};",
+            "listener.name.controller.sasl.enabled.mechanisms": "PLAIN",
+            "sasl.mechanism.controller.protocol": "PLAIN",
+            "listener.name.controller.plain.sasl.jaas.config":
+                f'{MODULES}.plain.PlainLoginModule {login} user_node="{PASSWORD}";',
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:node;User:admin", "moldau.http.tls": "true"}, dynamic)
+        for node in self:
+            node.settings["listeners"] = (f"CLIENTS://{node.bootstrap},"
+                                          f"CONTROLLER://{node.controller}")
+        self.flags = ["--command-config", self.client_file("admin")]
+
+    def client_file(self, user):
+        path = self.folder / f"{user}.properties"
+        path.write_text(
+            f"bootstrap.servers={self.bootstrap}\nsecurity.protocol=SASL_SSL\n"
+            f"ssl.truststore.type=PEM\nssl.truststore.location={self.authority.pem}\n"
+            f"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config={MODULES}.scram.ScramLoginModule "
+            f'required username="{user}" password="{PASSWORD}";\n')
+        return path
+
+    def format(self):
+        options = [word for user in USERS
+                   for word in ("--add-scram", f"SCRAM-SHA-512=[name={user},password={PASSWORD}]")]
+        if self.dynamic:
+            options += ["--initial-controllers", ",".join(
+                f"{node.id}@{node.controller}:{node.id:X>21}A" for node in self)]
+        for node in self:
+            node.format(*options)
+
+
+class Load:
+    """Load.java: one JVM for all clients. It ends at the first thing that goes wrong."""
+
+    def __init__(self, cluster, *groups):
+        self.log = cluster.folder / "load.log"
+        command = [kafka_home("4.3.1") / "bin/kafka-run-class.sh",
+                   pathlib.Path(__file__).with_name("Load.java"), cluster.client_file("app"),
+                   cluster.folder / "streams", *groups]
+        options = "-Dorg.apache.logging.log4j.simplelog.logFile=system.err"
+        with self.log.open("wb") as log:
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
+                env=os.environ | {"KAFKA_HEAP_OPTS": "-Xmx300m", "KAFKA_OPTS": options})
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+
+    def ask(self, command):
+        if self.process.poll() is None:
+            print(command, file=self.process.stdin, flush=True)
+        response = self.process.stdout.readline().strip()
+        expect(response.startswith("ok"), f"{command}: {response}; see {self.log}")
+        return response.removeprefix("ok").strip()
