@@ -1,6 +1,6 @@
 """`moldau cluster features upgrade` and `downgrade`."""
 
-from harness import Cluster, expect
+from harness import Cluster, expect, thorough
 
 NAMES = ("group.version", "transaction.version")
 
@@ -22,6 +22,35 @@ def test_levels_are_raised_only_when_all_is_in_order(folder):
         expect(levels() == [0, 0], f"{levels()}")
         cluster.run(*upgrade, "transaction.version=2")
         cluster.wait("the levels are raised", lambda: levels() == [1, 2])
+
+
+def test_a_release_raises_what_is_lower_and_nothing_else(folder):
+    with Cluster(folder, roles=1, start=False) as cluster:
+        cluster[1].format("--release-version", "4.1")
+        cluster.start()
+
+        def upgrade(release, *flags):
+            raised = cluster.query("cluster", "features", "upgrade", "--release-version", release,
+                                   *flags)
+            return {each["feature"]: each["level"] for each in raised}
+
+        wanted = {"metadata.version": 33, "share.version": 2, "streams.version": 1}
+        expect(upgrade("4.0") == {}, "an earlier release changes a level")
+        expect(upgrade("4.4", "--dry-run") == upgrade("4.4") == wanted, "other levels are raised")
+        cluster.wait("they are in force", lambda: upgrade("4.4", "--dry-run") == {})
+        for wrong in ([], ["--release-version", "9"], ["--release-version=4.4", "group.version=1"]):
+            cluster.run("cluster", "features", "upgrade", *wrong, status=2)
+
+
+@thorough
+def test_a_running_controller_registers_again(folder):
+    with Cluster(folder, roles=2, dynamic=True) as cluster:
+        other = cluster[3 - cluster.active_controller().id]
+        said = cluster.run("quorum", "unregister", other.id, status=1).stderr
+        expect("is a voter" in said, said)
+        cluster.run("quorum", "remove", other.id)
+        for _ in range(2):
+            cluster.wait("it is registered", lambda: cluster.run("quorum", "unregister", other.id))
 
 
 def test_a_forwarded_request_raises_kraft_version_and_another_level(folder):

@@ -12,6 +12,7 @@ import java.util.Properties;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
@@ -203,7 +204,12 @@ public final class Load {
           }
         }
         if (records.isEmpty()) continue;
-        consumer.commitSync();
+        try {
+          consumer.commitSync();
+        } catch (CommitFailedException error) {
+          // A new coordinator may raise the group's epoch, and Kafka 4.0 then refuses one commit.
+          if (!error.getMessage().contains("stale member epoch")) throw error;
+        }
         Thread.sleep(POLL.toMillis());
       }
     });
