@@ -1,0 +1,2 @@
+add_module(share DEPS base wire)
+plant_for_sim(share deliveries.cc)

@@ -1,0 +1,398 @@
+// Each operation is one pass over the ranges. The limit of locks bounds their number.
+#include "share/deliveries.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/planted.h"
+
+namespace moldau::share {
+namespace {
+
+constexpr std::int16_t kCountMax = std::numeric_limits<std::int16_t>::max() - 1;
+
+bool is_complete(State state) { return state == State::kAcknowledged || state == State::kArchived; }
+
+std::unexpected<Refusal> in_wrong_state(std::string_view message) {
+  return std::unexpected(Refusal{wire::ErrorCode::kInvalidRecordState, message});
+}
+
+}  // namespace
+
+// Chooses what one acquisition takes of the available offsets, which it is offered in order.
+class Deliveries::Picker {
+ public:
+  struct Pick {
+    Offsets offsets;
+    bool delivers = false;  // otherwise there is no record
+  };
+
+  Picker(const Deliveries& deliveries, const Stretch& stretch, const AcquireTerms& terms,
+         base::Offset from)
+      : rules_(&deliveries.rules_),
+        batches_(stretch.batches),
+        terms_(&terms),
+        untouched_(deliveries.end()),
+        room_(rules_->locks_max - deliveries.in_flight_),
+        batch_(std::ranges::partition_point(
+            batches_, [from](const LogBatch& batch) { return batch.offsets.end <= from; })) {}
+
+  // False when it takes nothing further.
+  bool offer(Offsets offsets, std::int16_t count) {
+    for (base::Offset at = offsets.first; at < offsets.end; at = picks.back().offsets.end) {
+      while (batch_ != batches_.end() && batch_->offsets.end <= at) ++batch_;
+      if (batch_ == batches_.end()) {
+        picks.push_back({{at, offsets.end}});
+      } else if (batch_->offsets.first > at) {
+        picks.push_back({{at, std::min(offsets.end, batch_->offsets.first)}});
+      } else if (!batch_->deliverable) {
+        picks.push_back({{at, std::min(offsets.end, batch_->offsets.end)}});
+      } else if (!take({at, std::min(offsets.end, batch_->offsets.end)}, count)) {
+        acquisition.complete = true;
+        return false;
+      }
+    }
+    return true;
+  }
+
+  std::vector<Pick> picks;
+  Acquisition acquisition;
+
+ private:
+  // A record that keeps failing may be what crashes its consumer. It travels with fewer and fewer
+  // others, so that they do not reach the delivery limit with it. Nothing for all other records.
+  [[nodiscard]] std::optional<std::int64_t> company_max(std::int16_t count) const {
+    constexpr std::int32_t kShiftMax = 62;
+    const std::int32_t limit = rules_->delivery_count_limit;
+    const std::int32_t suspect_from = std::max(2, (limit + 1) / 2);
+    if (count < suspect_from) return std::nullopt;
+    if (count >= limit - 1) return 1;
+    const std::int64_t part = batch_->offsets.size() >> std::min(count - suspect_from + 1, kShiftMax);
+    return std::max<std::int64_t>(part, 1);
+  }
+
+  [[nodiscard]] bool fits_batch() const {
+    if (acquisition.records >= terms_->records_max) return false;
+    return acquisition.bytes + batch_->bytes <= terms_->bytes_max ||
+           (terms_->first_may_exceed && acquisition.records == 0);
+  }
+
+  bool take(Offsets offsets, std::int16_t count) {
+    const auto place = static_cast<std::size_t>(batch_ - batches_.begin());
+    const bool new_batch = acquisition.batches.empty() || acquisition.batches.back() != place;
+    const bool fresh = offsets.first >= untouched_;
+    if ((new_batch && !fits_batch()) || (fresh && room_ <= 0)) return false;
+    const std::optional<std::int64_t> company = company_max(count);
+    if (company && (terms_->has_records || acquisition.records > 0)) return false;
+    std::int64_t size = std::min(offsets.size(), company.value_or(offsets.size()));
+    if (terms_->strict) size = std::min(size, terms_->records_max - acquisition.records);
+    if (terms_->strict && fresh) size = std::min(size, room_);
+    if (size <= 0) return false;
+    const Acquired taken{{offsets.first, offsets.first + size},
+                         static_cast<std::int16_t>(std::min(count, kCountMax) + 1)};
+    picks.push_back({taken.offsets, true});
+    add(taken, new_batch);
+    if (new_batch) {
+      acquisition.batches.push_back(place);
+      acquisition.bytes += batch_->bytes;
+    }
+    if (fresh) room_ -= size;
+    return !company && size == offsets.size();
+  }
+
+  void add(const Acquired& taken, bool new_batch) {
+    acquisition.records += taken.offsets.size();
+    if (!acquisition.ranges.empty()) {
+      Acquired& last = acquisition.ranges.back();
+      const bool full = new_batch && !terms_->strict && last.offsets.size() >= terms_->batch_size;
+      if (!full && last.offsets.end == taken.offsets.first && last.count == taken.count) {
+        last.offsets.end = taken.offsets.end;
+        return;
+      }
+    }
+    acquisition.ranges.push_back(taken);
+  }
+
+  const Rules* rules_;
+  std::span<const LogBatch> batches_;
+  const AcquireTerms* terms_;
+  base::Offset untouched_;
+  std::int64_t room_;
+  std::span<const LogBatch>::iterator batch_;
+};
+
+bool Deliveries::Range::continues(const Range& before) const {
+  // A letter waits until its range is stored, and must not wait for those behind it.
+  return state == before.state && count == before.count && holder == before.holder &&
+         deadline == before.deadline &&
+         (state != State::kArchiving || (version == before.version && rejected == before.rejected));
+}
+
+Deliveries::Deliveries(const Stored& stored, const Rules& rules)
+    : rules_(rules), start_(stored.start) {
+  for (const StoredRange& range : disjoint_ranges(stored)) {
+    // Acquisitions are not stored, so the offsets of a gap were in flight: they are available.
+    if (end() < range.offsets.first) ranges_.push_back({end(), range.offsets.first});
+    // A state that we do not know must not lose the record.
+    const bool known = is_complete(range.state) || range.state == State::kArchiving;
+    const auto count = std::clamp<std::int16_t>(range.count, 0, kCountMax);
+    ranges_.push_back({.first = range.offsets.first,
+                       .end = range.offsets.end,
+                       .state = known ? range.state : State::kAvailable,
+                       .count = count,
+                       .rejected = count < rules.delivery_count_limit});
+  }
+  tidy();
+}
+
+std::optional<base::Offset> Deliveries::next_offset() const {
+  if (first_available_) return first_available_;
+  if (in_flight_ >= rules_.locks_max) return std::nullopt;
+  return end();
+}
+
+template <class Item, class Change>
+void Deliveries::change_ranges(std::span<const Item> items, Change change) {
+  std::vector<Range> changed;
+  changed.reserve(ranges_.size() + 2);
+  auto item = items.begin();
+  for (Range& rest : ranges_) {
+    while (rest.first < rest.end) {
+      while (item != items.end() && item->offsets.end <= rest.first) ++item;
+      Range& part = changed.emplace_back(rest);
+      if (item != items.end() && item->offsets.first > rest.first) {
+        part.end = std::min(rest.end, item->offsets.first);
+      } else if (item != items.end()) {
+        part.end = std::min(rest.end, item->offsets.end);
+        change(part, *item);
+      }
+      rest.first = part.end;
+    }
+  }
+  ranges_ = std::move(changed);
+  tidy();
+}
+
+Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& terms,
+                                base::Instant now) {
+  const std::optional<base::Offset> from = next_offset();
+  if (!from || !stretch.offsets.contains(*from)) return {};
+  Picker picker(*this, stretch, terms, *from);
+  const base::Offset upto = stretch.offsets.end;
+  bool more = true;
+  for (auto range = ranges_.begin(); more && range != ranges_.end(); ++range) {
+    if (range->state != State::kAvailable) continue;
+    more = picker.offer({range->first, std::min(range->end, upto)}, range->count);
+  }
+  if (more) picker.offer({end(), upto}, 0);
+  if (picker.picks.empty()) return std::move(picker.acquisition);
+  if (end() < upto) ranges_.push_back({end(), upto});
+  change_ranges<Picker::Pick>(picker.picks, [&](Range& range, const Picker::Pick& pick) {
+    if (!pick.delivers) return settle(range, State::kArchived);
+    range.count = static_cast<std::int16_t>(std::min(range.count, kCountMax) + 1);
+    if (base::planted(base::PlantedBug::kLockedTwice) && range.count == 2) return;
+    range.state = State::kAcquired;
+    range.holder = terms.holder;
+    range.deadline = now + rules_.lock_duration;
+  });
+  return std::move(picker.acquisition);
+}
+
+void Deliveries::give_back(const Holder& holder, std::span<const Acquired> ranges) {
+  change_ranges(ranges, [&](Range& range, const Acquired& acquired) {
+    if (range.holder.get() != &holder || range.count != acquired.count) return;
+    --range.count;
+    range.state = State::kAvailable;
+    range.holder = nullptr;
+    range.deadline = base::kNever;
+  });
+}
+
+std::expected<void, Refusal> Deliveries::check(std::string_view member,
+                                               std::span<const Acknowledgement> runs) const {
+  // What lies below is settled, whoever has done that.
+  const base::Offset floor = std::max(start_, log_start_);
+  base::Offset checked = floor;
+  auto range = ranges_.begin();
+  for (const Acknowledgement& run : runs) {
+    if (run.offsets.end <= floor) continue;
+    if (ranges_.empty()) return in_wrong_state("No record of the partition is acquired.");
+    if (run.offsets.end > end()) {
+      return std::unexpected(Refusal{wire::ErrorCode::kInvalidRequest,
+                                     "The offsets reach beyond the records that were acquired."});
+    }
+    base::Offset at = std::max(run.offsets.first, floor);
+    if (at < checked) return in_wrong_state("The request acknowledges an offset twice.");
+    for (checked = run.offsets.end; at < checked; at = range->end) {
+      while (range->end <= at) ++range;
+      if (range->has_no_record()) continue;
+      if (range->state != State::kAcquired) {
+        return in_wrong_state("A record is not acquired. Its lock may have expired.");
+      }
+      if (range->holder->member != member) {
+        return in_wrong_state("Another member has acquired a record. Its lock may have expired.");
+      }
+    }
+    if (run.type == AckType::kRenew && !rules_.renews) {
+      return in_wrong_state("The group has share.renew.acknowledge.enable=false.");
+    }
+  }
+  return {};
+}
+
+std::expected<void, Refusal> Deliveries::acknowledge(std::string_view member,
+                                                     std::span<const Acknowledgement> runs,
+                                                     base::Instant now) {
+  if (const auto checked = check(member, runs); !checked) return checked;
+  change_ranges(runs, [&](Range& range, const Acknowledgement& run) {
+    if (range.state != State::kAcquired) return;  // no record is there
+    switch (run.type) {
+      case AckType::kGap:
+        return settle(range, State::kArchived);
+      case AckType::kAccept:
+        return settle(range, State::kAcknowledged);
+      case AckType::kRelease:
+        if (base::planted(base::PlantedBug::kReleaseAccepts)) {
+          return settle(range, State::kAcknowledged);
+        }
+        return unlock(range);
+      case AckType::kReject:
+        range.rejected = true;
+        return settle(range, rules_.dead_letters ? State::kArchiving : State::kArchived);
+      case AckType::kRenew:
+        range.deadline = now + rules_.lock_duration;
+    }
+  });
+  return {};
+}
+
+void Deliveries::settle(Range& range, State state) {
+  range.state = state;
+  range.version = ++version_;
+  range.holder = nullptr;
+  range.deadline = base::kNever;
+}
+
+void Deliveries::unlock(Range& range) {
+  if (range.count < rules_.delivery_count_limit) return settle(range, State::kAvailable);
+  tally_.at_limit += range.size();
+  range.rejected = false;
+  settle(range, rules_.dead_letters ? State::kArchiving : State::kArchived);
+}
+
+void Deliveries::release(std::uint64_t session) {
+  for (Range& range : ranges_) {
+    if (range.holder != nullptr && range.holder->session == session) unlock(range);
+  }
+  tidy();
+}
+
+void Deliveries::expire(base::Instant now) {
+  if (now < wake_at_) return;
+  for (Range& range : ranges_) {
+    if (range.deadline > now) continue;
+    tally_.expired += range.size();
+    unlock(range);
+  }
+  tidy();
+}
+
+void Deliveries::pass_log_start(base::Offset log_start) {
+  if (log_start <= std::max(start_, log_start_)) return;
+  log_start_ = log_start;
+  if (end() < log_start) ranges_.push_back({end(), log_start});
+  struct Gone {
+    Offsets offsets;
+  };
+  const std::array gone{Gone{{start_, log_start}}};
+  change_ranges<Gone>(gone, [this](Range& range, const Gone&) {
+    // A dead letter is still due, if only to say that its record has failed.
+    if (range.state == State::kAvailable || range.state == State::kAcquired) {
+      settle(range, State::kArchived);
+    }
+  });
+}
+
+std::vector<DeadLetters> Deliveries::dead_letters(std::int64_t offsets_max) const {
+  std::vector<DeadLetters> letters;
+  if (archiving_ == 0) return letters;
+  for (const Range& range : ranges_) {
+    if (range.state != State::kArchiving || range.version > stored_version_) continue;
+    const std::int64_t size = std::min(range.size(), offsets_max);
+    letters.push_back({{range.first, range.first + size}, range.count, range.rejected});
+    offsets_max -= size;
+    if (offsets_max == 0) break;
+  }
+  return letters;
+}
+
+void Deliveries::archive(std::span<const DeadLetters> letters) {
+  change_ranges(letters, [this](Range& range, const DeadLetters&) {
+    if (range.state == State::kArchiving) settle(range, State::kArchived);
+  });
+}
+
+Stored Deliveries::unstored() const {
+  Stored stored{.start = start_, .complete = 0, .ranges = {}};
+  std::int64_t complete = 0;
+  for (const Range& range : ranges_) {
+    if (is_complete(range.state)) complete += range.size();
+    if (range.version <= stored_version_) continue;
+    if (base::planted(base::PlantedBug::kAcceptNotStored) && range.state == State::kAcknowledged) {
+      continue;
+    }
+    StoredRange changed{{range.first, range.end}, range.state, range.count};
+    // It was released, and has been acquired again since.
+    if (range.state == State::kAcquired) {
+      changed.state = State::kAvailable;
+      --changed.count;
+    }
+    if (!changed.is_end_mark()) stored.ranges.push_back(changed);
+  }
+  stored.ranges.push_back({{end(), end() + 1}});
+  stored.complete = static_cast<std::int32_t>(
+      std::min<std::int64_t>(complete, std::numeric_limits<std::int32_t>::max()));
+  return stored;
+}
+
+void Deliveries::stored(std::uint64_t version) {
+  ASSERT(version <= version_);
+  stored_version_ = std::max(stored_version_, version);
+}
+
+Tally Deliveries::take_tally() { return std::exchange(tally_, {}); }
+
+void Deliveries::tidy() {
+  first_available_.reset();
+  in_flight_ = locked_ = archiving_ = 0;
+  wake_at_ = base::kNever;
+  while (!ranges_.empty() && ranges_.back().state == State::kAvailable &&
+         ranges_.back().count == 0) {
+    ranges_.pop_back();
+  }
+  std::size_t kept = 0;
+  for (Range& range : ranges_) {
+    if (kept == 0 && is_complete(range.state)) {
+      start_ = range.end;
+      continue;
+    }
+    if (range.state == State::kAvailable && !first_available_) first_available_ = range.first;
+    if (range.state == State::kAcquired) locked_ += range.size();
+    if (range.state == State::kArchiving) archiving_ += range.size();
+    // Offsets without a record take no lock, or one aborted transaction could use all of them.
+    if (!range.has_no_record()) in_flight_ += range.size();
+    wake_at_ = std::min(wake_at_, range.deadline);
+    if (kept > 0 && range.continues(ranges_[kept - 1])) {
+      ranges_[kept - 1].end = range.end;
+      ranges_[kept - 1].version = std::max(ranges_[kept - 1].version, range.version);
+    } else if (&range != &ranges_[kept++]) {
+      ranges_[kept - 1] = std::move(range);
+    }
+  }
+  ranges_.resize(kept);
+}
+
+}  // namespace moldau::share

@@ -1,0 +1,3 @@
+add_module(share_leader
+  DEPS base config rt wire record metadata client logstate storage peers server replica share
+       replication apis)

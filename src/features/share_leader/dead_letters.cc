@@ -1,0 +1,183 @@
+// Checks and creates the topic, and produces to its leader.
+#include "share_leader/dead_letters.h"
+
+#include <optional>
+#include <utility>
+
+#include "apis/broker_services.h"
+#include "apis/forward.h"
+#include "config/residency.h"
+#include "replication/route.h"
+#include "rt/call.h"
+#include "wire/create_topics_request.h"
+#include "wire/create_topics_response.h"
+#include "wire/produce_request.h"
+#include "wire/produce_response.h"
+
+namespace moldau::broker::share_leader {
+namespace {
+
+constexpr base::Milliseconds32 kLetterTimeout{10'000};
+
+config::Residency residency_of(const metadata::Image& image, std::string_view topic) {
+  return config::Residency::of_topic(image.configs(metadata::ResourceType::kTopic, topic));
+}
+
+// Loop 0.
+rt::Task<std::expected<void, std::string>> create_letter_topic(BrokerServices* broker,
+                                                               std::string name,
+                                                               config::Residency residency) {
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kLetterTimeout;
+  auto& topic = request.topics.emplace_back();
+  topic.name = base::TopicName(name);
+  topic.num_partitions = -1;
+  topic.replication_factor = -1;
+  const auto set = [&topic](std::string_view key, std::string value) {
+    topic.configs.emplace_back().name = key;
+    topic.configs.back().value = std::move(value);
+  };
+  set("errors.deadletterqueue.group.enable", "true");
+  set("message.timestamp.type", "CreateTime");
+  if (residency.restricts()) set(config::kResidencyKey, residency.list());
+  const auto response =
+      co_await broker->controller_channel().call<wire::CreateTopicsResponse>(std::move(request));
+  if (!response || response->topics.empty()) {
+    co_return std::unexpected("no controller responds to the creation of topic " + name);
+  }
+  const auto& created = response->topics.front();
+  if (created.error_code != wire::ErrorCode::kNone &&
+      created.error_code != wire::ErrorCode::kTopicAlreadyExists) {
+    co_return std::unexpected(
+        "topic " + name + " cannot be created: " +
+        created.error_message.value_or(std::string(wire::name(created.error_code))));
+  }
+  co_await catch_up(broker);
+  co_return {};
+}
+
+// On the loop of the target.
+rt::Task<ProduceOutcome> produce_letters_here(ApiContext* shard, base::TopicIdPartition id,
+                                              base::SharedBytes batch) {
+  ProduceOutcome outcome;
+  Partition* partition = shard->partitions().find(id);
+  if (partition == nullptr) {
+    outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
+    co_return outcome;
+  }
+  ProduceWait wait(shard->loop());
+  ParkedProduce parked{.wait = &wait, .outcome = &outcome};
+  {
+    const Partition::Use use(*partition);
+    const ProduceTerms terms{.deadline = shard->loop().now() + kLetterTimeout,
+                             .arrived = shard->loop().wall_now()};
+    co_await partition->produce(partition->take_append_ticket(), {.records = std::move(batch)},
+                                terms, parked);
+  }
+  if (wait.parked > 0) co_await wait.done.wait();
+  co_return outcome;
+}
+
+rt::Task<ProduceOutcome> produce_letters_there(ApiContext* shard, LetterTarget target,
+                                               base::SharedBytes batch) {
+  wire::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = kLetterTimeout;
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = target.topic;
+  topic.topic_id = target.id.topic_id;
+  topic.partition_data.emplace_back().index = target.id.partition;
+  topic.partition_data.back().records = base::ByteChain(std::move(batch));
+  const auto response = co_await shard->replicas().brokers().call<wire::ProduceResponse>(
+      target.leader, std::move(request));
+  ProduceOutcome outcome;
+  outcome.error = wire::ErrorCode::kNetworkException;
+  if (!response) {
+    outcome.message = response.error().message;
+  } else if (!response->responses.empty() && !response->responses[0].partition_responses.empty()) {
+    const auto& produced = response->responses[0].partition_responses[0];
+    outcome.error = produced.error_code;
+    outcome.message = produced.error_message.value_or("");
+  }
+  co_return outcome;
+}
+
+std::expected<LetterTarget, std::string> check_target(const metadata::Image& image,
+                                                      const std::string& name,
+                                                      base::TopicIdPartition source) {
+  const metadata::Topic* from = image.topic(source.topic_id);
+  const metadata::Topic* topic = image.topic(std::string_view(name));
+  if (from == nullptr) return std::unexpected("their own topic is deleted");
+  if (topic == nullptr || topic->partitions.size() == 0) {
+    return std::unexpected("topic " + name +
+                           " does not exist; create it with errors.deadletterqueue.group.enable="
+                           "true");
+  }
+  if (!config::takes_dead_letters(image.configs(metadata::ResourceType::kTopic, name))) {
+    return std::unexpected("topic " + name + " lacks errors.deadletterqueue.group.enable=true");
+  }
+  const config::Residency rule = residency_of(image, from->name.view());
+  if (!rule.covers(residency_of(image, name))) {
+    return std::unexpected("the rule " + rule.rule_of(from->name.view()) +
+                           " keeps them from topic " + name + "; give that topic the same rule");
+  }
+  const base::PartitionIndex index(source.partition.value() %
+                                   static_cast<std::int32_t>(topic->partitions.size()));
+  const metadata::Partition* partition = topic->partitions.find(index);
+  if (partition == nullptr || !partition->has_leader()) {
+    return std::unexpected(base::TopicPartition{topic->name, index}.to_string() + " has no leader");
+  }
+  return LetterTarget{topic->name, {topic->id, index}, partition->leader};
+}
+
+}  // namespace
+
+rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
+    ApiContext* shard, config::ShareGroupSettings settings, base::TopicIdPartition source) {
+  const std::string& name = settings.dead_letter_topic;
+  if (name.starts_with("__")) {
+    co_return std::unexpected("the name " + name +
+                              " begins with __; set another errors.deadletterqueue.topic.name");
+  }
+  if (!name.starts_with(settings.dead_letter_prefix)) {
+    co_return std::unexpected("the name " + name + " does not begin with " +
+                              settings.dead_letter_prefix +
+                              " (errors.deadletterqueue.topic.name.prefix); set another "
+                              "errors.deadletterqueue.topic.name");
+  }
+  ImagePtr image = shard->image();
+  const metadata::Topic* from = image->topic(source.topic_id);
+  if (settings.dead_letter_creates_topics && from != nullptr &&
+      image->topic(std::string_view(name)) == nullptr) {
+    BrokerServices& broker = shard->broker();
+    CO_TRY(co_await rt::call(
+        shard->loop(), broker.loop0(),
+        create_letter_topic(&broker, name, residency_of(*image, from->name.view()))));
+    image = shard->image();
+  }
+  co_return check_target(*image, name, source);
+}
+
+rt::Task<std::expected<void, LetterFailure>> send_letters(ApiContext* shard, LetterTarget target,
+                                                          base::SharedBytes batch) {
+  ProduceOutcome outcome;
+  if (target.leader == shard->node_id()) {
+    ApiContext& there = shard->broker().shard(loop_of(target.id, shard->broker().shard_count()));
+    outcome = co_await rt::call(shard->loop(), there.loop(),
+                                produce_letters_here(&there, target.id, std::move(batch)));
+  } else {
+    outcome = co_await produce_letters_there(shard, target, std::move(batch));
+  }
+  using enum wire::ErrorCode;
+  if (outcome.error == kNone) co_return {};
+  LetterFailure failure{.cause = base::TopicPartition{target.topic, target.id.partition}.to_string() +
+                                 " gives " + std::string(wire::name(outcome.error)),
+                        .too_large = outcome.error == kMessageTooLarge ||
+                                     outcome.error == kRecordListTooLarge};
+  if (!outcome.message.empty()) failure.cause += " (" + outcome.message + ")";
+  if (outcome.error == kMessageTooLarge) failure.cause += "; raise its max.message.bytes";
+  if (outcome.error == kTopicAuthorizationFailed) failure.cause += "; allow the brokers to write it";
+  co_return std::unexpected(std::move(failure));
+}
+
+}  // namespace moldau::broker::share_leader

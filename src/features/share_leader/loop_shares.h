@@ -1,0 +1,133 @@
+// What one loop holds for share groups: the share partitions of its partitions, the sessions of its
+// connections, and the tasks of both. Used only on that loop, unless a method says otherwise.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "apis/broker_services.h"
+#include "apis/health.h"
+#include "apis/share/share_state_client.h"
+#include "config/share_settings.h"
+#include "rt/published.h"
+#include "rt/scope.h"
+#include "server/paced_log.h"
+#include "share/deliveries.h"
+#include "share_leader/sessions.h"
+
+namespace moldau::broker::share_leader {
+
+// Loaded on one loop. In a container, one for each kSharePartitionBytes of the groups' memory.
+inline constexpr std::int64_t kSharePartitionsMax = 20'000;
+inline constexpr std::int64_t kSharePartitionBytes = 4096;
+// Batches of dead letters under way on one loop. They share connections with transaction markers.
+inline constexpr std::size_t kLetterWritesMax = 4;
+
+class SharePartition;
+struct NodeShares;
+
+struct Problem {
+  wire::ErrorCode error = wire::ErrorCode::kNone;
+  std::string message{};
+
+  explicit operator bool() const { return error != wire::ErrorCode::kNone; }
+};
+
+struct GroupSettings {
+  config::ShareGroupSettings own;
+  share::Rules rules;
+};
+
+struct ShareCounts {
+  std::int64_t acquired = 0;
+  std::array<std::int64_t, share::kAckTypes> acknowledged{};
+  std::int64_t expired = 0;
+  std::int64_t at_limit = 0;
+  std::int64_t writes = 0;
+  std::int64_t write_errors = 0;
+  std::int64_t letters = 0;
+  std::int64_t letter_errors = 0;
+  // Gauges, which only add_counts() fills in.
+  std::int64_t partitions = 0;
+  std::int64_t locked = 0;
+  std::int64_t archiving = 0;
+};
+
+class LoopShares {
+ public:
+  LoopShares(NodeShares& node, ApiContext& shard);
+  ~LoopShares();
+
+  // These four: any loop.
+  [[nodiscard]] NodeShares& node() const { return *node_; }
+  [[nodiscard]] ApiContext& shard() const { return *shard_; }
+  [[nodiscard]] rt::Loop& loop() const { return shard_->loop(); }
+  [[nodiscard]] std::shared_ptr<const Health> health() const { return health_.load(); }
+
+  [[nodiscard]] Sessions& sessions() { return sessions_; }
+  // The same object until the metadata changes.
+  [[nodiscard]] std::shared_ptr<const GroupSettings> settings(const base::GroupId& group);
+  // An error unless this broker leads the partition, or is opening it.
+  [[nodiscard]] Problem check_leader(const base::TopicIdPartition& id) const;
+  // Null when it is not there.
+  [[nodiscard]] std::shared_ptr<SharePartition> find(const SharePartitionKey& key) const;
+  [[nodiscard]] std::expected<std::shared_ptr<SharePartition>, Problem> find_or_make(
+      const SharePartitionKey& key);
+  // Releases the session's locks, on all loops.
+  rt::Task<> release(base::GroupId group, std::uint64_t session, share::Partitions partitions);
+
+  // For share partitions and sessions. Nothing may be spawned once a stop is requested.
+  [[nodiscard]] rt::Scope& scope() { return scope_; }
+  [[nodiscard]] ShareCounts& counts() { return counts_; }
+  [[nodiscard]] std::uint64_t next_load() { return ++loads_; }
+  [[nodiscard]] PacedLog& log() { return log_; }
+  [[nodiscard]] rt::Semaphore& letter_writes() { return letter_writes_; }
+  // An empty cause: they go out again.
+  void report_letters(const std::string& share_partition, const std::string& cause);
+
+  void add_counts(ShareCounts& sum) const;
+  void stop();
+  rt::Task<> join();
+
+ private:
+  rt::Task<> drive(std::shared_ptr<SharePartition> partition);
+  rt::Task<> release_here(SharePartitionKey key, std::uint64_t session,
+                          share::Partitions partitions);
+
+  NodeShares* node_;
+  ApiContext* shard_;
+  std::size_t partitions_max_ = 0;  // from the first use on
+  std::weak_ptr<const metadata::Image> settings_of_;
+  std::map<base::GroupId, std::shared_ptr<const GroupSettings>> settings_;
+  ShareCounts counts_;
+  std::uint64_t loads_ = 0;
+  PacedLog log_;
+  rt::Semaphore letter_writes_;
+  std::map<std::string, std::string> stuck_letters_;
+  rt::Published<Health> health_;
+  Sessions sessions_;
+  std::map<SharePartitionKey, std::shared_ptr<SharePartition>> partitions_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+// Any loop.
+struct NodeShares {
+  explicit NodeShares(BrokerServices& broker);
+  ~NodeShares();
+  [[nodiscard]] LoopShares& of(const ApiContext& shard) const {
+    return *loops[shard.loop().index()];
+  }
+
+  std::atomic<std::size_t> sessions = 0;
+  std::atomic<std::size_t> session_partitions = 0;
+  std::vector<std::unique_ptr<LoopShares>> loops;
+};
+
+}  // namespace moldau::broker::share_leader

@@ -1,0 +1,132 @@
+// Finds a session on the loop that has it. Source: SharePartitionManager.java (4.4).
+#include "share_leader/sessions.h"
+
+#include <utility>
+
+#include "rt/call.h"
+#include "share_leader/loop_shares.h"
+
+namespace moldau::broker::share_leader {
+
+struct Sessions::Entry final : rt::StopCallback {
+  Entry(Sessions& sessions, std::uint64_t own_id)
+      : StopCallback(&Entry::connection_closed), owner(&sessions), id(own_id) {}
+
+  static void connection_closed(StopCallback& callback) {
+    const Entry& self = static_cast<Entry&>(callback);
+    LoopShares& shares = *self.owner->shares_;
+    base::GroupId group = self.place->first.group;
+    SessionView ended = self.owner->remove(self.place);
+    if (shares.scope().stop_requested()) return;
+    shares.scope().spawn(shares.release(std::move(group), ended.id, std::move(ended.partitions)));
+  }
+
+  Sessions* owner;
+  std::uint64_t id;
+  Entries::iterator place;
+  share::Session session;
+};
+
+Sessions::Sessions(LoopShares& shares) : shares_(&shares) {}
+Sessions::~Sessions() = default;
+
+rt::Task<Sessions::Result> Sessions::take_step(const SessionStep* step) {
+  if (step->epoch == share::kOpeningEpoch && !step->fetches) {
+    co_return std::unexpected(wire::ErrorCode::kInvalidShareSessionEpoch);
+  }
+  Key key{step->group, step->member, step->routed ? step->closed.source() : nullptr};
+  std::optional<Result> found = co_await step_here(&key, step);
+  for (const auto& other : shares_->node().loops) {
+    if (found || step->routed) break;
+    if (other.get() == shares_) continue;
+    found = co_await rt::call(shares_->loop(), other->loop(),
+                              other->sessions().step_here(&key, step));
+  }
+  if (step->epoch == share::kOpeningEpoch) {
+    std::optional<std::uint64_t> id;
+    if (found && found->has_value()) id = (*found)->id;
+    co_return open(std::move(key), *step, id);
+  }
+  if (found) co_return std::move(*found);
+  if (!step->routed) co_return std::unexpected(wire::ErrorCode::kShareSessionNotFound);
+  if (!step->fetches || step->epoch == share::kFinalEpoch) co_return SessionView{};
+  co_return open(std::move(key), *step, std::nullopt);
+}
+
+rt::Task<std::optional<Sessions::Result>> Sessions::step_here(const Key* key,
+                                                              const SessionStep* step) {
+  const auto place = entries_.find(*key);
+  if (place == entries_.end()) co_return std::nullopt;
+  if (step->epoch == share::kOpeningEpoch || step->epoch == share::kFinalEpoch) {
+    co_return remove(place);
+  }
+  if (!step->routed && !place->second->session.advance(step->epoch)) {
+    co_return Result(std::unexpect, wire::ErrorCode::kInvalidShareSessionEpoch);
+  }
+  if (!step->fetches) co_return SessionView{.id = place->second->id};
+  co_return update(place, *step);
+}
+
+Sessions::Result Sessions::open(Key key, const SessionStep& step, std::optional<std::uint64_t> id) {
+  if (step.closed.stop_requested()) return std::unexpected(wire::ErrorCode::kShareSessionNotFound);
+  NodeShares& node = shares_->node();
+  if (sessions_max_ == 0) {
+    sessions_max_ = static_cast<std::size_t>(
+        config::resolve_share_sessions_max(shares_->shard().broker().config().layers));
+  }
+  // Another connection of the member may have opened one while the other loops were asked.
+  if (const auto twin = entries_.find(key); twin != entries_.end()) id = remove(twin).id;
+  if (node.sessions.fetch_add(1) >= sessions_max_) {
+    node.sessions.fetch_sub(1);
+    shares_->log().write(base::LogLevel::kWarn,
+                         "refusing a share session: {} are open, which is "
+                         "group.share.max.share.sessions",
+                         {sessions_max_});
+    return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
+  }
+  const std::uint64_t new_id = ++opened_ * node.loops.size() + shares_->loop().index();
+  const auto place =
+      entries_.emplace(std::move(key), std::make_unique<Entry>(*this, id.value_or(new_id))).first;
+  place->second->place = place;
+  if (step.closed.source() != nullptr) step.closed.source()->add(*place->second);
+  Result view = update(place, step);
+  if (!view) remove(place);
+  return view;
+}
+
+Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& step) {
+  Entry& entry = *place->second;
+  share::Session next = entry.session;
+  share::Partitions added;
+  if (step.routed) {
+    share::Session wanted;
+    wanted.update(step.named, step.forgotten);
+    added = next.replace(wanted.partitions());
+  } else {
+    added = next.update(step.named, step.forgotten);
+  }
+  const std::size_t before = entry.session.partitions().size();
+  const std::size_t after = next.partitions().size();
+  std::atomic<std::size_t>& in_all = shares_->node().session_partitions;
+  if (after > before && (after > share::kSessionPartitionsMax ||
+                         in_all.load() + after - before > kPartitionsInSessionsMax)) {
+    shares_->log().write(base::LogLevel::kWarn,
+                         "refusing a share session with {} partitions: one may have {}, and all "
+                         "together {}",
+                         {after, share::kSessionPartitionsMax, kPartitionsInSessionsMax});
+    return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
+  }
+  if (after != before) in_all.fetch_add(after - before);
+  entry.session = std::move(next);
+  return SessionView{entry.id, entry.session.partitions(), std::move(added)};
+}
+
+SessionView Sessions::remove(Entries::iterator place) {
+  SessionView view{place->second->id, place->second->session.partitions()};
+  shares_->node().sessions.fetch_sub(1);
+  shares_->node().session_partitions.fetch_sub(view.partitions.size());
+  entries_.erase(place);
+  return view;
+}
+
+}  // namespace moldau::broker::share_leader

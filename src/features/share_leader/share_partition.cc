@@ -1,0 +1,208 @@
+// The task of a share partition, and what requests do with it.
+#include "share_leader/share_partition.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace moldau::broker::share_leader {
+namespace {
+
+// How long a share partition without a state stays, to tell fetches why.
+constexpr base::Duration kUnloadedStay = std::chrono::seconds(1);
+
+}  // namespace
+
+SharePartition::SharePartition(LoopShares& shares, SharePartitionKey key)
+    : shares_(&shares),
+      key_(std::move(key)),
+      load_(shares.next_load()),
+      used_at_(now()),
+      hold_(shares.shard().answer_budget()),
+      work_(shares.loop()),
+      stored_(shares.loop()) {}
+
+rt::Task<> SharePartition::run() {
+  rt::Scope& scope = shares_->scope();
+  while (!scope.stop_requested()) {
+    look();
+    if (is_idle()) break;
+    if (deliveries_ != nullptr && !writing_letters_ && !deliveries_->dead_letters(1).empty()) {
+      writing_letters_ = true;
+      scope.spawn(write_letters(shared_from_this()));
+    }
+    if (phase_ == Phase::kLoading) {
+      co_await load();
+    } else if (phase_ == Phase::kChecking) {
+      co_await check();
+    } else if (deliveries_ != nullptr && deliveries_->stored_version() < deliveries_->version()) {
+      co_await store();
+    } else {
+      sleeps_until_ = next_look();
+      co_await work_.wait(sleeps_until_, scope.token());
+    }
+  }
+  unload({wire::ErrorCode::kNotLeaderOrFollower});
+  leave();
+}
+
+bool SharePartition::is_idle() const {
+  if (!waiters_.empty()) return false;
+  if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : kShareIdleTime)) return false;
+  return deliveries_ == nullptr ||
+         (deliveries_->locked() == 0 && deliveries_->archiving() == 0 &&
+          deliveries_->stored_version() == deliveries_->version());
+}
+
+base::Instant SharePartition::next_look() const {
+  if (deliveries_ == nullptr) return now() + kUnloadedStay;
+  const base::Instant at = std::min(now() + kShareIdleTime / 4, deliveries_->wake_at());
+  return ahead_.size() > 0 ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
+}
+
+void SharePartition::unload(Problem why) {
+  phase_ = Phase::kUnloaded;
+  load_ = shares_->next_load();
+  problem_ = std::move(why);
+  deliveries_.reset();
+  failed_version_ = 0;
+  barren_ = {};
+  drop_read();
+  stored_.notify_all();
+  work_.notify_all();
+  wake_waiters();
+}
+
+Partition* SharePartition::led_partition() const {
+  Partition* partition = shares_->shard().partitions().find_awake(id());
+  const bool leads =
+      partition != nullptr && partition->check_read(leader_epoch_) == wire::ErrorCode::kNone;
+  return leads ? partition : nullptr;
+}
+
+std::string SharePartition::name() const {
+  const ImagePtr image = shares_->shard().image();
+  const metadata::Topic* topic = image->topic(key_.topic);
+  return (topic == nullptr ? key_.topic.to_string() : topic->name.value()) + "-" +
+         std::to_string(key_.partition.value()) + " of group " + key_.group.value();
+}
+
+Partition* SharePartition::look() {
+  if (deliveries_ == nullptr) return nullptr;
+  Partition* partition = led_partition();
+  // A link that fails back truncates the log under its leader.
+  if (partition == nullptr || partition->replica()->log_end() < deliveries_->end()) {
+    unload({wire::ErrorCode::kNotLeaderOrFollower});
+    return nullptr;
+  }
+  if (!std::exchange(watching_, true)) partition->watch(*this);
+  const std::uint64_t version = deliveries_->version();
+  if (auto settings = shares_->settings(key_.group); settings != settings_) {
+    if (settings->own.read_committed != settings_->own.read_committed) drop_read();
+    settings_ = std::move(settings);
+    deliveries_->set_rules(settings_->rules);
+  }
+  deliveries_->pass_log_start(partition->replica()->log_start());
+  deliveries_->expire(now());
+  if (ahead_.size() > 0 && now() >= ahead_used_at_ + kReadAheadTime) drop_read();
+  if (deliveries_->version() != version) changed();
+  return partition;
+}
+
+void SharePartition::changed() {
+  const share::Tally tally = deliveries_->take_tally();
+  shares_->counts().expired += tally.expired;
+  shares_->counts().at_limit += tally.at_limit;
+  work_.notify_all();
+  if (deliveries_->next_offset()) wake_waiters();
+}
+
+void SharePartition::wake_waiters() {
+  for (rt::Signal* waiter : waiters_) waiter->notify_all();
+}
+
+void SharePartition::woken() {
+  watching_ = false;
+  wake_waiters();
+}
+
+void SharePartition::join() {
+  used_at_ = now();
+  may_load_at_ = {};
+  if (phase_ != Phase::kServing) return;
+  phase_ = Phase::kChecking;
+  work_.notify_all();
+}
+
+share::Acquisition SharePartition::acquire(const share::AcquireTerms& terms,
+                                           base::ByteChain& records) {
+  const std::uint64_t version = deliveries_->version();
+  share::Acquisition acquisition = deliveries_->acquire(ahead_.stretch(), terms, now());
+  ahead_.append_batches(acquisition.batches, records);
+  shares_->counts().acquired += acquisition.records;
+  ahead_used_at_ = now();
+  const base::Offset next = deliveries_->next_offset().value_or(deliveries_->end());
+  if (!ahead_.stretch().offsets.contains(next) || !hold_.budget().is_ample()) drop_read();
+  if (deliveries_->version() != version || next_look() < sleeps_until_) work_.notify_all();
+  return acquisition;
+}
+
+std::optional<Ticket> SharePartition::fence(std::optional<Ticket> own) {
+  if (own && own->load == load_) return own;
+  const Partition* partition = led_partition();
+  if (partition != nullptr && partition->replica()->is_sole()) return std::nullopt;
+  deliveries_->touch();
+  work_.notify_all();
+  return Ticket{load_, deliveries_->version()};
+}
+
+void SharePartition::give_back(const share::Holder& holder,
+                               std::span<const share::Acquired> ranges) {
+  if (deliveries_ == nullptr) return;
+  deliveries_->give_back(holder, ranges);
+  changed();
+}
+
+std::expected<std::optional<Ticket>, Problem> SharePartition::acknowledge(
+    std::string_view member, std::span<const share::Acknowledgement> runs) {
+  used_at_ = now();
+  if (look() == nullptr) {
+    return std::unexpected(Problem{wire::ErrorCode::kInvalidRecordState,
+                                   "The leader has loaded the state anew, without the locks."});
+  }
+  if (const auto done = deliveries_->acknowledge(member, runs, now()); !done) {
+    return std::unexpected(Problem{done.error().error, std::string(done.error().message)});
+  }
+  bool only_renews = true;
+  for (const share::Acknowledgement& run : runs) {
+    // The client chooses how far a run reaches below the start offset.
+    shares_->counts().acknowledged[static_cast<std::size_t>(run.type)] +=
+        std::min<std::int64_t>(run.offsets.size(), INT32_MAX);
+    only_renews = only_renews && run.type == share::AckType::kRenew;
+  }
+  if (only_renews) return std::nullopt;
+  // Also when nothing has changed: who has settled these offsets may still wait for the write.
+  deliveries_->touch();
+  changed();
+  return Ticket{load_, deliveries_->version()};
+}
+
+void SharePartition::release(std::uint64_t session) {
+  if (look() == nullptr) return;
+  deliveries_->release(session);
+  changed();
+}
+
+rt::Task<Problem> SharePartition::confirm(Ticket ticket, base::Instant deadline) {
+  while (ticket.load == load_) {
+    if (deliveries_->stored_version() >= ticket.version) co_return Problem{};
+    if (failed_version_ >= ticket.version || now() >= deadline) {
+      co_return Problem{wire::ErrorCode::kCoordinatorNotAvailable,
+                        "The share coordinator has not confirmed the write, which may still "
+                        "take effect."};
+    }
+    co_await stored_.wait(deadline);
+  }
+  co_return problem_ ? problem_ : Problem{wire::ErrorCode::kNotLeaderOrFollower};
+}
+
+}  // namespace moldau::broker::share_leader

@@ -1,0 +1,155 @@
+// SharePartition drives the Deliveries of one group in one partition, on the partition's loop.
+// Requests call it and never wait inside it, except for a confirmation. Its own task has at most one
+// call to the share coordinator under way, and what changes meanwhile goes into the next write.
+// Reads that need the disk, and dead letters, have a task each.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "replication/partition.h"
+#include "server/answer_budget.h"
+#include "share/deliveries.h"
+#include "share_leader/dead_letters.h"
+#include "share_leader/loop_shares.h"
+#include "share_leader/read_ahead.h"
+
+namespace moldau::broker::share_leader {
+
+// Without a request, a lock or anything to write for so long, the state is unloaded.
+inline constexpr base::Duration kShareIdleTime = std::chrono::seconds(60);
+inline constexpr std::size_t kReadAheadBytesMax = std::size_t{4} << 20;
+// What no fetch takes for so long is dropped.
+inline constexpr base::Duration kReadAheadTime = std::chrono::seconds(1);
+
+// A version of the state in one of its loads.
+struct Ticket {
+  std::uint64_t load = 0;
+  std::uint64_t version = 0;
+};
+
+struct Outlook {
+  Problem problem{};
+  bool busy = false;      // it loads or reads, and may have records in a moment
+  std::size_t bytes = 0;  // an estimate of what can be acquired; above 0 when acquire() will succeed
+};
+
+class SharePartition final : public std::enable_shared_from_this<SharePartition>,
+                             private FetchWatch {
+ public:
+  SharePartition(LoopShares& shares, SharePartitionKey key);
+
+  // Ends when the share partition is idle, or the loop stops.
+  rt::Task<> run();
+  // Forgets the state with its locks. What waits for a confirmation gets the problem.
+  void unload(Problem why);
+
+  [[nodiscard]] const SharePartitionKey& key() const { return key_; }
+  // Null while the state is not loaded.
+  [[nodiscard]] const share::Deliveries* deliveries() const { return deliveries_.get(); }
+
+  // A session begins to fetch it. An admin may have changed the offsets while the group was empty,
+  // so the state is compared with the coordinator's before the next delivery.
+  void join();
+  // Loads and reads what a fetch of so many records needs. It clears `may_read` when it reads.
+  // Without that it begins a read only while memory is ample.
+  [[nodiscard]] Outlook prepare(std::int64_t records, bool& may_read);
+  // After a prepare() that has found bytes. Appends the batches.
+  [[nodiscard]] share::Acquisition acquire(const share::AcquireTerms& terms,
+                                           base::ByteChain& records);
+  // What has to be confirmed before acquired records leave, so that a deposed leader delivers
+  // nothing that its successor has settled. `own`: a ticket of the same request.
+  [[nodiscard]] std::optional<Ticket> fence(std::optional<Ticket> own);
+  void give_back(const share::Holder& holder, std::span<const share::Acquired> ranges);
+  // No ticket when it only renews.
+  [[nodiscard]] std::expected<std::optional<Ticket>, Problem> acknowledge(
+      std::string_view member, std::span<const share::Acknowledgement> runs);
+  void release(std::uint64_t session);
+  // No problem when that version is stored. Otherwise it may be, now or later.
+  rt::Task<Problem> confirm(Ticket ticket, base::Instant deadline);
+
+  // The signal is notified when prepare() may say something new.
+  void add_waiter(rt::Signal& waiter) { waiters_.push_back(&waiter); }
+  void remove_waiter(rt::Signal& waiter) { std::erase(waiters_, &waiter); }
+
+ private:
+  enum class Phase : std::uint8_t { kUnloaded, kLoading, kChecking, kServing };
+
+  [[nodiscard]] base::TopicIdPartition id() const { return {key_.topic, key_.partition}; }
+  [[nodiscard]] base::Instant now() const { return shares_->loop().now(); }
+  // Null unless this broker leads it in leader_epoch_.
+  [[nodiscard]] Partition* led_partition() const;
+  // "orders-0 of group workers"
+  [[nodiscard]] std::string name() const;
+  // Takes in what time, the settings and the log have changed. Null when the state is not loaded.
+  Partition* look();
+  // After each change of the deliveries.
+  void changed();
+  void wake_waiters();
+  void woken() override;
+  [[nodiscard]] bool is_idle() const;
+  [[nodiscard]] base::Instant next_look() const;
+
+  // share_partition_reads.cc
+  [[nodiscard]] ReadTerms read_terms(base::Offset from, std::int64_t records) const;
+  // Nothing unless the read has failed; then what a fetch should be told, which may be no error.
+  std::optional<Problem> keep_read(const ReadTerms& terms, ReadOutcome outcome);
+  void drop_read();
+  // True when the next offset has been read; otherwise a task may be reading it.
+  bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
+  static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms, std::uint64_t load);
+  rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold);
+
+  // share_partition_state.cc
+  rt::Task<> load();
+  void fail_load(Problem why);
+  // These three are true when the load is still the same, and this broker leads. Otherwise they
+  // have unloaded the state, or run() begins the step again.
+  rt::Task<bool> succeeded(const ShareStateResult* result, std::uint64_t load);
+  rt::Task<bool> is_untruncated(const ShareState* state, base::Offset epoch_end);
+  rt::Task<bool> choose_start(ShareState* state);
+  rt::Task<> check();
+  rt::Task<> store();
+
+  // share_partition_letters.cc
+  static rt::Task<> write_letters(std::shared_ptr<SharePartition> self);
+  rt::Task<std::expected<void, LetterFailure>> write_batch(std::size_t bytes_max);
+  rt::Task<std::expected<void, LetterFailure>> read_originals(LetterOrder* order,
+                                                              AnswerBudget::Hold* hold);
+
+  LoopShares* shares_;
+  SharePartitionKey key_;
+  Phase phase_ = Phase::kUnloaded;
+  std::uint64_t load_ = 0;  // names this load; changes with each unload
+  Problem problem_;         // of the last unload
+  base::Instant may_load_at_;
+  base::Instant used_at_;
+  base::LeaderEpoch leader_epoch_{-1};
+  std::int32_t state_epoch_ = 0;
+  base::Offset stored_start_{-1};
+  std::uint64_t failed_version_ = 0;
+  std::shared_ptr<const GroupSettings> settings_;
+  std::unique_ptr<share::Deliveries> deliveries_;
+
+  ReadAhead ahead_;
+  AnswerBudget::Hold hold_;  // of ahead_, or of the read that is under way
+  base::Instant ahead_used_at_;
+  std::size_t bytes_per_offset_ = 1024;
+  bool reading_ = false;
+  Problem read_problem_;   // for the next fetch
+  share::Offsets barren_;  // a read of these has brought nothing: a batch is not committed whole
+
+  bool writing_letters_ = false;
+  bool watching_ = false;
+  std::vector<rt::Signal*> waiters_;
+  base::Instant sleeps_until_;
+  rt::Signal work_;
+  rt::Signal stored_;
+};
+
+}  // namespace moldau::broker::share_leader

@@ -1,0 +1,118 @@
+// Writes the dead letters of a share partition, one batch after the other, until none is due. What
+// fails is tried again without end: the records stay in the state "archiving" meanwhile.
+#include <algorithm>
+#include <utility>
+
+#include "base/backoff.h"
+#include "rt/sleep.h"
+#include "rt/work.h"
+#include "share_leader/dead_letters.h"
+#include "share_leader/share_partition.h"
+
+namespace moldau::broker::share_leader {
+namespace {
+
+constexpr std::int64_t kLettersInBatchMax = 1000;
+constexpr std::size_t kLetterBatchBytes = std::size_t{512} << 10;
+constexpr base::Duration kLetterPauseMin = std::chrono::milliseconds(50);
+constexpr base::Duration kLetterPauseMax = std::chrono::seconds(2);
+// A change of leader or a new topic takes less, and is no finding.
+constexpr base::Duration kLetterPatience = std::chrono::seconds(1);
+
+void keep_letters_below(std::vector<share::DeadLetters>& letters, base::Offset end) {
+  std::erase_if(letters, [end](const auto& range) { return range.offsets.first >= end; });
+  if (!letters.empty()) letters.back().offsets.end = std::min(letters.back().offsets.end, end);
+}
+
+}  // namespace
+
+rt::Task<> SharePartition::write_letters(std::shared_ptr<SharePartition> self) {
+  LoopShares& shares = *self->shares_;
+  const rt::StopToken token = shares.scope().token();
+  const std::string name = self->name();
+  base::Backoff backoff(kLetterPauseMin, kLetterPauseMax);
+  base::Instant progress = self->now();
+  std::size_t bytes_max = kLetterBatchBytes;
+  while (self->look() != nullptr && !self->deliveries_->dead_letters(1).empty()) {
+    if (!co_await shares.letter_writes().acquire(1, token)) break;
+    const std::expected<void, LetterFailure> written = co_await self->write_batch(bytes_max);
+    shares.letter_writes().release(1);
+    if (written) {
+      shares.report_letters(name, "");
+      backoff.reset();
+      progress = self->now();
+    } else if (written.error().too_large && bytes_max > 0) {
+      bytes_max /= 16;
+    } else {
+      ++shares.counts().letter_errors;
+      if (self->now() - progress >= kLetterPatience) {
+        shares.report_letters(name, written.error().cause);
+      }
+      co_await rt::sleep_for(shares.loop(), backoff.next(), token);
+    }
+  }
+  shares.report_letters(name, "");
+  self->writing_letters_ = false;
+}
+
+rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(std::size_t bytes_max) {
+  const Partition* partition = look();
+  if (partition == nullptr) co_return {};
+  const std::uint64_t load = load_;
+  LetterOrder order{key_.group, partition->topic(), key_.partition,
+                    deliveries_->dead_letters(kLettersInBatchMax)};
+  if (order.letters.empty()) co_return {};
+  // Otherwise the group has no such topic any more.
+  if (const auto settings = settings_; settings->rules.dead_letters) {
+    ApiContext* shard = &shares_->shard();
+    const auto target = co_await find_letter_target(shard, settings->own, id());
+    if (!target) co_return std::unexpected(LetterFailure{target.error()});
+    AnswerBudget::Hold hold(shard->answer_budget());
+    if (settings->own.dead_letter_copies_record) CO_TRY(co_await read_originals(&order, &hold));
+    order.now = shares_->loop().wall_now();
+    order.bytes_max = bytes_max;
+    auto batch = co_await rt::run_work(shares_->loop(), [&order] { return build_letters(order); });
+    if (!batch) co_return std::unexpected(LetterFailure{batch.error()});
+    order.source = {};
+    hold.set(batch->bytes.size());
+    if (load != load_) co_return {};
+    CO_TRY(co_await send_letters(shard, *target, std::move(batch->bytes)));
+    shares_->counts().letters += batch->count;
+    order.letters = std::move(batch->letters);
+  }
+  if (load != load_) co_return {};
+  deliveries_->archive(order.letters);
+  changed();
+  co_return {};
+}
+
+// It keeps only the letters that the read reaches. A record that the log still has is never left
+// out of its letter because a read has failed (KAFKA-20678).
+rt::Task<std::expected<void, LetterFailure>> SharePartition::read_originals(
+    LetterOrder* order, AnswerBudget::Hold* hold) {
+  const Partition* partition = led_partition();
+  if (partition == nullptr) co_return std::unexpected(LetterFailure{"the leader has changed"});
+  const base::Offset from = order->letters.front().offsets.first;
+  if (const base::Offset log_start = partition->replica()->log_start(); from < log_start) {
+    keep_letters_below(order->letters, log_start);
+    co_return {};
+  }
+  const std::int64_t span = std::min(order->letters.back().offsets.end - from, kLettersInBatchMax);
+  ReadOutcome read = co_await read_with_memory(
+      {.position = {.fetch_offset = from, .current_leader_epoch = leader_epoch_},
+       .bytes_max = std::min(static_cast<std::size_t>(span) * bytes_per_offset_, kLetterBatchBytes),
+       .at_least_one_batch = true,
+       .first_bytes_max = AnswerBudget::kBatchBytesUsual},
+      hold);
+  if (read.error != wire::ErrorCode::kNone || read.next_offset <= from) {
+    const wire::ErrorCode error =
+        read.error == wire::ErrorCode::kNone ? wire::ErrorCode::kOffsetNotAvailable : read.error;
+    co_return std::unexpected(LetterFailure{"the read of offset " + std::to_string(from.value()) +
+                                            " gives " + std::string(wire::name(error))});
+  }
+  keep_letters_below(order->letters, read.next_offset);
+  order->source = std::move(read.records);
+  co_return {};
+}
+
+}  // namespace moldau::broker::share_leader

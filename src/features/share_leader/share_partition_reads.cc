@@ -1,0 +1,155 @@
+// Reads ahead of the fetches: at once from the cache, otherwise in a task, so that a slow disk or
+// object store holds up no other partition.
+#include <algorithm>
+#include <utility>
+
+#include "rt/sleep.h"
+#include "share_leader/share_partition.h"
+
+namespace moldau::broker::share_leader {
+namespace {
+
+constexpr std::size_t kReadAheadBytesMin = std::size_t{16} << 10;
+constexpr base::Duration kFailedReadPause = std::chrono::milliseconds(100);
+// Reads that bring no record, after which one call of prepare() leaves the loop to others.
+constexpr int kReadsInARowMax = 4;
+
+// The Java client ends with an exception at most other codes.
+Problem problem_of_read(wire::ErrorCode error) {
+  using enum wire::ErrorCode;
+  if (error == kOffsetOutOfRange) return {};  // The log's start has moved, and look() follows it.
+  if (error == kCorruptMessage || error == kOffsetNotAvailable) return {error};
+  const bool moved = error == kNotLeaderOrFollower || error == kFencedLeaderEpoch ||
+                     error == kUnknownLeaderEpoch || error == kLeaderNotAvailable;
+  return {moved ? kNotLeaderOrFollower : kKafkaStorageError};
+}
+
+}  // namespace
+
+Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
+  used_at_ = now();
+  Partition* partition = look();
+  if (phase_ == Phase::kUnloaded) {
+    if (now() < may_load_at_) return {.problem = problem_};
+    phase_ = Phase::kLoading;
+    work_.notify_all();
+  }
+  if (phase_ != Phase::kServing) return {.busy = true};
+  if (read_problem_) return {.problem = std::exchange(read_problem_, {})};
+  const base::Offset end = partition->readable_end(settings_->own.read_committed);
+  for (int reads = 0;; ++reads) {
+    const std::optional<base::Offset> from = deliveries_->next_offset();
+    if (!from || *from >= end || barren_ == share::Offsets{*from, end}) return {};
+    if (!ahead_.stretch().offsets.contains(*from) &&
+        !read_now(*partition, read_terms(*from, records), reads < kReadsInARowMax, may_read)) {
+      return {.busy = reading_};
+    }
+    const std::uint64_t version = deliveries_->version();
+    static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}, now()));
+    if (deliveries_->version() == version) {
+      const std::int64_t offsets = std::min<std::int64_t>(end - *from, INT32_MAX);
+      return {.bytes = static_cast<std::size_t>(offsets) * bytes_per_offset_};
+    }
+    work_.notify_all();
+  }
+}
+
+ReadTerms SharePartition::read_terms(base::Offset from, std::int64_t records) const {
+  // Records that come again lie scattered. The new ones are soon asked for by other members.
+  if (from >= deliveries_->end()) records = std::max(records, settings_->rules.locks_max);
+  const std::size_t wanted = static_cast<std::size_t>(records) * bytes_per_offset_;
+  const std::size_t most = std::min(kReadAheadBytesMax, hold_.budget().fetch_bytes_max());
+  const bool committed = settings_->own.read_committed;
+  return {.position = {.fetch_offset = from,
+                       .current_leader_epoch = leader_epoch_,
+                       .isolation = committed ? replica::Isolation::kCommitted
+                                              : replica::Isolation::kHighWatermark},
+          .bytes_max = std::clamp(wanted, kReadAheadBytesMin, most),
+          .at_least_one_batch = true,
+          .first_bytes_max = AnswerBudget::kBatchBytesUsual};
+}
+
+bool SharePartition::read_now(Partition& partition, const ReadTerms& terms, bool on_loop,
+                              bool& may_read) {
+  if (reading_) return false;
+  const AnswerBudget& budget = hold_.budget();
+  if (!may_read && !budget.is_ample()) return false;
+  may_read = false;
+  drop_read();
+  if (on_loop && budget.has_room()) {
+    std::optional<ReadOutcome> outcome = partition.try_read(terms);
+    if (outcome && outcome->withheld_bytes == 0 && !keep_read(terms, std::move(*outcome))) {
+      return ahead_.stretch().offsets.size() > 0;
+    }
+  }
+  reading_ = true;
+  static_cast<void>(hold_.try_batch(terms.bytes_max));
+  shares_->scope().spawn(read_later(shared_from_this(), terms, load_));
+  return false;
+}
+
+std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOutcome outcome) {
+  if (outcome.error != wire::ErrorCode::kNone) return problem_of_read(outcome.error);
+  const share::Offsets read{terms.position.fetch_offset,
+                            std::min(outcome.next_offset, outcome.decision.upto)};
+  if (read.size() <= 0) {
+    barren_ = {read.first, outcome.decision.upto};
+    return std::nullopt;
+  }
+  std::span<const logstate::AbortedTxn> aborted;
+  if (outcome.aborted) aborted = *outcome.aborted;
+  std::optional<ReadAhead> ahead = ReadAhead::of(read, std::move(outcome.records), aborted);
+  if (!ahead) {
+    shares_->log().write(base::LogLevel::kError,
+                         "cannot deliver {}: a batch from offset {} on is malformed",
+                         {name(), read.first.value()});
+    return Problem{wire::ErrorCode::kCorruptMessage};
+  }
+  ahead_ = std::move(*ahead);
+  ahead_used_at_ = now();
+  hold_.set(ahead_.size());
+  bytes_per_offset_ = ahead_.size() / static_cast<std::size_t>(read.size()) + 1;
+  if (next_look() < sleeps_until_) work_.notify_all();
+  return std::nullopt;
+}
+
+void SharePartition::drop_read() {
+  ahead_ = {};
+  if (!reading_) hold_.set(0);
+}
+
+rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold) {
+  AnswerBudget& budget = shares_->shard().answer_budget();
+  std::size_t bytes = terms.bytes_max;
+  for (;;) {
+    const bool has_memory =
+        hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, shares_->scope().token());
+    Partition* partition = has_memory ? led_partition() : nullptr;
+    if (partition == nullptr) co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
+    ReadOutcome outcome = co_await partition->read(terms);
+    if (outcome.withheld_bytes == 0) co_return outcome;
+    hold->set(0);
+    terms.bytes_max = 0;
+    terms.first_bytes_max = bytes = outcome.withheld_bytes;
+  }
+}
+
+rt::Task<> SharePartition::read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
+                                      std::uint64_t load) {
+  ReadOutcome outcome = co_await self->read_with_memory(terms, &self->hold_);
+  self->hold_.set(0);
+  const bool committed = terms.position.isolation == replica::Isolation::kCommitted;
+  if (load == self->load_ && committed == self->settings_->own.read_committed) {
+    if (std::optional<Problem> problem = self->keep_read(terms, std::move(outcome))) {
+      self->read_problem_ = std::move(*problem);
+      self->wake_waiters();
+      LoopShares& shares = *self->shares_;
+      co_await rt::sleep_for(shares.loop(), kFailedReadPause, shares.scope().token());
+      self->read_problem_ = {};
+    }
+  }
+  self->reading_ = false;
+  self->wake_waiters();
+}
+
+}  // namespace moldau::broker::share_leader

@@ -1,0 +1,214 @@
+// The calls to the share coordinator: loading, checking and storing the state.
+#include <algorithm>
+#include <utility>
+
+#include "apis/on_partition.h"
+#include "rt/sleep.h"
+#include "share_leader/share_partition.h"
+
+namespace moldau::broker::share_leader {
+namespace {
+
+constexpr base::Duration kCoordinatorPause = std::chrono::milliseconds(100);
+// Fetches get the error of a load for so long, unless a new session comes.
+constexpr base::Duration kFailedLoadPause = std::chrono::milliseconds(500);
+
+// Nothing when another attempt may succeed. The codes are those that Kafka's leader gives.
+std::optional<Problem> lasting_problem(const ShareStateResult& result) {
+  using enum wire::ErrorCode;
+  switch (result.error) {
+    case kFencedLeaderEpoch:
+    case kFencedStateEpoch:
+      return Problem{kNotLeaderOrFollower, result.message};
+    case kUnknownTopicOrPartition:
+      return Problem{kUnknownTopicOrPartition, result.message};
+    case kInvalidRequest:
+    case kGroupIdNotFound:
+    case kClusterAuthorizationFailed:
+    case kUnsupportedVersion:
+      return Problem{kUnknownServerError, result.message};
+    default:
+      return std::nullopt;
+  }
+}
+
+share::Stored stored_of(const ShareState& state) {
+  share::Stored stored{.start = state.start_offset, .complete = 0, .ranges = {}};
+  for (const StateBatch& batch : state.batches) {
+    const base::Offset last = std::min(batch.last, base::Offset(INT64_MAX - 2));
+    stored.ranges.push_back({{batch.first, last + 1},
+                             static_cast<share::State>(batch.delivery_state),
+                             batch.delivery_count});
+  }
+  return stored;
+}
+
+ShareState state_of(const share::Stored& stored, std::int32_t state_epoch,
+                    base::LeaderEpoch leader_epoch) {
+  ShareState state{state_epoch, leader_epoch, stored.start, stored.complete, {}};
+  for (const share::StoredRange& range : stored.ranges) {
+    state.batches.push_back(
+        {range.offsets.first, range.offsets.end - 1, std::to_underlying(range.state), range.count});
+  }
+  return state;
+}
+
+// Where the leader's log stops having what the leader of that epoch had.
+base::Offset end_of_epoch(const Partition& partition, base::LeaderEpoch epoch) {
+  const replica::Replica& replica = *partition.replica();
+  const base::Offset end = replica.end_offset_for(epoch, partition.log()->epochs()).end_offset;
+  return end == base::kNoOffset ? replica.epoch_start() : std::min(end, replica.epoch_start());
+}
+
+}  // namespace
+
+void SharePartition::fail_load(Problem why) {
+  unload(std::move(why));
+  may_load_at_ = now() + kFailedLoadPause;
+}
+
+rt::Task<bool> SharePartition::succeeded(const ShareStateResult* result, std::uint64_t load) {
+  if (load != load_) co_return false;
+  const bool leads = led_partition() != nullptr;
+  if (result->error == wire::ErrorCode::kNone && leads) co_return true;
+  if (!leads) {
+    unload({wire::ErrorCode::kNotLeaderOrFollower});
+  } else if (std::optional<Problem> problem = lasting_problem(*result)) {
+    const bool altered = result->error == wire::ErrorCode::kFencedStateEpoch;
+    if (result->error == wire::ErrorCode::kClusterAuthorizationFailed) {
+      shares_->log().write(base::LogLevel::kError,
+                           "cannot use the share coordinator of {}: this broker lacks ClusterAction",
+                           {name()});
+    }
+    altered ? unload(std::move(*problem)) : fail_load(std::move(*problem));
+  } else {
+    shares_->log().write(base::LogLevel::kWarn,
+                         "the share coordinator of {} gives {}; trying again",
+                         {name(), wire::name(result->error)});
+    co_await rt::sleep_for(shares_->loop(), kCoordinatorPause, shares_->scope().token());
+  }
+  co_return false;
+}
+
+// The state is read twice after a change of leader. The read in our epoch replaces the stored epoch,
+// without which a truncation could no longer be seen, so that is mended before.
+rt::Task<> SharePartition::load() {
+  const std::uint64_t load = load_;
+  ShareStateClient& states = shares_->shard().share_states();
+  const auto ready = co_await prepared_partition(shares_->shard(), id(), base::kNoLeaderEpoch);
+  if (load != load_) co_return;
+  if (!ready) {
+    const bool failed = ready.error() == wire::ErrorCode::kKafkaStorageError;
+    co_return fail_load({failed ? ready.error() : wire::ErrorCode::kNotLeaderOrFollower});
+  }
+  leader_epoch_ = (*ready)->replica()->leader_epoch();
+  settings_ = shares_->settings(key_.group);
+  ShareStateResult read = co_await states.summarize(key_);
+  if (!co_await succeeded(&read, load)) co_return;
+  const base::LeaderEpoch stored_epoch = std::max(read.state.leader_epoch, base::LeaderEpoch(0));
+  const bool succeeds = stored_epoch < leader_epoch_;
+  if (succeeds && read.state.start_offset != base::kNoOffset) {
+    read = co_await states.read(key_, stored_epoch);
+    if (!co_await succeeded(&read, load)) co_return;
+    if (!co_await is_untruncated(&read.state, end_of_epoch(*led_partition(), stored_epoch))) {
+      co_return;
+    }
+  }
+  read = co_await states.read(key_, leader_epoch_);
+  if (!co_await succeeded(&read, load)) co_return;
+  state_epoch_ = read.state.state_epoch;
+  const replica::Replica* replica = led_partition()->replica();
+  if (read.state.start_offset < base::Offset(0)) {
+    if (!co_await choose_start(&read.state)) co_return;
+  } else if (!co_await is_untruncated(&read.state,
+                                      succeeds ? replica->epoch_start() : replica->log_end())) {
+    co_return;
+  }
+  stored_start_ = read.state.start_offset;
+  deliveries_ = std::make_unique<share::Deliveries>(stored_of(read.state), settings_->rules);
+  phase_ = Phase::kServing;
+  wake_waiters();
+}
+
+rt::Task<bool> SharePartition::is_untruncated(const ShareState* state, base::Offset epoch_end) {
+  const std::optional<share::Stored> kept = share::without_truncated(
+      stored_of(*state), epoch_end, led_partition()->replica()->log_end());
+  if (!kept) co_return true;
+  const std::uint64_t load = load_;
+  shares_->loop().mark("share state cut to a truncated log");
+  LOG_WARN(shares_->loop().log(), "share",
+           "the state of {partition} names offsets that the log has lost or never had; the group "
+           "goes on at offset {offset}",
+           name(), kept->start);
+  // A write can neither lower the start offset nor take a state back.
+  ShareStateClient& states = shares_->shard().share_states();
+  ShareStateResult result = co_await states.initialize(key_, state->state_epoch, kept->start);
+  if (!co_await succeeded(&result, load)) co_return false;
+  result = co_await states.write(key_, state_of(*kept, state->state_epoch, leader_epoch_));
+  co_await succeeded(&result, load);
+  co_return false;
+}
+
+// The choice is stored before any delivery. After a crash "latest" would be another offset.
+rt::Task<bool> SharePartition::choose_start(ShareState* state) {
+  using Kind = config::ShareOffsetReset::Kind;
+  const std::uint64_t load = load_;
+  const config::ShareOffsetReset reset = settings_->own.offset_reset;
+  Partition& partition = *led_partition();
+  base::Offset start = reset.kind == Kind::kEarliest ? partition.replica()->log_start()
+                                                     : partition.readable_end(false);
+  if (reset.kind == Kind::kByDuration) {
+    const Partition::Use use(partition);
+    const base::Timestamp wall = shares_->loop().wall_now();
+    const auto found = co_await partition.log()->offset_for_timestamp(
+        wall - std::min(reset.duration.count(), wall.value()), start);
+    if (load != load_) co_return false;
+    if (!found) {
+      fail_load({wire::ErrorCode::kKafkaStorageError, found.error().message});
+      co_return false;
+    }
+    if (const std::optional<storage::FoundOffset>& first = *found) {
+      start = std::min(start, first->offset);
+    }
+  }
+  const share::Deliveries fresh({.start = start, .complete = 0, .ranges = {}}, settings_->rules);
+  *state = state_of(fresh.unstored(), state_epoch_, leader_epoch_);
+  const ShareStateResult result = co_await shares_->shard().share_states().write(key_, *state);
+  co_return co_await succeeded(&result, load);
+}
+
+// The state epoch alone does not show it: a group that was deleted and made anew may have the same.
+rt::Task<> SharePartition::check() {
+  const std::uint64_t load = load_;
+  const ShareStateResult read = co_await shares_->shard().share_states().read(key_, leader_epoch_);
+  if (!co_await succeeded(&read, load)) co_return;
+  const base::Offset start = read.state.start_offset;
+  if (read.state.state_epoch != state_epoch_ || start < stored_start_ ||
+      start > deliveries_->start()) {
+    co_return unload({wire::ErrorCode::kNotLeaderOrFollower});
+  }
+  phase_ = Phase::kServing;
+  wake_waiters();
+}
+
+rt::Task<> SharePartition::store() {
+  const std::uint64_t load = load_;
+  const std::uint64_t version = deliveries_->version();
+  const base::Offset start = deliveries_->start();
+  ++shares_->counts().writes;
+  const ShareStateResult result = co_await shares_->shard().share_states().write(
+      key_, state_of(deliveries_->unstored(), state_epoch_, leader_epoch_));
+  const bool failed = result.error != wire::ErrorCode::kNone;
+  if (failed) ++shares_->counts().write_errors;
+  if (load != load_) co_return;
+  if (failed) {
+    failed_version_ = version;
+  } else {
+    deliveries_->stored(version);
+    stored_start_ = start;
+  }
+  stored_.notify_all();
+  if (failed) co_await succeeded(&result, load);
+}
+
+}  // namespace moldau::broker::share_leader

@@ -1,0 +1,254 @@
+// The visits, the wait and the confirmations of one request.
+#include "share_leader/share_work.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replication/route.h"
+#include "rt/call.h"
+#include "rt/scope.h"
+
+namespace moldau::broker::share_leader {
+namespace {
+
+// A fetch waits so long for a state that is being loaded or a read of the disk, whatever its
+// max_wait_ms. Otherwise one that never waits might never get a record.
+constexpr base::Duration kBusyWait = std::chrono::milliseconds(500);
+
+// A fetch that waits for the share partitions of one loop.
+class ShareWaiter {
+ public:
+  explicit ShareWaiter(rt::Loop& loop) : signal(loop) {}
+  ShareWaiter(const ShareWaiter&) = delete;
+  ShareWaiter& operator=(const ShareWaiter&) = delete;
+  ~ShareWaiter() {
+    for (const auto& partition : partitions_) partition->remove_waiter(signal);
+  }
+  // A share partition stays while it has a waiter, so once is enough.
+  void watch(std::shared_ptr<SharePartition> partition) {
+    partition->add_waiter(signal);
+    partitions_.push_back(std::move(partition));
+  }
+
+  rt::Signal signal;
+
+ private:
+  std::vector<std::shared_ptr<SharePartition>> partitions_;
+};
+
+}  // namespace
+
+bool ShareWork::Part::has_tickets() const {
+  return std::ranges::any_of(items,
+                             [](const ShareItem* item) { return item->acknowledged || item->fence; });
+}
+
+ShareWork::ShareWork(LoopShares& shares, ShareTerms terms)
+    : shares_(&shares),
+      terms_(std::move(terms)),
+      began_(shares.loop().now()),
+      left_(terms_.acquire),
+      hold_(shares.shard().answer_budget()) {}
+
+void ShareWork::add(ShareItem& item) {
+  const auto& loops = shares_->node().loops;
+  LoopShares* there = loops[loop_of(item.id, loops.size())].get();
+  const auto known = std::ranges::find(parts_, there, &Part::shares);
+  Part& part = known != parts_.end() ? *known : parts_.emplace_back(Part{there});
+  part.items.push_back(&item);
+}
+
+rt::Task<> ShareWork::call(Part* part, rt::Task<> task) {
+  co_await rt::call(shares_->loop(), part->shares->loop(), std::move(task));
+}
+
+rt::Task<> ShareWork::run(rt::StopToken token) {
+  for (Part& part : parts_) {
+    const bool needed = !has_records_ || left_.records_max > 0 ||
+                        std::ranges::any_of(part.items, [](const ShareItem* item) {
+                          return item->joins || !item->runs.empty();
+                        });
+    if (needed) co_await call(&part, visit_here(&part, &part == &parts_.back()));
+  }
+  if (waits()) co_await wait(token);
+  // The writes run side by side, so waiting for one after the other takes no longer.
+  for (Part& part : parts_) {
+    if (part.has_tickets()) co_await call(&part, confirm_here(&part));
+  }
+}
+
+bool ShareWork::waits() const {
+  return !has_records_ && std::ranges::any_of(parts_, [this](const Part& part) {
+    return part.fetches && (part.busy || terms_.bytes_min > 1 || terms_.deadline > began_);
+  });
+}
+
+rt::Task<> ShareWork::visit_here(Part* part, bool is_last) {
+  for (ShareItem* item : part->items) {
+    if (!item->runs.empty()) acknowledge(*part, *item);
+    if (item->joins) {
+      if (const auto partition = part->shares->find(key_of(*item))) partition->join();
+    }
+    part->fetches = part->fetches || item->fetches;
+  }
+  if (terms_.bytes_min <= 1) acquire(*part);
+  if (is_last && !waits()) co_await confirm_here(part);
+}
+
+void ShareWork::acknowledge(Part& part, ShareItem& item) const {
+  item.acknowledge_problem = part.shares->check_leader(item.id);
+  if (item.acknowledge_problem) return;
+  const auto partition = part.shares->find(key_of(item));
+  if (partition == nullptr) {
+    item.acknowledge_problem = {wire::ErrorCode::kUnknownTopicOrPartition,
+                                "This leader has delivered no record of the partition lately."};
+  } else if (auto ticket = partition->acknowledge(terms_.acquire.holder->member, item.runs)) {
+    item.acknowledged = *ticket;
+  } else {
+    item.acknowledge_problem = std::move(ticket.error());
+  }
+}
+
+std::shared_ptr<SharePartition> ShareWork::prepare(Part& part, ShareItem& item, Outlook& outlook,
+                                                   bool& may_read) const {
+  auto partition = part.shares->find_or_make(key_of(item));
+  outlook = partition ? (*partition)->prepare(terms_.acquire.records_max, may_read)
+                      : Outlook{.problem = partition.error()};
+  if (!outlook.problem) return std::move(*partition);
+  item.fetch_problem = std::move(outlook.problem);
+  item.fetches = false;
+  return nullptr;
+}
+
+void ShareWork::acquire(Part& part) {
+  bool may_read = true;
+  part.fetches = false;
+  for (ShareItem* item : part.items) {
+    if (left_.records_max <= 0 || (has_records_ && left_.bytes_max == 0)) return;
+    if (!item->fetches) continue;
+    Outlook outlook;
+    const auto partition = prepare(part, *item, outlook, may_read);
+    if (partition == nullptr) continue;
+    part.fetches = true;
+    part.busy = part.busy || outlook.busy;
+    if (outlook.bytes > 0) acquire(*partition, *item);
+  }
+}
+
+void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
+  for (bool may_read = false;;) {
+    left_.has_records = !item.acquired.empty();
+    left_.first_may_exceed = !has_records_;
+    const share::Acquisition got = partition.acquire(left_, item.records);
+    item.acquired.insert(item.acquired.end(), got.ranges.begin(), got.ranges.end());
+    left_.records_max -= got.records;
+    left_.bytes_max -= std::min(left_.bytes_max, got.bytes);
+    has_records_ = has_records_ || got.records > 0;
+    hold_.set(hold_.bytes() + got.bytes);
+    if (got.records > 0 && !left_.has_records) item.fence = partition.fence(item.acknowledged);
+    if (got.complete || left_.records_max <= 0) return;
+    if (partition.prepare(left_.records_max, may_read).bytes == 0) return;
+  }
+}
+
+rt::Task<> ShareWork::wait(rt::StopToken token) {
+  if (parts_.size() == 1 && parts_.front().shares == shares_) {
+    co_return co_await wait_here(&parts_.front(), token);
+  }
+  rt::Event enough(shares_->loop());
+  rt::Scope calls(shares_->loop());
+  for (Part& part : parts_) {
+    part.returned = !part.fetches;
+    if (part.fetches) calls.spawn(wait_on(&part, &enough));
+  }
+  co_await enough.wait(token);
+  for (Part& part : parts_) {
+    if (!part.returned) calls.spawn(call(&part, end_here(&part)));
+  }
+  co_await calls.join();
+}
+
+rt::Task<> ShareWork::wait_on(Part* part, rt::Event* enough) {
+  co_await call(part, wait_here(part, {}));
+  part->returned = true;
+  if (part->urgent || std::ranges::all_of(parts_, &Part::returned)) enough->set();
+}
+
+rt::Task<> ShareWork::wait_here(Part* part, rt::StopToken token) {
+  rt::Loop& loop = part->shares->loop();
+  ShareWaiter waiter(loop);
+  part->waiting = &waiter.signal;
+  for (bool first = true; !part->ended && !token.stop_requested(); first = false) {
+    bool may_read = true;
+    bool busy = false;
+    std::size_t bytes = 0;
+    for (ShareItem* item : part->items) {
+      if (!item->fetches) continue;
+      Outlook outlook;
+      auto partition = prepare(*part, *item, outlook, may_read);
+      part->urgent = part->urgent || partition == nullptr;
+      if (first && partition != nullptr) waiter.watch(std::move(partition));
+      busy = busy || outlook.busy;
+      bytes += std::min(outlook.bytes, terms_.acquire.bytes_max);
+    }
+    const bool due = part->urgent || loop.now() >= terms_.deadline;
+    if (bytes > 0 && (due || bytes * parts_.size() >= terms_.bytes_min)) {
+      if (!claimed_.exchange(true)) acquire(*part);
+      if (!first) loop.count_reader_woken();
+      part->urgent = true;
+    }
+    const base::Instant until =
+        busy && due ? std::max(terms_.deadline, began_ + kBusyWait) : terms_.deadline;
+    if (part->urgent || loop.now() >= until) break;
+    co_await waiter.signal.wait(until, token);
+  }
+  part->waiting = nullptr;
+}
+
+rt::Task<> ShareWork::end_here(Part* part) {
+  part->ended = true;
+  if (part->waiting != nullptr) part->waiting->notify_all();
+  co_return;
+}
+
+rt::Task<> ShareWork::confirm_here(Part* part) {
+  const base::Instant deadline =
+      std::max(part->shares->loop().now() + kBusyWait, began_ + kShareStatePatience);
+  for (ShareItem* item : part->items) {
+    const std::optional<Ticket> acknowledged = std::exchange(item->acknowledged, std::nullopt);
+    const std::optional<Ticket> fence = std::exchange(item->fence, std::nullopt);
+    if (!acknowledged && !fence) continue;
+    const auto partition = part->shares->find(key_of(*item));
+    Problem problem{wire::ErrorCode::kNotLeaderOrFollower};
+    if (acknowledged) {
+      if (partition != nullptr) problem = co_await partition->confirm(*acknowledged, deadline);
+      item->acknowledge_problem = problem;
+    }
+    if (!fence) continue;
+    if (partition != nullptr) problem = co_await partition->confirm(*fence, deadline);
+    if (!problem) continue;
+    give_back(*part, *item);
+    // The Java client would end with an exception at the coordinator's error.
+    if (problem.error != wire::ErrorCode::kCoordinatorNotAvailable) item->fetch_problem = problem;
+  }
+}
+
+rt::Task<> ShareWork::give_back() {
+  for (Part& part : parts_) co_await call(&part, give_back_here(&part));
+}
+
+rt::Task<> ShareWork::give_back_here(Part* part) {
+  for (ShareItem* item : part->items) give_back(*part, *item);
+  co_return;
+}
+
+void ShareWork::give_back(Part& part, ShareItem& item) const {
+  if (item.acquired.empty()) return;
+  if (const auto partition = part.shares->find(key_of(item))) {
+    partition->give_back(*terms_.acquire.holder, item.acquired);
+  }
+  item.acquired.clear();
+  item.records = {};
+}
+
+}  // namespace moldau::broker::share_leader
