@@ -24,4 +24,4 @@ share_headers(protocol_pch
         coordinator membership links http metrics web survey intake sql edge)
 share_headers(broker_pch
   HEADERS <apis/api.h> <apis/broker_services.h> <client/cluster.h>
-  USERS apis audit fork gateway key_lookup linker node sim)
+  USERS apis audit fork gateway key_lookup linker share_leader node sim)

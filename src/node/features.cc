@@ -8,6 +8,7 @@
 #include "linker/link_node.h"
 #include "node/broker.h"
 #include "registry_host/registry_host.h"
+#include "share_leader/share_leader.h"
 
 namespace moldau::broker {
 
@@ -17,6 +18,7 @@ void Broker::add_built_in_features() {
   add_feature(std::make_unique<linker::LinkNode>(*this));
   add_feature(make_schema_registry(*this));
   add_feature(make_audit(*this));
+  add_feature(make_share_leader(*this));
 }
 
 void Broker::add_feature(std::unique_ptr<Feature> feature) {

@@ -74,19 +74,31 @@ bool has_response(const broker::Request& request) {
   return in.i16() != 0 || !in.ok();
 }
 
-// A broker knows nothing of the edge's memory, so in a container a fetch asks for less. From
-// version 3 on it begins with the replica's id, until version 14, then max_wait_ms, min_bytes and
-// max_bytes.
-base::ByteChain within_memory(const broker::Request& request, EdgeProcessor& edge) {
+// Where a fetch has max_wait_ms, min_bytes and max_bytes; nothing for other requests. A Fetch has
+// them from version 3 on, until version 14 behind the replica's id. A ShareFetch has them behind
+// its group, member and epoch.
+std::optional<std::size_t> place_of_limits(const broker::Request& request) {
   constexpr std::int16_t kWithoutReplicaFrom = 15;
+  const std::int16_t version = request.context.api_version;
+  if (request.context.api_key == wire::ApiKey::kFetch && version >= 3) {
+    return request.body_from + (version < kWithoutReplicaFrom ? sizeof(std::int32_t) : 0);
+  }
+  if (request.context.api_key != wire::ApiKey::kShareFetch) return std::nullopt;
+  wire::Reader in(request.frame.slice(request.body_from));
+  static_cast<void>(in.string(true, true));
+  static_cast<void>(in.string(true, true));
+  static_cast<void>(in.i32());
+  if (!in.ok()) return std::nullopt;
+  return request.body_from + in.position();
+}
+
+// A broker knows nothing of the edge's memory, so in a container a fetch asks for less.
+base::ByteChain within_memory(const broker::Request& request, EdgeProcessor& edge) {
   constexpr std::size_t kField = sizeof(std::int32_t);
   constexpr std::int32_t kShortWaitMs = 500;
-  const std::int16_t version = request.context.api_version;
-  const std::size_t at = request.body_from + (version < kWithoutReplicaFrom ? kField : 0);
-  if (request.context.api_key != wire::ApiKey::kFetch || version < 3 ||
-      !edge.limits().in_container || request.frame.size() < at + 3 * kField) {
-    return base::ByteChain(request.frame);
-  }
+  if (!edge.limits().in_container) return base::ByteChain(request.frame);
+  const std::size_t at = place_of_limits(request).value_or(request.frame.size());
+  if (request.frame.size() < at + 3 * kField) return base::ByteChain(request.frame);
   base::ByteBuffer head(at + 3 * kField);
   head.append(request.frame.span().first(at + 3 * kField));
   const auto lower = [fields = head.mutable_span().subspan(at)](std::size_t field,

@@ -104,7 +104,7 @@ bool is_charged_elsewhere(wire::ApiKey key) {
   using enum wire::ApiKey;
   static constexpr std::array kKeys{
       // Each batch is charged to the AnswerBudget before it is read.
-      kFetch,
+      kFetch, kShareFetch,
       // A part for each entry of the request, which FrameBudget charges with the decoded request.
       kProduce, kListOffsets, kOffsetCommit, kFindCoordinator, kHeartbeat, kLeaveGroup,
       kSaslHandshake, kApiVersions, kDeleteTopics, kDeleteRecords, kInitProducerId,
@@ -114,7 +114,7 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
       kDescribeCluster, kUnregisterBroker, kUnregisterController, kAddRaftVoter, kRemoveRaftVoter,
-      kPlanFork, kStageFork, kManageLink, kAlterShareGroupOffsets, kDeleteShareGroupOffsets,
+      kPlanFork, kStageFork, kManageLink, kShareAcknowledge, kAlterShareGroupOffsets, kDeleteShareGroupOffsets,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
       kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat, kShareGroupHeartbeat,

@@ -1,2 +1,3 @@
 add_module(gateway
-  DEPS base config rt wire record metadata coord client tunnel server replication coordinator apis)
+  DEPS base config rt wire record metadata coord client tunnel server replication coordinator share
+       apis)

@@ -8,8 +8,8 @@
 #include "apis/may.h"
 #include "apis/on_partition.h"
 #include "apis/records/leader_hint.h"
+#include "apis/records/share_member.h"
 #include "apis/security/residency_gate.h"
-#include "metadata/metadata_version.h"
 #include "rt/sleep.h"
 #include "share_leader/share_work.h"
 #include "wire/share_acknowledge_request.h"
@@ -23,7 +23,6 @@ namespace {
 using wire::ErrorCode;
 using ShareItems = std::map<base::TopicIdPartition, ShareItem>;
 
-constexpr std::size_t kMemberIdBytesMax = 36;
 constexpr std::int8_t kRecordLimitMode = 1;
 // Of a client whose fetch may not wait here.
 constexpr base::Milliseconds32 kRefusedWaitPause(1000);
@@ -32,19 +31,11 @@ template <class Message>
 std::expected<SessionStep, ErrorCode> step_of(const ApiContext& shard,
                                               const RequestContext& context,
                                               const Message& message) {
-  if (shard.image()->feature_level(metadata::kShareFeature) < metadata::kShareGroupsLevel) {
-    return std::unexpected(ErrorCode::kUnsupportedVersion);
-  }
-  if (!message.group_id) return std::unexpected(ErrorCode::kInvalidRequest);
-  if (!may(shard, context, Operation::kRead, *message.group_id)) {
-    return std::unexpected(ErrorCode::kGroupAuthorizationFailed);
-  }
   std::string member = message.member_id.value_or("");
-  if (member.empty() || member.size() > kMemberIdBytesMax) {
-    return std::unexpected(ErrorCode::kInvalidRequest);
-  }
+  const ErrorCode error = check_share_member(shard, context, message.group_id, member);
+  if (error != ErrorCode::kNone) return std::unexpected(error);
   return SessionStep{
-      .group = *message.group_id,
+      .group = message.group_id.value_or(base::GroupId()),
       .member = std::move(member),
       .epoch = message.share_session_epoch,
       .routed = context.listener->routed || context.listener->entry != base::kNoBroker,

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/records/share_member.h"
 #include "gateway/internal/router.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
@@ -51,7 +52,11 @@ class RelayedShare {
                                       head_.member_id.value_or("")};
     Response response;
     response.error_code = plan(sessions, key);
-    // Even then a leader is asked: what it has against the request comes first, as in Kafka.
+    if (response.error_code != wire::ErrorCode::kNone) {
+      base::Milliseconds32 throttle(0);
+      if (has_quotas(*shard_)) throttle = co_await pause_after_request(*shard_, context);
+      co_return throttled_answer(*shard_, context, response, throttle);
+    }
     if (legs_.empty()) leg_of(shard_->node_id());
     if (legs_.size() == 1) {
       co_await poll(&legs_.front(), context.peer_gone);
@@ -84,26 +89,29 @@ class RelayedShare {
 
   wire::ErrorCode plan(ShareSessions& sessions, const ShareSessions::key_type& key) {
     using enum wire::ErrorCode;
+    const wire::ErrorCode error =
+        check_share_member(*shard_, request_->context, head_.group_id, key.second);
+    if (error != kNone) return error;
     const std::int32_t epoch = std::exchange(head_.share_session_epoch, kLegEpoch);
     auto found = sessions.find(key);
     if (epoch == share::kOpeningEpoch) {
-      if (!kFetches) return refuse(kInvalidShareSessionEpoch);
-      if (acknowledges()) return refuse(kInvalidRequest);
+      if (!kFetches) return kInvalidShareSessionEpoch;
+      if (acknowledges()) return kInvalidRequest;
       if (found == sessions.end() && sessions.size() >= kShareSessionsOfConnectionMax) {
-        return refuse(kShareSessionLimitReached);
+        return kShareSessionLimitReached;
       }
       found = sessions.try_emplace(key).first;
       found->second.session = {};
     } else if (found == sessions.end()) {
-      return refuse(kShareSessionNotFound);
+      return kShareSessionNotFound;
     } else if (epoch == share::kFinalEpoch) {
       head_.share_session_epoch = epoch;
     } else if (!found->second.session.advance(epoch)) {
-      return refuse(kInvalidShareSessionEpoch);
+      return kInvalidShareSessionEpoch;
     }
     RelayedSession& kept = found->second;
     if constexpr (kFetches) {
-      if (epoch != share::kFinalEpoch && !plan_fetch(kept)) return refuse(kShareSessionLimitReached);
+      if (epoch != share::kFinalEpoch && !plan_fetch(kept)) return kShareSessionLimitReached;
     }
     for (auto& topic : topics_) {
       for (Named& named : topic.partitions) {
@@ -117,13 +125,6 @@ class RelayedShare {
       }
     }
     return kNone;
-  }
-
-  // The entry's own handler gets the request without its partitions, in the final epoch of a session
-  // that it cannot have: its session is that of another member id.
-  wire::ErrorCode refuse(wire::ErrorCode error) {
-    refusal_only_ = true;
-    return error;
   }
 
   [[nodiscard]] bool acknowledges() const {

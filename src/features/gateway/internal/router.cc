@@ -63,6 +63,10 @@ View Router::view(const RequestContext& context) const {
   const wire::ApiKey key = request.context.api_key;
   if (key == wire::ApiKey::kProduce) return relay_produce(this, std::move(request));
   if (key == wire::ApiKey::kFetch) return relay_fetch(this, std::move(request));
+  if (key == wire::ApiKey::kShareFetch) return relay_share_fetch(this, std::move(request));
+  if (key == wire::ApiKey::kShareAcknowledge) {
+    return relay_share_acknowledge(this, std::move(request));
+  }
   const Routing routing =
       shard_->apis().find(static_cast<std::int16_t>(key), ListenerKind::kBroker)->routing;
   if (routing == Routing::kView) return serve_through_view(std::move(request));
@@ -157,7 +161,8 @@ namespace moldau::broker {
 
 bool can_route(wire::ApiKey key, Routing routing) {
   if (routing == Routing::kUndecided) return false;
-  if (key == wire::ApiKey::kProduce || key == wire::ApiKey::kFetch) {
+  if (key == wire::ApiKey::kProduce || key == wire::ApiKey::kFetch ||
+      key == wire::ApiKey::kShareFetch || key == wire::ApiKey::kShareAcknowledge) {
     return routing == Routing::kLeader;
   }
   if (gateway::rewrite_of(key) != nullptr) return routing == Routing::kView;

@@ -4,8 +4,13 @@
 // request is unknown the connection closes, as if its broker had died. The loop of the connection.
 #pragma once
 
+#include <cstddef>
+#include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "gateway/internal/produce_order.h"
 #include "gateway/internal/split.h"
@@ -14,9 +19,19 @@
 #include "gateway/newest_metadata.h"
 #include "rt/task.h"
 #include "server/request.h"
+#include "share/session.h"
 #include "tunnel/tunnels.h"
 
 namespace moldau::broker::gateway {
+
+inline constexpr std::size_t kShareSessionsOfConnectionMax = 4;
+
+struct RelayedSession {
+  share::Session session;
+  std::set<base::BrokerId> leaders;  // they have been asked, and have to hear of its end
+};
+// By group and member.
+using ShareSessions = std::map<std::pair<base::GroupId, std::string>, RelayedSession>;
 
 class Router {
  public:
@@ -25,10 +40,11 @@ class Router {
 
   rt::Task<Answer> serve(Request request);
 
-  // For relay_produce() and relay_fetch().
+  // For the relay functions below.
   [[nodiscard]] ApiContext& shard() const { return *shard_; }
   [[nodiscard]] Targets& targets() { return targets_; }
   [[nodiscard]] ProduceOrder& produce_order() { return produce_order_; }
+  [[nodiscard]] ShareSessions& share_sessions() { return share_sessions_; }
   [[nodiscard]] NewestMetadata& newest_metadata() { return *newest_; }
   [[nodiscard]] View view(const RequestContext& context) const;
   // Closes the connection, and serves none of the requests that it has sent meanwhile.
@@ -47,6 +63,7 @@ class Router {
   NewestMetadata* newest_;
   Targets targets_;
   ProduceOrder produce_order_;
+  ShareSessions share_sessions_;
   // As the client has told in ApiVersions.
   std::optional<bool> copes_;
   base::BrokerId intended_ = base::kNoBroker;
@@ -59,5 +76,7 @@ inline constexpr std::string_view kPartUnreadable = "its response cannot be read
 
 rt::Task<Answer> relay_produce(Router* router, Request request);
 rt::Task<Answer> relay_fetch(Router* router, Request request);
+rt::Task<Answer> relay_share_fetch(Router* router, Request request);
+rt::Task<Answer> relay_share_acknowledge(Router* router, Request request);
 
 }  // namespace moldau::broker::gateway
