@@ -106,6 +106,8 @@ constexpr std::string_view kAdvertised =
     "75 DescribeTopicPartitions 0-0 broker\n"
     "76 ShareGroupHeartbeat 1-1 broker\n"
     "77 ShareGroupDescribe 1-1 broker\n"
+    "78 ShareFetch 1-2 broker\n"
+    "79 ShareAcknowledge 1-2 broker\n"
     "80 AddRaftVoter 0-1 broker controller\n"
     "81 RemoveRaftVoter 0-0 broker controller\n"
     "82 UpdateRaftVoter 0-0 controller\n"
