@@ -28,6 +28,10 @@
 #include "wire/sasl_authenticate_response.h"
 #include "wire/sasl_handshake_request.h"
 #include "wire/sasl_handshake_response.h"
+#include "wire/share_acknowledge_request.h"
+#include "wire/share_acknowledge_response.h"
+#include "wire/share_fetch_request.h"
+#include "wire/share_fetch_response.h"
 
 namespace moldau::broker {
 namespace {
@@ -407,6 +411,8 @@ template <class Test>
 void ask_each_of_share_groups(Test& test) {
   test.template each<wire::ShareGroupHeartbeatRequest, wire::ShareGroupHeartbeatResponse>();
   test.template each<wire::ShareGroupDescribeRequest, wire::ShareGroupDescribeResponse>();
+  test.template each<wire::ShareFetchRequest, wire::ShareFetchResponse>();
+  test.template each<wire::ShareAcknowledgeRequest, wire::ShareAcknowledgeResponse>();
   test.template each<wire::InitializeShareGroupStateRequest,
                      wire::InitializeShareGroupStateResponse>();
   test.template each<wire::ReadShareGroupStateRequest, wire::ReadShareGroupStateResponse>();

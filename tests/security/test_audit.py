@@ -28,7 +28,8 @@ NO_ADMIN_CHANGE = {
         DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource
         ReadSchemas""",
     "the daily work of producers and consumers": """Produce InitProducerId AddPartitionsToTxn
-        AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup
+        AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup ShareFetch
+        ShareAcknowledge
         ConsumerGroupHeartbeat""",
     "the entry is that of the login, or of the request inside": """SaslHandshake SaslAuthenticate
         Envelope""",

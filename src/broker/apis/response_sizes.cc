@@ -114,7 +114,8 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
       kDescribeCluster, kUnregisterBroker, kUnregisterController, kAddRaftVoter, kRemoveRaftVoter,
-      kPlanFork, kStageFork, kManageLink, kShareAcknowledge, kAlterShareGroupOffsets, kDeleteShareGroupOffsets,
+      kPlanFork, kStageFork, kManageLink, kShareAcknowledge, kAlterShareGroupOffsets,
+      kDeleteShareGroupOffsets,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
       kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat, kShareGroupHeartbeat,

@@ -26,7 +26,6 @@ struct Acknowledgement {
 // Appends the runs of a batch, which has one type for all offsets or one for each. False when it is
 // malformed or out of order: INVALID_REQUEST.
 [[nodiscard]] bool add_batch(std::vector<Acknowledgement>& runs, base::Offset first,
-                             base::Offset last, std::span<const std::int8_t> types,
-                             bool may_renew);
+                             base::Offset last, std::span<const std::int8_t> types, bool may_renew);
 
 }  // namespace moldau::share

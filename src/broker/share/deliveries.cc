@@ -70,7 +70,8 @@ class Deliveries::Picker {
     const std::int32_t suspect_from = std::max(2, (limit + 1) / 2);
     if (count < suspect_from) return std::nullopt;
     if (count >= limit - 1) return 1;
-    const std::int64_t part = batch_->offsets.size() >> std::min(count - suspect_from + 1, kShiftMax);
+    const std::int64_t part =
+        batch_->offsets.size() >> std::min(count - suspect_from + 1, kShiftMax);
     return std::max<std::int64_t>(part, 1);
   }
 

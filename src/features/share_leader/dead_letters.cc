@@ -170,13 +170,14 @@ rt::Task<std::expected<void, LetterFailure>> send_letters(ApiContext* shard, Let
   }
   using enum wire::ErrorCode;
   if (outcome.error == kNone) co_return {};
-  LetterFailure failure{.cause = base::TopicPartition{target.topic, target.id.partition}.to_string() +
-                                 " gives " + std::string(wire::name(outcome.error)),
-                        .too_large = outcome.error == kMessageTooLarge ||
-                                     outcome.error == kRecordListTooLarge};
+  LetterFailure failure{
+      .cause = base::TopicPartition{target.topic, target.id.partition}.to_string() + " gives " +
+               std::string(wire::name(outcome.error)),
+      .too_large = outcome.error == kMessageTooLarge || outcome.error == kRecordListTooLarge};
   if (!outcome.message.empty()) failure.cause += " (" + outcome.message + ")";
   if (outcome.error == kMessageTooLarge) failure.cause += "; raise its max.message.bytes";
-  if (outcome.error == kTopicAuthorizationFailed) failure.cause += "; allow the brokers to write it";
+  if (outcome.error == kTopicAuthorizationFailed)
+    failure.cause += "; allow the brokers to write it";
   co_return std::unexpected(std::move(failure));
 }
 

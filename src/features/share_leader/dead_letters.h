@@ -42,7 +42,8 @@ struct LetterTarget {
   base::BrokerId leader;
 };
 
-// Checks the group's topic for the letters of that partition, and creates it if the settings say so.
+// Checks the group's topic for the letters of that partition, and creates it if the settings say
+// so.
 rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
     ApiContext* shard, config::ShareGroupSettings settings, base::TopicIdPartition source);
 

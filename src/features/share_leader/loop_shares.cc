@@ -84,8 +84,9 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
   if (auto found = find(key)) return found;
   if (partitions_max_ == 0) {
     const auto bytes_each = kSharePartitionBytes * std::ssize(node_->loops);
-    const std::int64_t bytes = config::limit_for(
-        shard_->broker().config().layers, config::MemoryUse::kGroups, kSharePartitionsMax * bytes_each);
+    const std::int64_t bytes =
+        config::limit_for(shard_->broker().config().layers, config::MemoryUse::kGroups,
+                          kSharePartitionsMax * bytes_each);
     partitions_max_ = static_cast<std::size_t>(std::max<std::int64_t>(bytes / bytes_each, 1));
   }
   if (partitions_.size() >= partitions_max_) {

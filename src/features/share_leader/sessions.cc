@@ -39,8 +39,8 @@ rt::Task<Sessions::Result> Sessions::take_step(const SessionStep* step) {
   for (const auto& other : shares_->node().loops) {
     if (found || step->routed) break;
     if (other.get() == shares_) continue;
-    found = co_await rt::call(shares_->loop(), other->loop(),
-                              other->sessions().step_here(&key, step));
+    found =
+        co_await rt::call(shares_->loop(), other->loop(), other->sessions().step_here(&key, step));
   }
   if (step->epoch == share::kOpeningEpoch) {
     std::optional<std::uint64_t> id;

@@ -58,9 +58,9 @@ class ShareLeader final : public Feature {
   explicit ShareLeader(BrokerServices& broker) : broker_(&broker), shares_(broker) {}
 
   void add_apis(ApiTable& table) override {
-    table.add(routed(Routing::kLeader,
-                     row<wire::ShareFetchRequest>(
-                         Serve::with<&share_leader::serve_share_fetch>(&shares_), {})));
+    table.add(routed(
+        Routing::kLeader,
+        row<wire::ShareFetchRequest>(Serve::with<&share_leader::serve_share_fetch>(&shares_), {})));
     table.add(routed(Routing::kLeader,
                      row<wire::ShareAcknowledgeRequest>(
                          Serve::with<&share_leader::serve_share_acknowledge>(&shares_), {})));

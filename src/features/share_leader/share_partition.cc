@@ -47,10 +47,10 @@ rt::Task<> SharePartition::run() {
 
 bool SharePartition::is_idle() const {
   if (!waiters_.empty()) return false;
-  if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : kShareIdleTime)) return false;
-  return deliveries_ == nullptr ||
-         (deliveries_->locked() == 0 && deliveries_->archiving() == 0 &&
-          deliveries_->stored_version() == deliveries_->version());
+  if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : kShareIdleTime))
+    return false;
+  return deliveries_ == nullptr || (deliveries_->locked() == 0 && deliveries_->archiving() == 0 &&
+                                    deliveries_->stored_version() == deliveries_->version());
 }
 
 base::Instant SharePartition::next_look() const {

@@ -1,6 +1,6 @@
 // SharePartition drives the Deliveries of one group in one partition, on the partition's loop.
-// Requests call it and never wait inside it, except for a confirmation. Its own task has at most one
-// call to the share coordinator under way, and what changes meanwhile goes into the next write.
+// Requests call it and never wait inside it, except for a confirmation. Its own task has at most
+// one call to the share coordinator under way, and what changes meanwhile goes into the next write.
 // Reads that need the disk, and dead letters, have a task each.
 #pragma once
 
@@ -35,8 +35,9 @@ struct Ticket {
 
 struct Outlook {
   Problem problem{};
-  bool busy = false;      // it loads or reads, and may have records in a moment
-  std::size_t bytes = 0;  // an estimate of what can be acquired; above 0 when acquire() will succeed
+  bool busy = false;  // it loads or reads, and may have records in a moment
+  std::size_t bytes =
+      0;  // an estimate of what can be acquired; above 0 when acquire() will succeed
 };
 
 class SharePartition final : public std::enable_shared_from_this<SharePartition>,
@@ -102,7 +103,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   void drop_read();
   // True when the next offset has been read; otherwise a task may be reading it.
   bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
-  static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms, std::uint64_t load);
+  static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
+                               std::uint64_t load);
   rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold);
 
   // share_partition_state.cc

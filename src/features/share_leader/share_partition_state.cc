@@ -76,9 +76,9 @@ rt::Task<bool> SharePartition::succeeded(const ShareStateResult* result, std::ui
   } else if (std::optional<Problem> problem = lasting_problem(*result)) {
     const bool altered = result->error == wire::ErrorCode::kFencedStateEpoch;
     if (result->error == wire::ErrorCode::kClusterAuthorizationFailed) {
-      shares_->log().write(base::LogLevel::kError,
-                           "cannot use the share coordinator of {}: this broker lacks ClusterAction",
-                           {name()});
+      shares_->log().write(
+          base::LogLevel::kError,
+          "cannot use the share coordinator of {}: this broker lacks ClusterAction", {name()});
     }
     altered ? unload(std::move(*problem)) : fail_load(std::move(*problem));
   } else {
@@ -90,8 +90,8 @@ rt::Task<bool> SharePartition::succeeded(const ShareStateResult* result, std::ui
   co_return false;
 }
 
-// The state is read twice after a change of leader. The read in our epoch replaces the stored epoch,
-// without which a truncation could no longer be seen, so that is mended before.
+// The state is read twice after a change of leader. The read in our epoch replaces the stored
+// epoch, without which a truncation could no longer be seen, so that is mended before.
 rt::Task<> SharePartition::load() {
   const std::uint64_t load = load_;
   ShareStateClient& states = shares_->shard().share_states();
@@ -131,8 +131,8 @@ rt::Task<> SharePartition::load() {
 }
 
 rt::Task<bool> SharePartition::is_untruncated(const ShareState* state, base::Offset epoch_end) {
-  const std::optional<share::Stored> kept = share::without_truncated(
-      stored_of(*state), epoch_end, led_partition()->replica()->log_end());
+  const std::optional<share::Stored> kept =
+      share::without_truncated(stored_of(*state), epoch_end, led_partition()->replica()->log_end());
   if (!kept) co_return true;
   const std::uint64_t load = load_;
   shares_->loop().mark("share state cut to a truncated log");

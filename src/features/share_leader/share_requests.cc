@@ -125,7 +125,8 @@ void tell(const Problem& problem, ErrorCode& code, std::optional<std::string>& m
 }
 
 base::Milliseconds32 lock_timeout_of(LoopShares& shares, const base::GroupId& group) {
-  return std::chrono::duration_cast<base::Milliseconds32>(shares.settings(group)->own.lock_duration);
+  return std::chrono::duration_cast<base::Milliseconds32>(
+      shares.settings(group)->own.lock_duration);
 }
 
 wire::ShareFetchResponse fetch_response_of(LoopShares& shares, const RequestContext& context,

@@ -39,8 +39,8 @@ class ShareWaiter {
 }  // namespace
 
 bool ShareWork::Part::has_tickets() const {
-  return std::ranges::any_of(items,
-                             [](const ShareItem* item) { return item->acknowledged || item->fence; });
+  return std::ranges::any_of(
+      items, [](const ShareItem* item) { return item->acknowledged || item->fence; });
 }
 
 ShareWork::ShareWork(LoopShares& shares, ShareTerms terms)

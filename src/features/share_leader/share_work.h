@@ -1,7 +1,7 @@
 // ShareWork is what one ShareFetch or ShareAcknowledge does on the loops of its partitions. It
 // visits them in turn, acknowledging and acquiring, so that the limits of the request hold exactly.
-// If that brings no record it waits on all of them, and the first that has records delivers. At last
-// it waits for the state writes. Made and used on the loop of the connection.
+// If that brings no record it waits on all of them, and the first that has records delivers. At
+// last it waits for the state writes. Made and used on the loop of the connection.
 #pragma once
 
 #include <atomic>

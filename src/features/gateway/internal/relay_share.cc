@@ -1,5 +1,5 @@
-// ShareFetch and ShareAcknowledge through a routed listener. The entry keeps the client's session and
-// checks its epochs. Each leader keeps a session for the stream that it is asked on, takes its
+// ShareFetch and ShareAcknowledge through a routed listener. The entry keeps the client's session
+// and checks its epochs. Each leader keeps a session for the stream that it is asked on, takes its
 // partitions from each fetch anew, and releases its locks when the stream closes with the client's
 // connection. All leaders are polled at once, and the first with news ends the wait of the others.
 #include <algorithm>
@@ -140,7 +140,8 @@ class RelayedShare {
     share::Partitions named;
     share::Partitions forgotten;
     for (const auto& topic : topics_) {
-      for (const Named& one : topic.partitions) named.push_back({topic.topic_id, one.partition_index});
+      for (const Named& one : topic.partitions)
+        named.push_back({topic.topic_id, one.partition_index});
     }
     for (const auto& topic : std::exchange(head_.forgotten_topics_data, {})) {
       for (const auto index : topic.partitions) forgotten.push_back({topic.topic_id, index});
@@ -215,8 +216,9 @@ class RelayedShare {
       served = own.frame.value_or(base::ByteChain()).flatten();
     } else {
       Targets& targets = router_->targets();
-      Reply reply = co_await targets.receive(targets.send(leg->node, context, *frame),
-                                             kFetches ? Impatience::kWake : Impatience::kWait, enough);
+      Reply reply =
+          co_await targets.receive(targets.send(leg->node, context, *frame),
+                                   kFetches ? Impatience::kWake : Impatience::kWait, enough);
       if (reply.outcome == Reply::Outcome::kServed) served = std::move(reply.frame);
     }
     if (served) {
