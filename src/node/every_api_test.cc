@@ -491,6 +491,7 @@ void ask_each_of_clients(Test& test) {
 template <class Test>
 void ask_each(Test& test) {
   ask_each_of_clients(test);
+  ask_each_of_share_groups(test);
   test.template each<wire::VoteRequest, wire::VoteResponse>();
   test.template each<wire::BeginQuorumEpochRequest, wire::BeginQuorumEpochResponse>();
   test.template each<wire::EndQuorumEpochRequest, wire::EndQuorumEpochResponse>();
