@@ -68,7 +68,7 @@ BUILD_LIBRARIES=(
   gtest/gtest.h=libgtest-dev gperftools/tcmalloc.h=libgoogle-perftools-dev lz4.h=liblz4-dev
   snappy.h=libsnappy-dev liburing.h=liburing-dev zstd.h=libzstd-dev zlib.h=zlib1g-dev
   google/protobuf=libprotobuf-dev re2/re2.h=libre2-dev openssl/ssl.h=libssl-dev
-  sqlite3.h=libsqlite3-dev google/protobuf/compiler/parser.h=libprotoc-dev
+  sqlite3.h=libsqlite3-dev google/protobuf/compiler/parser.h=libprotoc-dev xxhash.h=libxxhash-dev
   pugixml.hpp=libpugixml-dev
 )
 # Only tests use it, yet it is installed before the first build. Its 32-bit libraries make apt

@@ -48,6 +48,12 @@ struct GroupsSnapshot {
   std::uint64_t share_rebalances = 0;
   std::uint64_t share_states = 0;  // this and the next: of the share coordinators
   std::uint64_t share_state_records = 0;
+  std::uint64_t streams_empty = 0;  // this and the next five: streams groups
+  std::uint64_t streams_not_ready = 0;
+  std::uint64_t streams_assigning = 0;
+  std::uint64_t streams_reconciling = 0;
+  std::uint64_t streams_stable = 0;
+  std::uint64_t streams_rebalances = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t rebalances = 0;

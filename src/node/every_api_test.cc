@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "apis/groups/streams_groups.h"
 #include "apis/handlers.h"
 #include "apis/response_sizes.h"
 #include "apis/share/share_members.h"
@@ -120,9 +121,12 @@ constexpr std::string_view kAdvertised =
     "85 WriteShareGroupState 0-1 broker\n"
     "86 DeleteShareGroupState 0-0 broker\n"
     "87 ReadShareGroupStateSummary 0-1 broker\n"
+    "88 StreamsGroupHeartbeat 0-1 broker\n"
+    "89 StreamsGroupDescribe 0-1 broker\n"
     "90 DescribeShareGroupOffsets 0-1 broker\n"
     "91 AlterShareGroupOffsets 0-0 broker\n"
     "92 DeleteShareGroupOffsets 0-0 broker\n"
+    "93 StreamsGroupTopologyDescriptionUpdate 0-0 broker\n"
     "94 UnregisterController 0-0 broker controller\n";
 
 std::string advertised(const ApiTable& table) {
@@ -325,6 +329,9 @@ void fill(wire::DescribeGroupsRequest& request, const Sample&) {
 void fill(wire::ConsumerGroupDescribeRequest& request, const Sample&) {
   request.group_ids = {base::GroupId("offsets"), base::GroupId("unknown")};
 }
+void fill(wire::StreamsGroupDescribeRequest& request, const Sample&) {
+  request.group_ids = {base::GroupId("offsets"), base::GroupId("unknown")};
+}
 void fill(wire::TxnOffsetCommitRequest& request, const Sample&) {
   request.transactional_id = base::TransactionalId("unknown");
   request.group_id = base::GroupId("offsets");
@@ -443,6 +450,10 @@ void ask_each_of_clients(Test& test) {
   test.template each<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>();
   test.template each<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse>();
   test.template each<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse>();
+  test.template each<wire::StreamsGroupHeartbeatRequest, wire::StreamsGroupHeartbeatResponse>();
+  test.template each<wire::StreamsGroupDescribeRequest, wire::StreamsGroupDescribeResponse>();
+  test.template each<wire::StreamsGroupTopologyDescriptionUpdateRequest,
+                     wire::StreamsGroupTopologyDescriptionUpdateResponse>();
   test.template each<wire::ListGroupsRequest, wire::ListGroupsResponse>();
   test.template each<wire::DescribeGroupsRequest, wire::DescribeGroupsResponse>();
   test.template each<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse>();
@@ -590,6 +601,9 @@ constexpr std::string_view kRightsAsked =
     "TxnOffsetCommit: 4 of 5 unknown\n"
     "ConsumerGroupHeartbeat: 3 of 3 \n"
     "ConsumerGroupDescribe: 8 of 3 offsets, 8 of 3 unknown\n"
+    "StreamsGroupHeartbeat: 3 of 3 \n"
+    "StreamsGroupDescribe: 8 of 3 offsets, 8 of 3 unknown\n"
+    "StreamsGroupTopologyDescriptionUpdate: 3 of 3 \n"
     "ListGroups: 8 of 4 kafka-cluster\n"
     "DescribeGroups: 8 of 3 offsets, 8 of 3 unknown\n"
     "DeleteGroups: 6 of 3 offsets, 6 of 3 unknown\n"

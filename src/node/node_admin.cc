@@ -31,6 +31,15 @@ GroupsSnapshot groups_of(Shard& shard) {
     groups.share_empty += metrics->share_groups_empty;
     groups.share_stable += metrics->share_groups_stable;
     groups.share_rebalances += metrics->share_rebalances;
+    const auto streams = [&](coord::StreamsGroupState state) {
+      return metrics->streams_groups.at(static_cast<std::size_t>(state));
+    };
+    groups.streams_empty += streams(coord::StreamsGroupState::kEmpty);
+    groups.streams_not_ready += streams(coord::StreamsGroupState::kNotReady);
+    groups.streams_assigning += streams(coord::StreamsGroupState::kAssigning);
+    groups.streams_reconciling += streams(coord::StreamsGroupState::kReconciling);
+    groups.streams_stable += streams(coord::StreamsGroupState::kStable);
+    groups.streams_rebalances += metrics->streams_rebalances;
     groups.members += metrics->members;
     groups.offsets += metrics->offsets;
     groups.rebalances += metrics->rebalances_completed;

@@ -26,11 +26,13 @@ NO_ADMIN_CHANGE = {
         DescribeUserScramCredentials DescribeQuorum DescribeCluster DescribeProducers
         DescribeTransactions ListTransactions ConsumerGroupDescribe ListConfigResources
         DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource
-        ReadSchemas""",
+        ReadSchemas
+        StreamsGroupDescribe""",
     "the daily work of producers and consumers": """Produce InitProducerId AddPartitionsToTxn
         AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup ShareFetch
         ShareAcknowledge
-        ConsumerGroupHeartbeat""",
+        ConsumerGroupHeartbeat
+        StreamsGroupHeartbeat StreamsGroupTopologyDescriptionUpdate""",
     "the entry is that of the login, or of the request inside": """SaslHandshake SaslAuthenticate
         Envelope""",
     "what nodes report of themselves": """Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot

@@ -27,7 +27,7 @@ PLANTED = {"AlterConfigs request", "IncrementalAlterConfigs request", "CreateTop
            "DescribeConfigs response", "CreateTopics response", "ConfigRecord"}
 HARMLESS = {"AlterClientQuotas request", "DescribeClientQuotas response", "ClientQuotaRecord",
             "PlanFork response", "VisitSource response",  # topic settings
-            "StreamsGroupHeartbeat request", "StreamsGroupDescribe response"}  # not served
+            "StreamsGroupHeartbeat request", "StreamsGroupDescribe response"}  # and client tags
 
 
 def test_every_message_that_could_hold_a_secret_is_tried(_folder):

@@ -82,6 +82,22 @@ void print_share_tables(const survey::GroupLag& lag, base::Timestamp now) {
   members.print();
 }
 
+// Of a streams group.
+void print_task_table(const client::GroupDescription& group) {
+  const auto listed = [](const std::vector<std::string>& tasks) {
+    std::string list;
+    for (const std::string& task : tasks) list += (list.empty() ? "" : ",") + task;
+    return tasks.empty() ? std::string(kNone) : list;
+  };
+  Table members({"MEMBER", "CLIENT", "ACTIVE TASKS", "STANDBY TASKS"});
+  for (const client::DescribedMember& member : group.members) {
+    members.add(
+        {member.id, member.client_id, listed(member.active_tasks), listed(member.standby_tasks)});
+  }
+  std::cout << "\n";
+  members.print();
+}
+
 void print_group(const survey::GroupLag& lag, base::Timestamp now) {
   const auto& group = lag.group;
   std::cout << escaped(group.id.value()) << "  " << group.state;
@@ -116,6 +132,7 @@ void print_group(const survey::GroupLag& lag, base::Timestamp now) {
     table.add(std::move(row));
   }
   table.print();
+  if (group.type == "streams" && !group.members.empty()) print_task_table(group);
 }
 
 json::value rebalance_document(const std::optional<wire::LastRebalance>& last) {
@@ -135,6 +152,10 @@ json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
                                    {"host", member.host},
                                    {"type", member.classic ? "classic" : lag.group.type},
                                    {"partitions", member.assigned.size()}});
+    if (lag.group.type != "streams") continue;
+    json::object& tasks = members.back().get_object();
+    tasks["active_tasks"] = json::array(member.active_tasks.begin(), member.active_tasks.end());
+    tasks["standby_tasks"] = json::array(member.standby_tasks.begin(), member.standby_tasks.end());
   }
   json::array partitions;
   for (const survey::PartitionLag& partition : lag.partitions) {

@@ -257,6 +257,14 @@ constexpr GroupsMetric kShareGroupStates[] = {
     {"stable", [](const ShardSnapshot& s) { return s.groups.share_stable; }},
 };
 
+constexpr GroupsMetric kStreamsGroupsByState[] = {
+    {"empty", [](const ShardSnapshot& s) { return s.groups.streams_empty; }},
+    {"not_ready", [](const ShardSnapshot& s) { return s.groups.streams_not_ready; }},
+    {"assigning", [](const ShardSnapshot& s) { return s.groups.streams_assigning; }},
+    {"reconciling", [](const ShardSnapshot& s) { return s.groups.streams_reconciling; }},
+    {"stable", [](const ShardSnapshot& s) { return s.groups.streams_stable; }},
+};
+
 constexpr GroupsMetric kGroupsMetrics[] = {
     {"numgroups", &classic_groups},
     {"numgroupsempty", [](const ShardSnapshot& s) { return s.groups.empty; }},
@@ -285,6 +293,12 @@ void kafka_groups(MetricsText& text, const NodeMetrics& metrics) {
   text.describe(kByState, "gauge", "Groups of the consumer protocol that this broker coordinates.");
   for (const GroupsMetric& state : kConsumerGroupStates) {
     text.value(kByState, {{"state", state.name}}, sum(metrics.node, state.of));
+  }
+  constexpr std::string_view kOfStreams =
+      "kafka_server_group_coordinator_metrics_streams_group_count";
+  text.describe(kOfStreams, "gauge", "Streams groups that this broker coordinates.");
+  for (const GroupsMetric& state : kStreamsGroupsByState) {
+    text.value(kOfStreams, {{"state", state.name}}, sum(metrics.node, state.of));
   }
 }
 

@@ -91,7 +91,8 @@ constexpr ShardMetric kShardMetrics[] = {
     {"moldau_groups_rebalancing", "gauge", "Of these, groups whose members wait for each other.",
      [](const ShardSnapshot& s) {
        return static_cast<double>(s.groups.preparing_rebalance + s.groups.completing_rebalance +
-                                  s.groups.consumer_assigning + s.groups.consumer_reconciling);
+                                  s.groups.consumer_assigning + s.groups.consumer_reconciling +
+                                  s.groups.streams_assigning + s.groups.streams_reconciling);
      }},
     {"moldau_group_members", "gauge", "Their members.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.members); }},
@@ -101,7 +102,7 @@ constexpr ShardMetric kShardMetrics[] = {
      "Rebalances of classic groups that came to their end, and new epochs of the others.",
      [](const ShardSnapshot& s) {
        return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances +
-                                  s.groups.share_rebalances);
+                                  s.groups.share_rebalances + s.groups.streams_rebalances);
      }},
     {"moldau_offset_commits_total", "counter", "Offsets committed, by partition.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offset_commits); }},

@@ -7,6 +7,7 @@
 #include "apis/admin/voter_changes.h"
 #include "apis/forward.h"
 #include "apis/groups/consumer_groups.h"
+#include "apis/groups/streams_groups.h"
 #include "apis/handlers.h"
 #include "apis/security/acls.h"
 #include "apis/security/credentials.h"
@@ -192,9 +193,12 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kEntry, by_broker<&handle_write_share_state>()),
     routed(kEntry, by_broker<&handle_delete_share_state>()),
     routed(kEntry, by_broker<&handle_summarize_share_state>()),
+    routed(kGroup, by_broker<&handle_streams_group_heartbeat>()),
+    routed(kGroup, by_broker<&handle_streams_group_describe>()),
     routed(kGroup, by_broker<&handle_describe_share_offsets>()),
     routed(kGroup, by_broker<&handle_alter_share_offsets>()),
     routed(kGroup, by_broker<&handle_delete_share_offsets>()),
+    routed(kGroup, by_broker<&handle_topology_description_update>()),
     forwarded<wire::UnregisterControllerRequest, Operation::kAlter>(),
 });
 

@@ -53,16 +53,44 @@ wire::ErrorCode told(wire::ErrorCode error) {
 
 }  // namespace
 
-rt::Task<Failed> auto_create_topics(ApiContext& shard, RequestContext context,
-                                    std::set<base::TopicName> names) {
+rt::Task<std::map<base::TopicName, TopicNotCreated>> create_topics_as_caller(
+    ApiContext* shard, RequestContext context,
+    std::vector<wire::CreateTopicsRequest::CreatableTopic> topics) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = kAutoCreateTimeout;
+  request.topics = std::move(topics);
+  const auto frame =
+      wire::request_frame(request, kVersion, context.correlation_id, context.client_id);
+  std::optional<wire::CreateTopicsResponse> created;
+  if (frame) {
+    auto envelope = envelope_of(context, frame->flatten().slice(sizeof(std::int32_t)));
+    created = co_await rt::call(shard->loop(), shard->broker().loop0(),
+                                ask(shard->broker(), std::move(envelope)));
+  }
+  std::map<base::TopicName, TopicNotCreated> failed;
+  if (!created) {
+    for (const auto& topic : request.topics) {
+      failed[topic.name] = {wire::ErrorCode::kRequestTimedOut, "No controller has responded."};
+    }
+    co_return failed;
+  }
+  for (const auto& topic : created->topics) {
+    const wire::ErrorCode code = topic.error_code;
+    if (code == wire::ErrorCode::kNone || code == wire::ErrorCode::kTopicAlreadyExists) continue;
+    failed[topic.name] = {code, topic.error_message.value_or(wire::to_string(code))};
+  }
+  co_return failed;
+}
+
+rt::Task<Failed> auto_create_topics(ApiContext& shard, RequestContext context,
+                                    std::set<base::TopicName> names) {
+  std::vector<wire::CreateTopicsRequest::CreatableTopic> topics;
   const config::BrokerConfig& config = shard.broker().config();
   // The controller applies the floor only where the request has no number.
   const bool below_floor = config.topics.replication_factor <
                            config::replication_floor(layers_of(shard, *shard.image()));
   for (const base::TopicName& name : names) {
-    auto& topic = request.topics.emplace_back();
+    auto& topic = topics.emplace_back();
     topic.name = name;
     topic.num_partitions = -1;
     topic.replication_factor = -1;
@@ -72,22 +100,9 @@ rt::Task<Failed> auto_create_topics(ApiContext& shard, RequestContext context,
     }
   }
   Failed failed;
-  const auto frame =
-      wire::request_frame(request, kVersion, context.correlation_id, context.client_id);
-  std::optional<wire::CreateTopicsResponse> created;
-  if (frame) {
-    auto envelope = envelope_of(context, frame->flatten().slice(sizeof(std::int32_t)));
-    created = co_await rt::call(shard.loop(), shard.broker().loop0(),
-                                ask(shard.broker(), std::move(envelope)));
-  }
-  if (!created) {
-    for (const auto& name : names) failed.emplace(name, wire::ErrorCode::kLeaderNotAvailable);
-    co_return failed;
-  }
-  for (const auto& topic : created->topics) {
-    const bool there = topic.error_code == wire::ErrorCode::kNone ||
-                       topic.error_code == wire::ErrorCode::kTopicAlreadyExists;
-    if (!there) failed.emplace(topic.name, told(topic.error_code));
+  for (const auto& [name, why] :
+       co_await create_topics_as_caller(&shard, std::move(context), std::move(topics))) {
+    failed.emplace(name, told(why.code));
   }
   co_return failed;
 }

@@ -114,11 +114,11 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kDeleteGroups, kIncrementalAlterConfigs, kAlterPartitionReassignments, kOffsetDelete,
       kAlterClientQuotas, kAlterUserScramCredentials, kDescribeQuorum, kUpdateFeatures,
       kDescribeCluster, kUnregisterBroker, kUnregisterController, kAddRaftVoter, kRemoveRaftVoter,
-      kPlanFork, kStageFork, kManageLink, kShareAcknowledge, kAlterShareGroupOffsets,
-      kDeleteShareGroupOffsets,
+      kPlanFork, kStageFork, kManageLink, kStreamsGroupTopologyDescriptionUpdate, kShareAcknowledge,
+      kAlterShareGroupOffsets, kDeleteShareGroupOffsets,
       // What the member has stored, which counts against moldau.groups.bytes. A group cannot settle
       // while its members wait for each other's memory.
-      kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat, kShareGroupHeartbeat,
+      kJoinGroup, kSyncGroup, kConsumerGroupHeartbeat, kStreamsGroupHeartbeat, kShareGroupHeartbeat,
       // Only nodes send these, and they never wait. The broker has charged what an Envelope holds.
       kVote, kBeginQuorumEpoch, kEndQuorumEpoch, kAlterPartition, kEnvelope, kFetchSnapshot,
       kBrokerRegistration, kBrokerHeartbeat, kAllocateProducerIds, kControllerRegistration,
@@ -159,6 +159,7 @@ std::optional<std::size_t> bytes_from_here(ApiContext& shard, const Request& req
     case kListGroups:
     case kDescribeGroups:
     case kConsumerGroupDescribe:
+    case kStreamsGroupDescribe:
     case kShareGroupDescribe:
       return sizes.groups();
     case kListTransactions:

@@ -14,6 +14,8 @@
 #include "coord/internal/response_error.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
+#include "coord/internal/streams_requests.h"
+#include "coord/internal/streams_step.h"
 #include "coord/refusal.h"
 
 namespace moldau::coord {
@@ -73,6 +75,9 @@ void GroupCoordinator::activate(const Moment& moment) {
     }
     if (stored != nullptr && stored->type == GroupType::kShare)
       watch_share_members(shard, step, id);
+    if (stored != nullptr && stored->type == GroupType::kStreams) {
+      StreamsStep(shard, step, id).watch_members();
+    }
     if (stored == nullptr || !stored->metadata || stored->metadata->members.empty()) continue;
     ClassicGroup& group = shard.live.add(ClassicGroup(id, *stored->metadata));
     for (auto& [member_id, member] : group.members()) restart_session(step, group, member);
@@ -141,6 +146,14 @@ Output GroupCoordinator::step(const Caller& caller, const ShareRequest& request,
   return serve(*shard_, caller, request, moment, serve_share_group);
 }
 
+Output GroupCoordinator::step(const Caller& caller,
+                              const wire::StreamsGroupHeartbeatRequest& request,
+                              MissingTopics* missing, const Moment& moment) {
+  return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
+    streams_heartbeat(shard, step, caller, request, *missing);
+  });
+}
+
 Output GroupCoordinator::step(const Caller& caller, const wire::TxnOffsetCommitRequest& request,
                               std::uint64_t guard, const Moment& moment) {
   return serve(*shard_, caller, request, moment, [&](Shard& shard, Step& step, const auto&...) {
@@ -205,16 +218,16 @@ Output GroupCoordinator::step(Tick, const Moment& moment) {
       run_timers(shard, step, group);
       shard.touched(id);
     }
-    for (std::size_t i = 0; i < kGroupsInTickMax && shard.consumers.wake_at() <= moment.now &&
-                            step.records.size() < kRecordsInTickMax;
-         ++i) {
-      run_consumer_timers(shard, step);
-    }
-    for (std::size_t i = 0; i < kGroupsInTickMax && shard.shares.wake_at() <= moment.now &&
-                            step.records.size() < kRecordsInTickMax;
-         ++i) {
-      run_share_timers(shard, step);
-    }
+    const auto run_due = [&](const auto& groups, void (*run)(Shard&, Step&)) {
+      for (std::size_t i = 0; i < kGroupsInTickMax && groups.wake_at() <= moment.now &&
+                              step.records.size() < kRecordsInTickMax;
+           ++i) {
+        run(shard, step);
+      }
+    };
+    run_due(shard.consumers, run_consumer_timers);
+    run_due(shard.shares, run_share_timers);
+    run_due(shard.streams, run_streams_timers);
     run_upkeep(shard, step);
   }
   return finish(shard, std::move(step));
@@ -225,7 +238,7 @@ base::Instant GroupCoordinator::wake_at() const {
   if (!shard.active) return base::kNever;
   if (shard.appends.full()) return shard.appends.wake_at();
   return std::min({shard.appends.wake_at(), shard.live.wake_at(), shard.consumers.wake_at(),
-                   shard.shares.wake_at(), shard.upkeep.wake_at()});
+                   shard.shares.wake_at(), shard.streams.wake_at(), shard.upkeep.wake_at()});
 }
 
 void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
@@ -276,6 +289,11 @@ wire::ShareGroupDescribeResponse GroupCoordinator::describe_share_groups(
 
 std::optional<Places> GroupCoordinator::share_partitions(const base::GroupId& id) const {
   return coord::share_partitions(*shard_, id);
+}
+
+wire::StreamsGroupDescribeResponse GroupCoordinator::describe_streams_groups(
+    const wire::StreamsGroupDescribeRequest& request) const {
+  return coord::describe_streams_groups(*shard_, request);
 }
 
 GroupMetrics GroupCoordinator::metrics() const { return metrics_of(*shard_); }

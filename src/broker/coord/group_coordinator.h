@@ -25,13 +25,13 @@
 //   metadata  set_image() for each image; a topic was deleted: topics_deleted().
 //   resigned  resign(), give its answers, drop the object.
 //
-// Not served: streams groups. Their records are left as they are and such a group
-// refuses members and deletion. Sources, in group-coordinator (4.4): GroupMetadataManager.java,
+// Sources, in group-coordinator (4.4): GroupMetadataManager.java,
 // OffsetMetadataManager.java, GroupCoordinatorService.java; KIP-134, 211, 345, 394, 447, 800, 814,
-// 848, 1251.
+// 848, 1071, 1251.
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <limits>
@@ -50,6 +50,7 @@
 #include "base/time.h"
 #include "coord/coordinator_core.h"
 #include "coord/share_requests.h"
+#include "coord/streams_settings.h"
 #include "wire/consumer_group_describe_request.h"
 #include "wire/consumer_group_describe_response.h"
 #include "wire/consumer_group_heartbeat_request.h"
@@ -76,6 +77,10 @@
 #include "wire/offset_fetch_response.h"
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
+#include "wire/streams_group_describe_request.h"
+#include "wire/streams_group_describe_response.h"
+#include "wire/streams_group_heartbeat_request.h"
+#include "wire/streams_group_heartbeat_response.h"
 #include "wire/sync_group_request.h"
 #include "wire/sync_group_response.h"
 #include "wire/txn_offset_commit_request.h"
@@ -155,6 +160,7 @@ struct GroupSettings {
   base::Milliseconds32 commit_timeout{5'000};              // offsets.commit.timeout.ms
   ConsumerSettings consumers;
   ShareSettings shares;
+  StreamsSettings streams;
 };
 
 struct Caller {
@@ -201,7 +207,7 @@ using Response =
                  wire::LeaveGroupResponse, wire::OffsetCommitResponse, OffsetFetchResponseGroup,
                  wire::OffsetDeleteResponse, wire::DeleteGroupsResponse,
                  wire::ConsumerGroupHeartbeatResponse, wire::TxnOffsetCommitResponse,
-                 MarkerResponse, ShareOutcome>;
+                 wire::StreamsGroupHeartbeatResponse, MarkerResponse, ShareOutcome>;
 
 struct Answer {
   Token token = 0;
@@ -252,6 +258,7 @@ struct GroupMetrics {
   std::uint64_t consumer_groups_stable = 0;
   std::uint64_t share_groups_empty = 0;
   std::uint64_t share_groups_stable = 0;
+  std::array<std::uint64_t, kStreamsGroupStates> streams_groups{};  // by StreamsGroupState
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
   std::uint64_t batches_in_flight = 0;
@@ -260,6 +267,7 @@ struct GroupMetrics {
   std::uint64_t rebalances_completed = 0;
   std::uint64_t consumer_rebalances = 0;  // group epochs
   std::uint64_t share_rebalances = 0;     // likewise
+  std::uint64_t streams_rebalances = 0;   // likewise
   std::uint64_t offset_commits = 0;       // by partition, as the next two
   std::uint64_t offset_expirations = 0;
   std::uint64_t offset_deletions = 0;
@@ -299,6 +307,9 @@ class GroupCoordinator {
   // The driver does the outcome's work, and steps again with ShareWorkDone.
   [[nodiscard]] Output step(const Caller& caller, const ShareRequest& request,
                             const Moment& moment);
+  // It sets `missing` during the call. They count only if the response has no error.
+  [[nodiscard]] Output step(const Caller& caller, const wire::StreamsGroupHeartbeatRequest& request,
+                            MissingTopics* missing, const Moment& moment);
   // Topics that do not exist, or may not be read, are the driver's to refuse; the others carry
   // their name and their id in all versions.
   [[nodiscard]] Output step(const Caller& caller, const wire::OffsetCommitRequest& request,
@@ -352,6 +363,8 @@ class GroupCoordinator {
   // Those that have state; nothing unless it is a share group.
   [[nodiscard]] std::optional<std::vector<base::TopicIdPartition>> share_partitions(
       const base::GroupId& id) const;
+  [[nodiscard]] wire::StreamsGroupDescribeResponse describe_streams_groups(
+      const wire::StreamsGroupDescribeRequest& request) const;
   // Of the groups that do not belong to partition `own` of so many. Looks at every group.
   [[nodiscard]] std::vector<MovedOffsets> misplaced(base::PartitionIndex own,
                                                     std::int32_t partitions) const;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "coord/group_coordinator.h"
+#include "metadata/delta.h"
 #include "metadata/image.h"
 
 namespace {
@@ -40,11 +41,50 @@ void join_by_heartbeat(coord::GroupCoordinator& coordinator, const base::GroupId
   static_cast<void>(coordinator.step(caller, request, &match, moment));
 }
 
+// With an older topology than any, so that the stored one counts.
+void join_with_tasks(coord::GroupCoordinator& coordinator, const base::GroupId& group,
+                     coord::Token token, const coord::Moment& moment) {
+  const coord::Caller caller{
+      .token = token, .version = 1, .client_id = "client", .client_host = "/::1"};
+  wire::StreamsGroupHeartbeatRequest request;
+  request.group_id = group;
+  request.member_id = "m";
+  request.rebalance_timeout_ms = std::chrono::seconds(10);
+  request.topology.emplace().epoch = -1;
+  request.active_tasks = request.standby_tasks = request.warmup_tasks.emplace();
+  request.user_endpoint.emplace();
+  coord::MissingTopics missing;
+  static_cast<void>(coordinator.step(caller, request, &missing, moment));
+  wire::StreamsGroupDescribeRequest describe;
+  describe.group_ids = {group};
+  static_cast<void>(coordinator.describe_streams_groups(describe));
+}
+
+// One topic, so that a topology can be ready.
+std::shared_ptr<const metadata::Image> image_with_a_topic() {
+  const metadata::Image empty;
+  metadata::Delta delta(empty);
+  wire::TopicRecord topic;
+  topic.name = base::TopicName("t");
+  topic.topic_id = base::TopicId(base::Uuid{.msb = 1, .lsb = 1});
+  const bool has_topic = delta.apply({.record = topic, .version = 0}).has_value();
+  wire::PartitionRecord partition;
+  partition.topic_id = topic.topic_id;
+  partition.partition_id = base::PartitionIndex(0);
+  partition.replicas = partition.isr = {base::BrokerId(1)};
+  const bool has_partition = delta.apply({.record = partition, .version = 0}).has_value();
+  ASSERT(has_topic && has_partition);
+  return std::make_shared<const metadata::Image>(delta.take_image());
+}
+
 void run(coord::GroupCoordinator& coordinator) {
   coord::Moment moment{.now = base::Instant{std::chrono::hours(1)}, .wall = base::Timestamp(0)};
+  coordinator.set_image(image_with_a_topic());
   coordinator.activate(moment);
   coord::Token token = 1;
   for (const auto& group : coordinator.list_groups({}).groups) {
+    if (group.group_type == "streams")
+      join_with_tasks(coordinator, group.group_id, token++, moment);
     const coord::Caller caller{
         .token = token++, .version = 9, .client_id = "client", .client_host = "/::1"};
     wire::JoinGroupRequest join;

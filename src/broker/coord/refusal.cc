@@ -89,6 +89,24 @@ wire::ConsumerGroupDescribeResponse refusal(const wire::ConsumerGroupDescribeReq
   return response;
 }
 
+wire::StreamsGroupHeartbeatResponse refusal(const wire::StreamsGroupHeartbeatRequest&, std::int16_t,
+                                            ErrorCode error) {
+  wire::StreamsGroupHeartbeatResponse response;
+  response.error_code = error;
+  return response;
+}
+
+wire::StreamsGroupDescribeResponse refusal(const wire::StreamsGroupDescribeRequest& request,
+                                           std::int16_t, ErrorCode error) {
+  wire::StreamsGroupDescribeResponse response;
+  for (const base::GroupId& id : request.group_ids) {
+    auto& described = response.groups.emplace_back();
+    described.group_id = id;
+    described.error_code = error;
+  }
+  return response;
+}
+
 OffsetFetchResponseGroup refusal(const OffsetFetchRequestGroup& request, std::int16_t version,
                                  ErrorCode error) {
   OffsetFetchResponseGroup response;

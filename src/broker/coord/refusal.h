@@ -34,6 +34,10 @@ namespace moldau::coord {
                                    wire::ErrorCode error);
 [[nodiscard]] wire::ShareGroupDescribeResponse refusal(
     const wire::ShareGroupDescribeRequest& request, std::int16_t version, wire::ErrorCode error);
+[[nodiscard]] wire::StreamsGroupHeartbeatResponse refusal(
+    const wire::StreamsGroupHeartbeatRequest& request, std::int16_t version, wire::ErrorCode error);
+[[nodiscard]] wire::StreamsGroupDescribeResponse refusal(
+    const wire::StreamsGroupDescribeRequest& request, std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] OffsetFetchResponseGroup refusal(const OffsetFetchRequestGroup& request,
                                                std::int16_t version, wire::ErrorCode error);
 [[nodiscard]] wire::OffsetDeleteResponse refusal(const wire::OffsetDeleteRequest& request,

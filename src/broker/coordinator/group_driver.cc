@@ -35,6 +35,13 @@ std::expected<const coord::GroupCoordinator*, wire::ErrorCode> GroupDriver::read
   return core_.get();
 }
 
+wire::StreamsGroupDescribeResponse GroupDriver::describe(
+    const wire::StreamsGroupDescribeRequest& request, std::int16_t version) const {
+  const wire::ErrorCode error = refusal_error();
+  return error == wire::ErrorCode::kNone ? core_->describe_streams_groups(request)
+                                         : coord::refusal(request, version, error);
+}
+
 rt::Task<wire::ErrorCode> GroupDriver::write_marker(coord::TxnMarker marker) {
   const coord::MarkerResponse response = co_await serve(GroupCaller{}, marker);
   switch (response.error_code) {

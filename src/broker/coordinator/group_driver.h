@@ -49,6 +49,8 @@ class GroupDriver final : public CoordinatorRuntime {
                                                       std::int16_t version) const;
   [[nodiscard]] wire::ConsumerGroupDescribeResponse describe(
       const wire::ConsumerGroupDescribeRequest& request, std::int16_t version) const;
+  [[nodiscard]] wire::StreamsGroupDescribeResponse describe(
+      const wire::StreamsGroupDescribeRequest& request, std::int16_t version) const;
   // For queries. Valid until the next await.
   [[nodiscard]] std::expected<const coord::GroupCoordinator*, wire::ErrorCode> reader() const;
   // Ends a transaction's offsets, in order with the commits. Responds when the marker is committed,

@@ -50,6 +50,26 @@ coord::ShareSettings share_settings_of(const config::ShareMemberSettings& groups
       .size_max = groups.members_max};
 }
 
+coord::StreamsSettings streams_settings_of(const config::StreamsGroupSettings& groups) {
+  return {.session_timeout = short_of(groups.session_timeout),
+          .session_timeout_min = short_of(groups.session_timeout_min),
+          .session_timeout_max = short_of(groups.session_timeout_max),
+          .heartbeat_interval = short_of(groups.heartbeat_interval),
+          .heartbeat_interval_min = short_of(groups.heartbeat_interval_min),
+          .heartbeat_interval_max = short_of(groups.heartbeat_interval_max),
+          .assignment_interval = short_of(groups.assignment_interval),
+          .assignment_interval_min = short_of(groups.assignment_interval_min),
+          .assignment_interval_max = short_of(groups.assignment_interval_max),
+          .task_offset_interval = short_of(groups.task_offset_interval),
+          .task_offset_interval_min = short_of(groups.task_offset_interval_min),
+          .initial_delay = short_of(groups.initial_delay),
+          .size_max = groups.members_max,
+          .standbys = groups.standbys,
+          .standbys_max = groups.standbys_max,
+          .acceptable_recovery_lag = groups.acceptable_recovery_lag,
+          .rack_tags = groups.rack_tags};
+}
+
 coord::GroupSettings settings_of(const config::BrokerConfig& config) {
   const config::GroupSettings& groups = config.groups;
   const config::OffsetsSettings& offsets = config.offsets;
@@ -62,7 +82,8 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
           .retention_check_interval = offsets.retention_check_interval,
           .commit_timeout = short_of(offsets.commit_timeout),
           .consumers = consumer_settings_of(config),
-          .shares = share_settings_of(config::resolve_share_members(config.layers))};
+          .shares = share_settings_of(config::resolve_share_members(config.layers)),
+          .streams = streams_settings_of(config.streams_groups)};
 }
 
 }  // namespace

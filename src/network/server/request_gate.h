@@ -14,9 +14,9 @@ namespace moldau::broker {
   using enum wire::ApiKey;
   if (frame_bytes > kBriefFrameBytes) return false;
   return key == kApiVersions || key == kSaslHandshake || key == kSaslAuthenticate ||
-         key == kHeartbeat || key == kConsumerGroupHeartbeat || key == kOffsetCommit ||
-         key == kProduce || key == kListOffsets || key == kOffsetForLeaderEpoch ||
-         key == kWriteTxnMarkers || key == kAddPartitionsToTxn;
+         key == kHeartbeat || key == kConsumerGroupHeartbeat || key == kStreamsGroupHeartbeat ||
+         key == kOffsetCommit || key == kProduce || key == kListOffsets ||
+         key == kOffsetForLeaderEpoch || key == kWriteTxnMarkers || key == kAddPartitionsToTxn;
 }
 
 // The response may hold all that a node stores of its kind. An edge or a routed listener cannot
@@ -24,8 +24,8 @@ namespace moldau::broker {
 [[nodiscard]] constexpr bool gathers_state(wire::ApiKey key) {
   using enum wire::ApiKey;
   return key == kListGroups || key == kDescribeGroups || key == kConsumerGroupDescribe ||
-         key == kOffsetFetch || key == kListTransactions || key == kDescribeTransactions ||
-         key == kDescribeProducers || key == kDescribeLogDirs;
+         key == kStreamsGroupDescribe || key == kOffsetFetch || key == kListTransactions ||
+         key == kDescribeTransactions || key == kDescribeProducers || key == kDescribeLogDirs;
 }
 
 }  // namespace moldau::broker

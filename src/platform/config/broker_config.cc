@@ -373,6 +373,7 @@ LoadedConfig load(const Properties& properties) {
   read_controller(values, config.controller);
   read_groups(values, config.groups, config.offsets);
   internal::read_consumer_groups(values, config.consumer_groups);
+  internal::read_streams_groups(values, config.streams_groups);
   internal::read_transactions(values, config);
   config.log.topic_defaults = resolve_topic(config.layers, {});
   internal::check_settings(values, config);

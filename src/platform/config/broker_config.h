@@ -25,6 +25,7 @@
 #include "config/properties.h"
 #include "config/relay_settings.h"
 #include "config/routing_settings.h"
+#include "config/streams_group_settings.h"
 #include "config/token_settings.h"
 #include "config/topic_config.h"
 #include "config/transaction_settings.h"
@@ -288,6 +289,7 @@ struct BrokerConfig {
   ControllerSettings controller;
   GroupSettings groups;
   ConsumerGroupSettings consumer_groups;
+  StreamsGroupSettings streams_groups;
   OffsetsSettings offsets;
   TransactionSettings transactions;
 

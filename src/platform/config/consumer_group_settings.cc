@@ -1,4 +1,4 @@
-// Reads and checks group.consumer.*. Source: GroupCoordinatorConfig.java (4.4).
+// Reads and checks group.consumer.* and group.streams.*. Source: GroupCoordinatorConfig.java (4.4).
 #include "config/consumer_group_settings.h"
 
 #include <algorithm>
@@ -45,6 +45,12 @@ bool has_word(const std::vector<std::string>& words, std::string_view lower_case
   });
 }
 
+std::string joined_by_commas(const std::vector<std::string>& words) {
+  std::string list;
+  for (const std::string& word : words) list += (list.empty() ? "" : ",") + word;
+  return list;
+}
+
 }  // namespace
 
 void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups) {
@@ -76,6 +82,28 @@ void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups) {
                  heartbeat + " (" + std::to_string(groups.heartbeat_interval.count()) +
                      ") must be less than " + session + " (" +
                      std::to_string(groups.session_timeout.count()) + ")");
+}
+
+void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups) {
+  groups.session_timeout = values.milliseconds("group.streams.session.timeout.ms");
+  groups.session_timeout_min = values.milliseconds("group.streams.min.session.timeout.ms");
+  groups.session_timeout_max = values.milliseconds("group.streams.max.session.timeout.ms");
+  groups.heartbeat_interval = values.milliseconds("group.streams.heartbeat.interval.ms");
+  groups.heartbeat_interval_min = values.milliseconds("group.streams.min.heartbeat.interval.ms");
+  groups.heartbeat_interval_max = values.milliseconds("group.streams.max.heartbeat.interval.ms");
+  groups.assignment_interval = values.milliseconds("group.streams.assignment.interval.ms");
+  groups.assignment_interval_min = values.milliseconds("group.streams.min.assignment.interval.ms");
+  groups.assignment_interval_max = values.milliseconds("group.streams.max.assignment.interval.ms");
+  groups.task_offset_interval = values.milliseconds("group.streams.task.offset.interval.ms");
+  groups.task_offset_interval_min =
+      values.milliseconds("group.streams.min.task.offset.interval.ms");
+  groups.initial_delay = values.milliseconds("group.streams.initial.rebalance.delay.ms");
+  groups.members_max = values.int32("group.streams.max.size");
+  groups.standbys = values.int32("group.streams.num.standby.replicas");
+  groups.standbys_max = values.int32("group.streams.max.standby.replicas");
+  groups.acceptable_recovery_lag = values.int64("group.streams.acceptable.recovery.lag");
+  groups.rack_tags = joined_by_commas(values.list("group.streams.rack.aware.assignment.tags"));
+  groups.enabled = has_word(values.list("group.coordinator.rebalance.protocols"), "streams");
 }
 
 }  // namespace moldau::config::internal

@@ -1,6 +1,7 @@
 #include "client/group_admin.h"
 
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <utility>
 
@@ -32,6 +33,8 @@
 #include "wire/reader.h"
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
+#include "wire/streams_group_describe_request.h"
+#include "wire/streams_group_describe_response.h"
 
 namespace moldau::client {
 namespace {
@@ -50,6 +53,9 @@ ErrorCode first_error(const wire::DescribeGroupsResponse& answer) {
   return answer.groups.empty() ? ErrorCode::kNone : answer.groups[0].error_code;
 }
 ErrorCode first_error(const wire::ConsumerGroupDescribeResponse& answer) {
+  return answer.groups.empty() ? ErrorCode::kNone : answer.groups[0].error_code;
+}
+ErrorCode first_error(const wire::StreamsGroupDescribeResponse& answer) {
   return answer.groups.empty() ? ErrorCode::kNone : answer.groups[0].error_code;
 }
 ErrorCode first_error(const wire::DeleteGroupsResponse& answer) {
@@ -160,6 +166,56 @@ std::vector<base::TopicPartition> assigned_to(const Assignment& assignment) {
   return partitions;
 }
 
+using TaskLists = std::vector<wire::StreamsGroupDescribeResponse::TaskIds>;
+// By subtopology, each topic with its number of partitions.
+using TopicsRead = std::map<std::string, std::map<base::TopicName, std::size_t>>;
+
+std::vector<std::string> task_names(const TaskLists& lists) {
+  std::vector<std::string> names;
+  for (const auto& list : lists) {
+    for (const base::PartitionIndex index : list.partitions) {
+      names.push_back(list.subtopology_id + "_" + std::to_string(index.value()));
+    }
+  }
+  return names;
+}
+
+// A subtopology has as many tasks as the largest of its topics has partitions, so only where it has
+// several can a task lack a partition of one.
+rt::Task<TopicsRead> topics_read(Cluster* cluster,
+                                 wire::StreamsGroupDescribeResponse::Topology topology) {
+  constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
+  TopicsRead read;
+  if (!topology.subtopologies) co_return read;
+  for (const auto& part : *topology.subtopologies) {
+    auto& topics = read[part.subtopology_id];
+    for (const base::TopicName& name : part.source_topics) topics[name] = kAll;
+    for (const auto& topic : part.repartition_source_topics) topics[topic.name] = kAll;
+    if (topics.size() < 2) continue;
+    for (auto& [name, partitions] : topics) {
+      const auto topic = co_await cluster->topic(name);
+      if (topic) partitions = topic->partitions.size();
+    }
+  }
+  co_return read;
+}
+
+std::vector<base::TopicPartition> partitions_of_tasks(const TaskLists& lists,
+                                                      const TopicsRead& read) {
+  std::vector<base::TopicPartition> partitions;
+  for (const auto& list : lists) {
+    const auto topics = read.find(list.subtopology_id);
+    if (topics == read.end()) continue;
+    for (const auto& [name, count] : topics->second) {
+      for (const base::PartitionIndex index : list.partitions) {
+        if (std::cmp_less(index.value(), count)) partitions.push_back({name, index});
+      }
+    }
+  }
+  std::ranges::sort(partitions);
+  return partitions;
+}
+
 }  // namespace
 
 rt::Task<ClientResult<base::BrokerId>> GroupAdmin::coordinator(base::GroupId group) {
@@ -252,7 +308,8 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe(base::GroupId grou
   auto described = co_await describe_classic(group);
   // That is also what one hears of a group with the newer protocol.
   if (described || described.error().code != ErrorCode::kGroupIdNotFound) co_return described;
-  for (const auto way : {&GroupAdmin::describe_new, &GroupAdmin::describe_share}) {
+  for (const auto way :
+       {&GroupAdmin::describe_new, &GroupAdmin::describe_share, &GroupAdmin::describe_streams}) {
     auto newer = co_await (this->*way)(group);
     if (newer || !is_of_other_type(newer.error())) co_return newer;
   }
@@ -346,6 +403,42 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_share(base::GroupI
                               .host = member.client_host,
                               .assigned = assigned_to(member.assignment),
                               .classic = false});
+  }
+  co_return result;
+}
+
+rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_streams(base::GroupId group) {
+  wire::StreamsGroupDescribeRequest request;
+  request.group_ids.push_back(group);
+  request.unknown_tags.push_back(wire::last_rebalance_wish());
+  const auto answer =
+      CO_TRY(co_await ask<wire::StreamsGroupDescribeResponse>(group, std::move(request)));
+  if (answer.groups.size() != 1) {
+    co_return fail(ClientErrorKind::kMalformed, "StreamsGroupDescribe: not one group in it");
+  }
+  const auto& said = answer.groups[0];
+  if (said.error_code != ErrorCode::kNone) {
+    co_return std::unexpected(internal::refusal(named(group), said.error_code, said.error_message));
+  }
+  GroupDescription result{.id = group,
+                          .state = said.group_state,
+                          .assignor = said.assignor_name.value_or(""),
+                          .type = "streams",
+                          .last_rebalance = wire::last_rebalance_in(said.unknown_tags)};
+  // The topics of a group that is not ready may be missing, and asking for those takes long.
+  TopicsRead read;
+  if (said.topology && !said.members.empty() && said.group_state != "NotReady") {
+    read = co_await topics_read(cluster_, *said.topology);
+  }
+  for (const auto& member : said.members) {
+    result.members.push_back({.id = member.member_id,
+                              .instance_id = member.instance_id.value_or(""),
+                              .client_id = member.client_id,
+                              .host = member.client_host,
+                              .assigned = partitions_of_tasks(member.assignment.active_tasks, read),
+                              .classic = false,
+                              .active_tasks = task_names(member.assignment.active_tasks),
+                              .standby_tasks = task_names(member.assignment.standby_tasks)});
   }
   co_return result;
 }

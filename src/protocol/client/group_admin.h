@@ -1,7 +1,7 @@
 // GroupAdmin looks at consumer groups from outside and changes them: who is in them, what they have
 // committed, other offsets for a group that is not running. Each call finds the group's coordinator
 // and tries again while that moves or loads. Works with the groups of consumers, whichever protocol
-// they use (KIP-848's and the classic one), and with share groups (KIP-932). One loop. Holds
+// they use (KIP-848's and the classic one), and with share and streams groups. One loop. Holds
 // nothing but the Cluster, which outlives it. Source: KIP-222, KIP-396,
 // clients/.../clients/admin/KafkaAdminClient.java.
 #pragma once
@@ -46,6 +46,9 @@ struct DescribedMember {
   std::string host;
   std::vector<base::TopicPartition> assigned;  // in order
   bool classic = true;  // a group of the consumer protocol may have such members too
+  // In a streams group: its tasks, named SUBTOPOLOGY_PARTITION as in Kafka Streams' logs.
+  std::vector<std::string> active_tasks;
+  std::vector<std::string> standby_tasks;
 };
 
 struct GroupDescription {
@@ -90,6 +93,7 @@ class GroupAdmin {
   rt::Task<ClientResult<GroupDescription>> describe_classic(base::GroupId group);
   rt::Task<ClientResult<GroupDescription>> describe_new(base::GroupId group);
   rt::Task<ClientResult<GroupDescription>> describe_share(base::GroupId group);
+  rt::Task<ClientResult<GroupDescription>> describe_streams(base::GroupId group);
   rt::Task<ClientResult<std::vector<CommittedOffset>>> share_starts(base::GroupId group);
   rt::Task<ClientResult<void>> set_share_starts(base::GroupId group,
                                                 std::vector<CommittedOffset> offsets);

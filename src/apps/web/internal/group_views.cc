@@ -110,11 +110,13 @@ json::array members_document(const client::GroupDescription& group) {
       if (indexes.is_null()) indexes.emplace_array();
       indexes.get_array().emplace_back(partition.partition.value());
     }
-    members.push_back(json::object{{"id", member.id},
-                                   {"instance", member.instance_id},
-                                   {"client", member.client_id},
-                                   {"host", member.host},
-                                   {"assigned", std::move(assigned)}});
+    members.push_back(json::object{
+        {"id", member.id},
+        {"instance", member.instance_id},
+        {"client", member.client_id},
+        {"host", member.host},
+        {"assigned", std::move(assigned)},
+        {"standby_tasks", json::array(member.standby_tasks.begin(), member.standby_tasks.end())}});
   }
   return members;
 }

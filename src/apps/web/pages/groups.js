@@ -13,7 +13,7 @@ const State = ({ state }) => html`
 
 const GROUP_COLUMNS = [
   { head: "Name", sort: "name", kind: "wide", cell: (group) => html`
-    <${GroupLink} name=${group.name} />${group.protocol === "share" && html` <${Badge}>share<//>`}` },
+    <${GroupLink} name=${group.name} />${["share", "streams"].includes(group.protocol) && html` <${Badge}>${group.protocol}<//>`}` },
   { head: "State", sort: "state", cell: (group) => html`<${State} state=${group.state} />` },
   { head: "Topics", kind: "minor list", cell: ({ topics, topic_count: count }) => html`
     ${topics.slice(0, 2).map((topic, index) => html`${index > 0 && ", "}<${TopicLink} name=${topic} />`)}
@@ -98,6 +98,7 @@ const Members = ({ group }) => html`
       { head: "Host", kind: "minor", cell: (member) => html`<${Name} text=${member.host.replace(/^\//, "")} />` },
       { head: "Assignment", kind: "list", cell: (member) => Object.entries(member.assigned).map(([topic, partitions]) => html`
         <p><${TopicLink} name=${topic} /> ${format.ranges(partitions)}</p>`) },
+      ...(group.protocol === "streams" ? [{ head: "Standby tasks", kind: "list minor", cell: (member) => html`<${Name} text=${member.standby_tasks.join(" ")} />` }] : []),
     ]} />`}
     ${group.last_rebalance && html`
       <p class="footnote"><span class="strong">Last rebalance</span>, ${format.duration(Math.max(1000, group.time - group.last_rebalance.time))} ago:

@@ -1,4 +1,4 @@
-// ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups: all coordinators of this
+// ListGroups, DeleteGroups and the requests that describe groups: all coordinators of this
 // broker, or those of the groups named. Order of checks as in KafkaApis.scala (4.4).
 #include <algorithm>
 #include <map>
@@ -11,6 +11,7 @@
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
 #include "apis/groups/consumer_groups.h"
+#include "apis/groups/streams_groups.h"
 #include "apis/handlers.h"
 #include "apis/security/allowed_operations.h"
 #include "apis/share/share_work.h"
@@ -227,6 +228,48 @@ rt::Task<wire::ConsumerGroupDescribeResponse> handle_consumer_group_describe(
           "The group has described topic(s) that the client is not authorized to describe.";
     } else if (request.include_authorized_operations) {
       group.authorized_operations = allowed_operations(shard, context, ResourceType::kGroup,
+                                                       group.group_id.view(), kGroupOperations);
+    }
+  }
+  co_return response;
+}
+
+rt::Task<wire::StreamsGroupDescribeResponse> handle_streams_group_describe(
+    ApiContext* shard, RequestContext context, wire::StreamsGroupDescribeRequest request) {
+  using Response = wire::StreamsGroupDescribeResponse;
+  if (!why_no_streams_groups(*shard).empty()) {
+    co_return coord::refusal(request, context.api_version, ErrorCode::kUnsupportedVersion);
+  }
+  Response response;
+  const auto refuse = [&](const base::GroupId& group, ErrorCode error) {
+    response.groups.push_back({.error_code = error, .group_id = group});
+  };
+  std::set<base::GroupId> named;
+  std::erase_if(request.group_ids, [&](const auto& group) { return !named.insert(group).second; });
+  if (const base::GroupId none; std::erase(request.group_ids, none) > 0) {
+    const bool allowed = may(*shard, context, Operation::kDescribe, none);
+    refuse(none, allowed ? ErrorCode::kInvalidGroupId : ErrorCode::kGroupAuthorizationFailed);
+  }
+  rt::CallAll<Response> calls(shard->loop());
+  for (auto& [id, part] :
+       by_partition(*shard, context, Operation::kDescribe, request.group_ids, refuse)) {
+    wire::StreamsGroupDescribeRequest asked;
+    asked.group_ids = std::move(part.groups);
+    asked.include_topology_description = request.include_topology_description;
+    asked.unknown_tags = describe_tags(request.unknown_tags);
+    calls.add(part.shard->loop(),
+              describe_here(*part.shard, id, context.api_version, std::move(asked)));
+  }
+  for (auto& described : co_await calls) append(response.groups, std::move(described.groups));
+  for (auto& group : response.groups) {
+    if (group.error_code != ErrorCode::kNone) continue;
+    if (group.topology && !may_see_topology(*shard, context, *group.topology)) {
+      group = {.error_code = ErrorCode::kTopicAuthorizationFailed,
+               .error_message =
+                   "The described group uses topics that the client is not authorized to describe.",
+               .group_id = group.group_id};
+    } else if (request.include_authorized_operations) {
+      group.authorized_operations = allowed_operations(*shard, context, ResourceType::kGroup,
                                                        group.group_id.view(), kGroupOperations);
     }
   }

@@ -18,8 +18,6 @@ namespace {
 using wire::ErrorCode;
 using BeatRequest = wire::ConsumerGroupHeartbeatRequest;
 using BeatResponse = wire::ConsumerGroupHeartbeatResponse;
-template <class T>
-using OrGroupError = std::expected<T, GroupError>;
 
 // From version 1 the client makes its member id (KIP-1082).
 constexpr std::int16_t kOwnMemberIdVersion = 1;
@@ -28,14 +26,6 @@ constexpr int kWaitingHaste = 10;
 constexpr std::size_t kQuotedRegexBytesMax = 1'000;
 // While topics come and go, an expression is matched against all of them no more often.
 constexpr base::Duration kMatchPause = std::chrono::seconds(1);
-
-std::unexpected<GroupError> group_error(ErrorCode code, std::string message) {
-  return std::unexpected(GroupError{.code = code, .message = std::move(message)});
-}
-
-bool is_blank(std::string_view text) {
-  return std::ranges::all_of(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
-}
 
 // Empty when it is well-formed.
 std::string_view malformed(const Caller& caller, const BeatRequest& request) {
@@ -139,25 +129,9 @@ class Beat {
     return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " is not a consumer group.");
   }
 
-  // The member that the request's ids name, which must exist.
   [[nodiscard]] OrGroupError<const ConsumerMember*> known_member() const {
-    const ConsumerGroup& group = turn_->group();
-    const std::string& id = request_->member_id;
-    if (const auto& instance = request_->instance_id) {
-      const std::string* holder = group.static_member(*instance);
-      if (holder == nullptr) {
-        return group_error(ErrorCode::kUnknownMemberId,
-                           "Instance id " + *instance + " is unknown.");
-      }
-      if (*holder != id) {
-        return group_error(ErrorCode::kFencedInstanceId,
-                           "Static member " + id + " with instance id " + *instance +
-                               " was fenced by member " + *holder + ".");
-      }
-    }
-    if (const ConsumerMember* member = group.find(id)) return member;
-    return group_error(ErrorCode::kUnknownMemberId,
-                       "Member " + id + " is not a member of group " + turn_->id().value() + ".");
+    return coord::known_member(turn_->group(), turn_->id(), request_->member_id,
+                               request_->instance_id);
   }
 
   // A member whose last response was lost comes with the epoch before, and may go on.

@@ -14,18 +14,34 @@
 
 namespace moldau::coord {
 
+std::optional<std::int64_t> number_in(const metadata::ConfigValues& values, std::string_view key) {
+  const auto found = values.find(key);
+  if (found == values.end()) return std::nullopt;
+  const std::string& text = found->second;
+  const std::size_t first = std::min(text.find_first_not_of(" \t+"), text.size());
+  std::int64_t number = 0;
+  if (std::from_chars(text.data() + first, text.data() + text.size(), number).ec != std::errc()) {
+    return std::nullopt;
+  }
+  return number;
+}
+
 // The controller has checked the value against its own bounds, which may not be this broker's.
 base::Milliseconds32 time_in(const metadata::ConfigValues& values, std::string_view key,
                              const BoundedTime& broker) {
-  const auto found = values.find(key);
-  if (found == values.end()) return broker.value;
-  const std::string& text = found->second;
-  const std::size_t first = std::min(text.find_first_not_of(" \t+"), text.size());
-  std::int32_t number = 0;
-  if (std::from_chars(text.data() + first, text.data() + text.size(), number).ec != std::errc()) {
-    return broker.value;
+  const auto number = number_in(values, key);
+  if (!number || !std::in_range<std::int32_t>(*number)) return broker.value;
+  const base::Milliseconds32 time(static_cast<std::int32_t>(*number));
+  return std::max(broker.min, std::min(time, broker.max));
+}
+
+base::Milliseconds32 brokers_time(const Shard& shard, std::string_view key, BoundedTime from_file) {
+  const std::string own = std::to_string(shard.settings.consumers.broker.value());
+  for (const std::string_view broker : {std::string_view(), std::string_view(own)}) {
+    from_file.value =
+        time_in(shard.image->configs(metadata::ResourceType::kBroker, broker), key, from_file);
   }
-  return std::max(broker.min, std::min(base::Milliseconds32(number), broker.max));
+  return from_file.value;
 }
 
 namespace {
@@ -42,10 +58,7 @@ ConsumerTimes times_of(const Shard& shard, const base::GroupId& id) {
 base::Milliseconds32 assignment_interval(const Shard& shard, const base::GroupId& id) {
   const ConsumerSettings& settings = shard.settings.consumers;
   BoundedTime interval = settings.assignment_interval;
-  for (const std::string& broker : {std::string(), std::to_string(settings.broker.value())}) {
-    interval.value = time_in(shard.image->configs(metadata::ResourceType::kBroker, broker),
-                             "group.consumer.assignment.interval.ms", interval);
-  }
+  interval.value = brokers_time(shard, "group.consumer.assignment.interval.ms", interval);
   return time_in(shard.image->configs(metadata::ResourceType::kGroup, id.view()),
                  "consumer.assignment.interval.ms", interval);
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "coord/internal/consumer_group.h"
+#include "coord/internal/group_error.h"
 #include "coord/internal/live_consumers.h"
 #include "coord/internal/step.h"
 #include "metadata/image.h"
@@ -18,17 +19,19 @@ namespace moldau::coord {
 
 struct Shard;
 
-// Why a request is refused.
-struct GroupError {
-  wire::ErrorCode code = wire::ErrorCode::kNone;
-  std::string message;
-};
 [[nodiscard]] GroupError group_is_full(std::int32_t size_max);
 [[nodiscard]] GroupError groups_lack_memory();
 
 // The value of a key among those stored for a group or a broker, within this broker's bounds.
 [[nodiscard]] base::Milliseconds32 time_in(const metadata::ConfigValues& values,
                                            std::string_view key, const BoundedTime& broker);
+
+// The value stored for this broker, or else for all, or else the file's.
+[[nodiscard]] base::Milliseconds32 brokers_time(const Shard& shard, std::string_view key,
+                                                BoundedTime from_file);
+// Nothing when it is not set, or no number.
+[[nodiscard]] std::optional<std::int64_t> number_in(const metadata::ConfigValues& values,
+                                                    std::string_view key);
 
 // The broker's settings, or the group's own.
 struct ConsumerTimes {

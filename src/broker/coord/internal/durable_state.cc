@@ -94,6 +94,11 @@ const ConsumerGroup& GroupEntry::consumer_state() const {
   return consumers == nullptr ? kWithoutRecords : *consumers;
 }
 
+const StreamsGroup& GroupEntry::streams_state() const {
+  static const StreamsGroup kWithoutRecords;
+  return streams == nullptr ? kWithoutRecords : *streams;
+}
+
 const StoredGroup* DurableState::group(const base::GroupId& id) const {
   const GroupEntry* found = entry(id);
   return found == nullptr ? nullptr : found->group.latest();
@@ -120,6 +125,7 @@ std::uint64_t DurableState::digest() const {
     if (const StoredGroup* group = entry.group.latest()) {
       digest.add(id.view());
       add(digest, *group);
+      if (group->type == GroupType::kStreams) entry.streams_state().add_to(digest);
       if (group->type == GroupType::kConsumer || group->type == GroupType::kShare) {
         entry.consumer_state().add_to(digest);
       }
@@ -158,27 +164,35 @@ void DurableState::apply(const GroupRecord& record, base::ProducerId, bool commi
 }
 
 // Any record says that the group exists: compaction may have left its epoch for last.
-void DurableState::apply(const ConsumerRecord& record, base::ProducerId, bool committed) {
+template <class Epoch, class PartRecord>
+void DurableState::apply_part(const PartRecord& record, GroupType type, bool committed) {
   const auto group = groups_.try_emplace(record.group).first;
   GroupEntry& entry = group->second;
   const StoredGroup* now = entry.group.latest();
-  const GroupType type = record.of_share_group ? GroupType::kShare : GroupType::kConsumer;
   const bool was_there = now != nullptr && now->type == type;
   if (!record.is_tombstone() && !was_there) {
     set_group(group, StoredGroup{.type = type, .metadata = {}}, committed);
   }
-  ConsumerValue before = exchange(entry, record.name, record.value);
+  auto before = exchange(entry, record.name, record.value);
   if (!committed) {
     ++entry.consumer_changes;
     changes_.push_back(
         {.group = group, .offset = {}, .replaced = {{record.name, std::move(before)}}});
   }
-  if (was_there && record.is_tombstone() &&
-      std::holds_alternative<Stored<GroupEpoch>>(record.value)) {
+  if (was_there && record.is_tombstone() && std::holds_alternative<Stored<Epoch>>(record.value)) {
     set_group(group, std::nullopt, committed);
   } else {
     forget_if_vacant({.group = group, .offset = {}});
   }
+}
+
+void DurableState::apply(const ConsumerRecord& record, base::ProducerId, bool committed) {
+  const GroupType type = record.of_share_group ? GroupType::kShare : GroupType::kConsumer;
+  apply_part<GroupEpoch>(record, type, committed);
+}
+
+void DurableState::apply(const StreamsRecord& record, base::ProducerId, bool committed) {
+  apply_part<StreamsEpoch>(record, GroupType::kStreams, committed);
 }
 
 ConsumerValue DurableState::exchange(GroupEntry& entry, const std::string& name,
@@ -190,16 +204,13 @@ ConsumerValue DurableState::exchange(GroupEntry& entry, const std::string& name,
   return before;
 }
 
-void DurableState::apply(const OtherGroupRecord& record, base::ProducerId, bool committed) {
-  const auto group = groups_.try_emplace(record.group).first;
-  const StoredGroup* now = group->second.group.latest();
-  if (record.exists) {
-    set_group(group, StoredGroup{.type = record.type, .metadata = {}}, committed);
-  } else if (now != nullptr && now->type == record.type) {
-    set_group(group, std::nullopt, committed);
-  } else {
-    forget_if_vacant({.group = group, .offset = {}});
-  }
+StreamsValue DurableState::exchange(GroupEntry& entry, const std::string& name,
+                                    StreamsValue value) {
+  if (entry.streams == nullptr) entry.streams = std::make_unique<StreamsGroup>();
+  bytes_ -= entry.streams->bytes();
+  StreamsValue before = entry.streams->exchange(name, std::move(value));
+  bytes_ += entry.streams->bytes();
+  return before;
 }
 
 void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_id, bool committed) {
@@ -340,7 +351,9 @@ void DurableState::undo(std::uint64_t begin) {
       timeline.undo();
       count(change.group, *change.offset, &undone, timeline.latest());
     } else if (change.replaced) {
-      exchange(change.group->second, change.replaced->first, change.replaced->second);
+      const std::string& name = change.replaced->first;
+      std::visit([&](const auto& value) { this->exchange(change.group->second, name, value); },
+                 change.replaced->second);
       --change.group->second.consumer_changes;
     } else {
       bytes_ -= stored_bytes(*change.group);
@@ -358,8 +371,10 @@ void DurableState::forget_if_vacant(const Change& change) {
     if (change.offset->topic->second.empty()) entry.topics.erase(change.offset->topic);
   }
   if (entry.consumer_changes == 0 && entry.consumer_state().vacant()) entry.consumers.reset();
-  if (entry.group.vacant() && entry.topics.empty() && entry.consumers == nullptr)
+  if (entry.consumer_changes == 0 && entry.streams_state().vacant()) entry.streams.reset();
+  if (entry.group.vacant() && entry.topics.empty() && !entry.consumers && !entry.streams) {
     groups_.erase(change.group);
+  }
 }
 
 }  // namespace moldau::coord

@@ -15,12 +15,14 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "coord/internal/consumer_group.h"
 #include "coord/internal/record.h"
+#include "coord/internal/streams_group.h"
 #include "coord/timeline.h"
 
 namespace moldau::coord {
@@ -72,11 +74,13 @@ struct GroupEntry {
   }
   // The latest state; empty when there are no such records.
   [[nodiscard]] const ConsumerGroup& consumer_state() const;
+  [[nodiscard]] const StreamsGroup& streams_state() const;
 
   Timeline<StoredGroup> group;
   Topics topics;
   std::unique_ptr<ConsumerGroup> consumers;
-  std::size_t consumer_changes = 0;  // that are not settled
+  std::unique_ptr<StreamsGroup> streams;
+  std::size_t consumer_changes = 0;  // of these two, that are not settled
 };
 
 class DurableState {
@@ -124,20 +128,25 @@ class DurableState {
     Groups::iterator group;
     // With neither it is of the group itself.
     std::optional<OffsetPlace> offset;
-    std::optional<std::pair<std::string, ConsumerValue>> replaced;  // by a consumer record
+    // By a record of a group with heartbeats.
+    std::optional<std::pair<std::string, std::variant<ConsumerValue, StreamsValue>>> replaced;
   };
   using OffsetKey = std::tuple<base::GroupId, base::TopicName, base::PartitionIndex>;
 
   void apply(const GroupRecord& record, base::ProducerId producer_id, bool committed);
   void apply(const OffsetRecord& record, base::ProducerId producer_id, bool committed);
   void apply(const ConsumerRecord& record, base::ProducerId producer_id, bool committed);
-  void apply(const OtherGroupRecord& record, base::ProducerId producer_id, bool committed);
+  void apply(const StreamsRecord& record, base::ProducerId producer_id, bool committed);
+  // `Epoch`: the value whose tombstone ends the group.
+  template <class Epoch, class PartRecord>
+  void apply_part(const PartRecord& record, GroupType type, bool committed);
   void set_group(Groups::iterator group, std::optional<StoredGroup> value, bool committed);
   void set_offsets(Groups::iterator group, const OffsetPlace& place, PartitionOffsets value,
                    bool committed);
   void finish_offset(const OffsetKey& key, base::ProducerId producer_id, bool commit,
                      bool committed);
   ConsumerValue exchange(GroupEntry& entry, const std::string& name, ConsumerValue value);
+  StreamsValue exchange(GroupEntry& entry, const std::string& name, StreamsValue value);
   void count(Groups::iterator group, const OffsetPlace& place, const PartitionOffsets* before,
              const PartitionOffsets* after);
   void forget_if_vacant(const Change& change);

@@ -9,6 +9,7 @@
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
+#include "coord/internal/streams_step.h"
 
 namespace moldau::coord {
 namespace {
@@ -34,6 +35,8 @@ class Filter {
  public:
   explicit Filter(const std::vector<std::string>& words) {
     for (const std::string& word : words) words_.insert(trimmed_lower(word));
+    // Kafka's filter spells this state otherwise than its responses.
+    if (words_.contains("not_ready")) words_.insert("notready");
   }
   [[nodiscard]] bool passes(std::string_view word) const {
     return words_.empty() || words_.contains(trimmed_lower(word));
@@ -57,6 +60,10 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
     status.shares = &shard.durable.entry(id)->consumer_state();
     return status;
   }
+  if (stored->type == GroupType::kStreams) {
+    status.streams = &shard.durable.entry(id)->streams_state();
+    return status;
+  }
   status.live = shard.live.find(id);
   if (status.live != nullptr) {
     status.state = status.live->state();
@@ -69,11 +76,11 @@ GroupStatus status_of(const Shard& shard, const base::GroupId& id, const StoredG
   return status;
 }
 
-// What ListGroups shows as the state. Nobody here knows that of a streams group.
+// What ListGroups shows as the state.
 std::string_view state_name(const GroupStatus& status) {
   if (status.consumers != nullptr) return to_string(status.consumers->state());
   if (status.shares != nullptr) return share_group_state(*status.shares);
-  return status.type == GroupType::kClassic ? to_string(status.state) : "Unknown";
+  return status.streams != nullptr ? to_string(status.streams->state()) : to_string(status.state);
 }
 
 std::string_view protocol_type_name(const GroupStatus& status) {
@@ -172,6 +179,7 @@ wire::DescribeGroupsResponse describe_groups(const Shard& shard,
 void delete_group(Shard& shard, Step& step, const base::GroupId& id) {
   if (consumer_group(shard, id) != nullptr) return forget_consumer_group(shard, step, id);
   if (share_group(shard, id) != nullptr) return forget_share_group(shard, step, id);
+  if (streams_group(shard, id) != nullptr) return forget_streams_group(shard, step, id);
   step.records.push_back(GroupRecord{.group = id, .value = {}});
   step.sequels.push_back(GroupDeleted{.group = id, .live = shard.live.take(id)});
 }
@@ -244,6 +252,12 @@ void count_share_group(const ConsumerGroup& group, GroupMetrics& metrics) {
   ++(group.members().empty() ? metrics.share_groups_empty : metrics.share_groups_stable);
 }
 
+void count_streams_group(const StreamsGroup& group, GroupMetrics& metrics) {
+  metrics.members += group.members().size();
+  metrics.memory_bytes += base::heap_bytes(sizeof(StreamsGroup)) + group.bytes();
+  ++metrics.streams_groups.at(static_cast<std::size_t>(group.state()));
+}
+
 }  // namespace
 
 GroupMetrics metrics_of(const Shard& shard) {
@@ -255,6 +269,7 @@ GroupMetrics metrics_of(const Shard& shard) {
     metrics.memory_bytes += group_bytes(entry.group.latest(), status.live);
     if (status.consumers != nullptr) count_consumer_group(*status.consumers, metrics);
     if (status.shares != nullptr) count_share_group(*status.shares, metrics);
+    if (status.streams != nullptr) count_streams_group(*status.streams, metrics);
     if (status.type != GroupType::kClassic) continue;
     if (status.live != nullptr) metrics.members += status.live->members().size();
     switch (status.state) {
@@ -277,6 +292,7 @@ GroupMetrics metrics_of(const Shard& shard) {
   metrics.batches_in_flight = shard.appends.entries.size();
   metrics.rebalances_completed = shard.totals.rebalances_completed;
   metrics.consumer_rebalances = shard.totals.consumer_rebalances;
+  metrics.streams_rebalances = shard.totals.streams_rebalances;
   metrics.share_rebalances = shard.totals.share_rebalances;
   metrics.offset_commits = shard.totals.offset_commits;
   metrics.offset_expirations = shard.totals.offset_expirations;

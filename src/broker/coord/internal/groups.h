@@ -9,6 +9,7 @@
 #include "coord/internal/consumer_group.h"
 #include "coord/internal/record.h"
 #include "coord/internal/step.h"
+#include "coord/internal/streams_group.h"
 
 namespace moldau::coord {
 
@@ -26,16 +27,23 @@ struct GroupStatus {
   const ClassicGroup* live = nullptr;        // null: a classic group without members
   const ConsumerGroup* consumers = nullptr;  // of a consumer group
   const ConsumerGroup* shares = nullptr;     // of a share group
+  const StreamsGroup* streams = nullptr;     // of a streams group
 
-  // Without members. Of a streams group nobody here can tell.
+  // Without members.
   [[nodiscard]] bool is_empty() const {
+    if (streams != nullptr) return streams->members().empty();
     if (consumers != nullptr) return consumers->members().empty();
     if (shares != nullptr) return shares->members().empty();
-    return type == GroupType::kClassic && state == GroupState::kEmpty;
+    return state == GroupState::kEmpty;
   }
   [[nodiscard]] bool is_subscribed_to(const base::TopicName& topic) const {
+    if (streams != nullptr) return !is_empty() && streams->reader_of(topic.view()) != nullptr;
     if (consumers != nullptr) return consumers->topics().contains(topic.view());
     return type != GroupType::kClassic || (live != nullptr && live->is_subscribed_to(topic));
+  }
+  // Of other protocols nobody can tell what the members read.
+  [[nodiscard]] bool knows_topics() const {
+    return streams != nullptr || protocol_type == kConsumerProtocolType;
   }
 };
 // The latest state.

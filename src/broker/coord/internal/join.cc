@@ -6,9 +6,11 @@
 #include "base/endian.h"
 #include "coord/internal/consumer_requests.h"
 #include "coord/internal/consumer_step.h"
+#include "coord/internal/groups.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
+#include "coord/internal/streams_step.h"
 #include "wire/reader.h"
 
 namespace moldau::coord {
@@ -296,16 +298,17 @@ void join_group(Shard& shard, Step& step, const Caller& caller,
   if (consumers != nullptr && !consumers->members().empty()) {
     return join_consumer_group(shard, step, caller, request, new_member_id(shard, join));
   }
-  // An empty consumer group makes way, and leaves its offsets to the classic one.
-  const StoredGroup* stored =
-      consumers != nullptr ? nullptr : shard.durable.group(request.group_id);
+  // An empty consumer or streams group makes way, and leaves its offsets to the classic one.
+  const StreamsGroup* streams = streams_group(shard, request.group_id);
+  const bool makes_way = consumers != nullptr || (streams != nullptr && streams->members().empty());
+  const StoredGroup* stored = makes_way ? nullptr : shard.durable.group(request.group_id);
   if (stored != nullptr && stored->type != GroupType::kClassic) {
     return refuse_join(step, join.waiting(), "", ErrorCode::kInconsistentGroupProtocol);
   }
   if (stored == nullptr && !request.member_id.empty()) {
     return refuse_join(step, join.waiting(), request.member_id, ErrorCode::kUnknownMemberId);
   }
-  if (stored == nullptr && consumers == nullptr && caller.groups_full) {
+  if (stored == nullptr && !makes_way && caller.groups_full) {
     step.group_refused = true;
     return refuse_join(step, join.waiting(), "", ErrorCode::kCoordinatorNotAvailable);
   }
@@ -314,7 +317,7 @@ void join_group(Shard& shard, Step& step, const Caller& caller,
     return refuse_join(step, join.waiting(), request.member_id,
                        ErrorCode::kCoordinatorNotAvailable);
   }
-  if (consumers != nullptr) forget_consumer_group(shard, step, request.group_id);
+  if (makes_way) delete_group(shard, step, request.group_id);
   ClassicGroup& group = open_group(shard, step, request.group_id, stored);
   if (!accepts(group, request.member_id, shard.settings.group_size_max)) {
     remove_member(step, group, request.member_id);

@@ -56,11 +56,13 @@ struct LiveConsumerGroup {
   base::Instant queued = base::kNever;
 };
 
-class LiveConsumers {
+// `Group` has the member `queued`.
+template <class Group>
+class LiveTable {
  public:
   // Groups keep their place in memory.
-  [[nodiscard]] LiveConsumerGroup& open(const base::GroupId& id) { return groups_[id]; }
-  [[nodiscard]] const LiveConsumerGroup* find(const base::GroupId& id) const {
+  [[nodiscard]] Group& open(const base::GroupId& id) { return groups_[id]; }
+  [[nodiscard]] const Group* find(const base::GroupId& id) const {
     const auto found = groups_.find(id);
     return found == groups_.end() ? nullptr : &found->second;
   }
@@ -71,7 +73,7 @@ class LiveConsumers {
     groups_.erase(found);
   }
 
-  void wake_by(const base::GroupId& id, LiveConsumerGroup& group, base::Instant at) {
+  void wake_by(const base::GroupId& id, Group& group, base::Instant at) {
     if (at >= group.queued) return;
     queue_.erase({group.queued, id});
     queue_.emplace(at, id);
@@ -89,8 +91,10 @@ class LiveConsumers {
   }
 
  private:
-  std::map<base::GroupId, LiveConsumerGroup> groups_;
+  std::map<base::GroupId, Group> groups_;
   std::set<std::pair<base::Instant, base::GroupId>> queue_;
 };
+
+using LiveConsumers = LiveTable<LiveConsumerGroup>;
 
 }  // namespace moldau::coord

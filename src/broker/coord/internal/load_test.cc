@@ -2,7 +2,6 @@
 #include "coord/internal/record.h"
 #include "wire/legacy_offset_commit_key.h"
 #include "wire/legacy_offset_commit_value.h"
-#include "wire/streams_group_member_metadata_key.h"
 #include "wire/streams_group_metadata_key.h"
 
 namespace moldau::coord {
@@ -24,13 +23,6 @@ class Load : public CoordinatorTest {
   void replay(const LoadedRecord& record) {
     const auto replayed = coordinator_->replay(record);
     EXPECT_TRUE(replayed.has_value()) << replayed.error();
-  }
-  LoadedRecord streams_group(bool exists) {
-    wire::StreamsGroupMetadataKey key;
-    key.group_id = GroupId("new");
-    LoadedRecord record{.record = {.key = framed(key.kRecordType, key, 0), .value = {}}};
-    if (exists) record.record.value = bytes(std::string(6, '\0'));
-    return record;
   }
 };
 
@@ -115,37 +107,13 @@ TEST_F(Load, AnOpenTransactionKeepsOffsetsFromExpiring) {
   EXPECT_EQ(offset(), 1);
 }
 
-TEST_F(Load, GroupsOfOtherTypesAreLeftAlone) {
+TEST_F(Load, RecordsFromTheFutureArePassedOver) {
   coordinator_ = fresh();
-  replay(streams_group(true));
-  wire::StreamsGroupMemberMetadataKey member;
-  member.group_id = GroupId("new");
-  replay({.record = {.key = framed(member.kRecordType, member, 0), .value = bytes("not read")}});
-  replay({.record = {.key = framed(99, member, 0), .value = bytes("from the future")}});
+  wire::StreamsGroupMetadataKey key;
+  key.group_id = GroupId("new");
+  replay({.record = {.key = framed(99, key, 0), .value = bytes("from the future")}});
   coordinator_->activate(moment());
-  const auto groups = coordinator_->list_groups({}).groups;
-  ASSERT_EQ(groups.size(), 1u);
-  EXPECT_EQ(groups[0].group_type, "streams");
-  EXPECT_EQ(groups[0].group_state, "Unknown");
-  EXPECT_EQ(state("new"), "Dead");
-  EXPECT_EQ(join_error({.group = "new"}), ErrorCode::kInconsistentGroupProtocol);
-  EXPECT_EQ(beat("m", 1, "new"), ErrorCode::kUnknownMemberId);
-  EXPECT_EQ(committed(commit_offset("m", 1, 1, "t", "new")), ErrorCode::kUnknownMemberId);
-  EXPECT_EQ(committed(commit_offset("", -1, 4, "t", "new")), ErrorCode::kNone);
-  wire::DeleteGroupsRequest request;
-  request.groups_names = {GroupId("new")};
-  EXPECT_EQ(answer<wire::DeleteGroupsResponse>(send(request)).results.at(0).error_code,
-            ErrorCode::kNonEmptyGroup);
-  advance(std::chrono::hours(24 * 30));
-  EXPECT_EQ(offset("t", "new"), 4);
-}
-
-TEST_F(Load, AGroupOfAnotherTypeMayHaveGone) {
-  coordinator_ = fresh();
-  replay(streams_group(true));
-  replay(streams_group(false));
-  coordinator_->activate(moment());
-  EXPECT_EQ(coordinator_->metrics().groups, 0u);
+  EXPECT_EQ(coordinator_->group_count(), 0u);
 }
 
 TEST_F(Load, ReadsOffsetsAsOldBrokersWroteThem) {

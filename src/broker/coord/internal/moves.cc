@@ -12,9 +12,7 @@
 namespace moldau::coord {
 namespace {
 
-bool is_served(const StoredGroup& group) {
-  return group.type == GroupType::kClassic || group.type == GroupType::kConsumer;
-}
+bool is_served(const StoredGroup& group) { return group.type != GroupType::kShare; }
 
 void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
   for (const auto& [at, value] : moved.offsets) {

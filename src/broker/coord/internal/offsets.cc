@@ -12,6 +12,8 @@
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
+#include "coord/internal/streams_requests.h"
+#include "coord/internal/streams_step.h"
 #include "coord/internal/utf16.h"
 #include "coord/offset_fetch_forms.h"
 #include "coord/refusal.h"
@@ -48,10 +50,9 @@ bool is_copy(const Request& request) {
          wire::marks_copied_offsets(request.unknown_tags);
 }
 
-// Of other protocols than the consumers' nobody can tell what the members read.
 bool may_read(const GroupStatus& status, const base::TopicName& topic) {
   if (!status.exists || status.is_empty()) return false;
-  return status.protocol_type != kConsumerProtocolType || status.is_subscribed_to(topic);
+  return !status.knows_topics() || status.is_subscribed_to(topic);
 }
 
 template <class Request>
@@ -112,6 +113,22 @@ ErrorCode check_consumer(const ConsumerGroup& group, const Caller& caller, const
 }
 
 template <class Request>
+ErrorCode check_streams_member(const StreamsGroup& group, const Caller& caller,
+                               const Request& request) {
+  const std::int32_t epoch = request.generation_id_or_member_epoch;
+  if (epoch < 0 && group.members().empty()) return ErrorCode::kNone;
+  const StreamsMember* member = group.find(request.member_id);
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  const bool current = knows_epochs<Request>(caller);
+  if (!kInTransaction<Request> && !current) return ErrorCode::kUnsupportedVersion;
+  const HeldTasks& held = member->held();
+  if (epoch == held.epoch || (epoch < held.epoch && has_run_since(group, held, request))) {
+    return ErrorCode::kNone;
+  }
+  return current ? ErrorCode::kStaleMemberEpoch : ErrorCode::kIllegalGeneration;
+}
+
+template <class Request>
 ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& request) {
   if constexpr (kInTransaction<Request>) {
     // Without verification nobody else has looked, and such offsets would count at once.
@@ -124,6 +141,7 @@ ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& 
   if (is_copy(request)) return ErrorCode::kNone;  // each topic is checked by itself
   const GroupStatus status = status_of(shard, request.group_id);
   if (status.consumers != nullptr) return check_consumer(*status.consumers, caller, request);
+  if (status.streams != nullptr) return check_streams_member(*status.streams, caller, request);
   if (status.exists) return check_member(status.live, request);
   if (request.generation_id_or_member_epoch < 0) return ErrorCode::kNone;
   return knows_epochs<Request>(caller) ? ErrorCode::kGroupIdNotFound
@@ -290,6 +308,12 @@ void commit_in_transaction(Shard& shard, Step& step, const Caller& caller,
 
 ErrorCode check_fetching_member(const Shard& shard, const OffsetFetchRequestGroup& request) {
   if (!request.member_id && request.member_epoch < 0) return ErrorCode::kNone;
+  if (const StreamsGroup* streams = streams_group(shard, request.group_id)) {
+    const StreamsMember* member = request.member_id ? streams->find(*request.member_id) : nullptr;
+    if (member == nullptr) return ErrorCode::kUnknownMemberId;
+    const bool current = member->held().epoch == request.member_epoch;
+    return current ? ErrorCode::kNone : ErrorCode::kStaleMemberEpoch;
+  }
   const ConsumerGroup* group = consumer_group(shard, request.group_id);
   if (group == nullptr) return ErrorCode::kNone;
   const ConsumerMember* member = request.member_id ? group->find(*request.member_id) : nullptr;
@@ -307,7 +331,7 @@ void delete_offsets(Shard& shard, Step& step, const Caller& caller,
     response.error_code = ErrorCode::kInvalidGroupId;
   } else if (!status.exists || status.shares != nullptr) {
     response.error_code = ErrorCode::kGroupIdNotFound;
-  } else if (!status.is_empty() && status.protocol_type != kConsumerProtocolType) {
+  } else if (!status.is_empty() && !status.knows_topics()) {
     response.error_code = ErrorCode::kNonEmptyGroup;
   }
   if (response.error_code != ErrorCode::kNone) {

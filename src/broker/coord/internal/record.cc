@@ -10,7 +10,6 @@
 #include "wire/legacy_offset_commit_key.h"
 #include "wire/legacy_offset_commit_value.h"
 #include "wire/offset_commit_key.h"
-#include "wire/streams_group_metadata_key.h"
 #include "wire/writer.h"
 
 namespace moldau::coord {
@@ -56,7 +55,12 @@ Extent write(wire::Writer& out, const ConsumerRecord& record) {
   return {.key_end = key_end, .end = out.size()};
 }
 
-Extent write(wire::Writer&, const OtherGroupRecord&) { UNREACHABLE(); }
+Extent write(wire::Writer& out, const StreamsRecord& record) {
+  write_streams_key(out, record);
+  const std::size_t key_end = out.size();
+  write_streams_value(out, record);
+  return {.key_end = key_end, .end = out.size()};
+}
 
 Decoded read_group(wire::Reader& in, const std::optional<base::SharedBytes>& bytes) {
   GroupRecord record{.group = TRY(read_key<wire::GroupMetadataKey>(in)).group, .value = {}};
@@ -95,12 +99,6 @@ Decoded read_legacy_offset(wire::Reader& in, const std::optional<base::SharedByt
     record.value = std::move(value);
   }
   return record;
-}
-
-template <class Key>
-Decoded read_other(wire::Reader& in, GroupType type, bool exists) {
-  auto key = TRY(read_key<Key>(in));
-  return OtherGroupRecord{.group = std::move(key.group_id), .type = type, .exists = exists};
 }
 
 }  // namespace
@@ -147,7 +145,6 @@ Decoded decode(const RecordBytes& bytes) {
   wire::Reader in(bytes.key);
   const std::int16_t type = in.i16();
   if (!in.ok()) return std::unexpected(std::string("a record has a key without a type"));
-  const bool exists = bytes.value.has_value();
   switch (type) {
     case wire::LegacyOffsetCommitKey::kRecordType:
       return read_legacy_offset(in, bytes.value);
@@ -155,11 +152,11 @@ Decoded decode(const RecordBytes& bytes) {
       return read_offset(in, bytes.value);
     case wire::GroupMetadataKey::kRecordType:
       return read_group(in, bytes.value);
-    case wire::StreamsGroupMetadataKey::kRecordType:
-      return read_other<wire::StreamsGroupMetadataKey>(in, GroupType::kStreams, exists);
     default:
       break;
   }
+  auto of_streams = TRY(read_streams_record(type, in, bytes.value));
+  if (of_streams) return std::move(*of_streams);
   auto of_consumers = TRY(read_consumer_record(type, in, bytes.value));
   if (!of_consumers) of_consumers = TRY(read_share_record(type, in, bytes.value));
   if (!of_consumers) return std::nullopt;

@@ -1,6 +1,5 @@
-// The records of __consumer_offsets that this module reads and writes, as values and as bytes. Of
-// share and streams groups only the record that says that the group exists is read; their
-// other records, and types from the future, are passed over. Pure; any loop. Sources:
+// The records of __consumer_offsets that this module reads and writes, as values and as bytes.
+// Types from the future are passed over. Pure; any loop. Sources:
 // GroupCoordinatorRecordHelpers.java, GroupCoordinatorRecordSerde.java (4.4).
 #pragma once
 
@@ -17,6 +16,7 @@
 #include "base/ids.h"
 #include "coord/group_coordinator.h"
 #include "coord/internal/consumer_record.h"
+#include "coord/internal/streams_record.h"
 #include "wire/group_metadata_value.h"
 #include "wire/offset_commit_key.h"
 #include "wire/offset_commit_value.h"
@@ -42,13 +42,7 @@ struct OffsetRecord {
   wire::OffsetCommitKey key;
   std::optional<wire::OffsetCommitValue> value;  // none: a tombstone
 };
-// A share or streams group came to be or went.
-struct OtherGroupRecord {
-  base::GroupId group;
-  GroupType type = GroupType::kShare;
-  bool exists = false;
-};
-using Record = std::variant<GroupRecord, OffsetRecord, ConsumerRecord, OtherGroupRecord>;
+using Record = std::variant<GroupRecord, OffsetRecord, ConsumerRecord, StreamsRecord>;
 
 // Only of records that this module writes, whose texts fit the wire. They share one block.
 [[nodiscard]] std::vector<RecordBytes> encode(std::span<const Record> records);

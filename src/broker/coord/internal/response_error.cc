@@ -34,6 +34,11 @@ void refuse(ShareOutcome& outcome, ErrorCode error) {
   outcome.error_code = error;
 }
 
+void refuse(wire::StreamsGroupHeartbeatResponse& response, ErrorCode error) {
+  response = {};
+  response.error_code = error;
+}
+
 void refuse(OffsetFetchResponseGroup& response, ErrorCode error) {
   response.topics.clear();
   // Consumers before 3.9 do not ask again after kCoordinatorNotAvailable.

@@ -7,6 +7,7 @@
 #include "coord/internal/response_error.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
+#include "coord/internal/streams_step.h"
 
 namespace moldau::coord {
 namespace {
@@ -105,6 +106,11 @@ void follow_one(Shard& shard, Step& step, const SharesChanged& changed,
                 const AppendOutcome& outcome) {
   if (outcome.fate != Fate::kCommitted) abandon_share_work(shard, changed);
   if (outcome.fate == Fate::kRefused) watch_share_members(shard, step, changed.group);
+}
+
+void follow_one(Shard& shard, Step& step, const StreamsChanged& changed,
+                const AppendOutcome& outcome) {
+  if (outcome.fate == Fate::kRefused) StreamsStep(shard, step, changed.group).watch_members();
 }
 
 void follow_one(Shard& shard, Step& step, const OffsetsRemoved& removed,

@@ -10,6 +10,7 @@
 #include "coord/internal/durable_state.h"
 #include "coord/internal/live_consumers.h"
 #include "coord/internal/live_groups.h"
+#include "coord/internal/streams_live.h"
 #include "coord/internal/upkeep.h"
 #include "metadata/image.h"
 
@@ -18,6 +19,7 @@ namespace moldau::coord {
 struct Totals {
   std::uint64_t rebalances_completed = 0;
   std::uint64_t consumer_rebalances = 0;
+  std::uint64_t streams_rebalances = 0;
   std::uint64_t share_rebalances = 0;
   std::uint64_t offset_commits = 0;
   std::uint64_t offset_expirations = 0;
@@ -30,6 +32,7 @@ struct Shard {
   DurableState durable;
   LiveGroups live;
   LiveConsumers consumers;
+  LiveStreamsGroups streams;
   LiveConsumers shares;
   std::shared_ptr<const metadata::Image> image = std::make_shared<const metadata::Image>();
   std::uint64_t topics_version = 1;  // rises when any topic of the image changes

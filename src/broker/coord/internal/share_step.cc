@@ -20,11 +20,7 @@ constexpr std::size_t kQuotedShareIdBytesMax = 1'000;
 // The cluster's, this broker's and the group's own, in rising rank.
 base::Milliseconds32 share_assignment_interval(const Shard& shard, const base::GroupId& id) {
   BoundedTime interval = shard.settings.shares.assignment_interval;
-  const std::string self = std::to_string(shard.settings.consumers.broker.value());
-  for (const std::string& broker : {std::string(), self}) {
-    interval.value = time_in(shard.image->configs(metadata::ResourceType::kBroker, broker),
-                             "group.share.assignment.interval.ms", interval);
-  }
+  interval.value = brokers_time(shard, "group.share.assignment.interval.ms", interval);
   return time_in(shard.image->configs(metadata::ResourceType::kGroup, id.view()),
                  "share.assignment.interval.ms", interval);
 }

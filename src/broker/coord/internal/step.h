@@ -56,6 +56,10 @@ struct SharesChanged {
   base::GroupId group;
   std::uint64_t ticket = 0;  // of the work that they begin
 };
+// Records of a streams group.
+struct StreamsChanged {
+  base::GroupId group;
+};
 // Topics that were deleted; several may have had one name.
 using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
 // Tombstones of a slice of upkeep, and the topics whose offsets they remove.
@@ -63,8 +67,9 @@ struct OffsetsRemoved {
   base::GroupId group;  // none: of many
   DeletedTopics topics;
 };
-using Sequel = std::variant<GroupCreated, GroupEmptied, GroupDeleted, AssignmentStored,
-                            StaticMemberReplaced, ConsumersChanged, SharesChanged, OffsetsRemoved>;
+using Sequel =
+    std::variant<GroupCreated, GroupEmptied, GroupDeleted, AssignmentStored, StaticMemberReplaced,
+                 ConsumersChanged, SharesChanged, StreamsChanged, OffsetsRemoved>;
 
 struct Step {
   explicit Step(const Moment& at) : moment(at) {}

@@ -26,7 +26,7 @@ struct Retention {
 };
 
 Retention retention_of(const GroupStatus& status) {
-  if (status.type != GroupType::kClassic) return {.expires = status.consumers != nullptr};
+  if (status.type != GroupType::kClassic) return {.expires = status.knows_topics()};
   if (status.protocol_type.empty()) return {.expires = true};
   if (status.state == GroupState::kEmpty) return {.expires = true, .since = status.state_since};
   const bool consumers = status.protocol_type == kConsumerProtocolType;

@@ -56,4 +56,10 @@ std::size_t utf16_length(std::string_view text) {
   return length;
 }
 
+std::u16string to_utf16(std::string_view text) {
+  std::u16string units;
+  for_each_unit(text, [&](std::uint32_t unit) { units.push_back(static_cast<char16_t>(unit)); });
+  return units;
+}
+
 }  // namespace moldau::coord

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace moldau::coord {
@@ -12,5 +13,6 @@ namespace moldau::coord {
 [[nodiscard]] std::int32_t java_hash(std::string_view text);
 // String.length().
 [[nodiscard]] std::size_t utf16_length(std::string_view text);
+[[nodiscard]] std::u16string to_utf16(std::string_view text);
 
 }  // namespace moldau::coord

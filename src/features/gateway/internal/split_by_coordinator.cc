@@ -30,6 +30,10 @@
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
 #include "wire/share_group_heartbeat_request.h"
+#include "wire/streams_group_describe_request.h"
+#include "wire/streams_group_describe_response.h"
+#include "wire/streams_group_heartbeat_request.h"
+#include "wire/streams_group_topology_description_update_request.h"
 #include "wire/sync_group_request.h"
 #include "wire/txn_offset_commit_request.h"
 
@@ -146,6 +150,15 @@ Splitter group_splitter(wire::ApiKey key) {
       using Message = wire::DescribeShareGroupOffsetsRequest;
       using Response = wire::DescribeShareGroupOffsetsResponse;
       return &split_ids<Message, &Message::groups, Response, &Response::groups>;
+    }
+    case wire::ApiKey::kStreamsGroupHeartbeat:
+      return kByGroupId<wire::StreamsGroupHeartbeatRequest>;
+    case wire::ApiKey::kStreamsGroupTopologyDescriptionUpdate:
+      return kByGroupId<wire::StreamsGroupTopologyDescriptionUpdateRequest>;
+    case wire::ApiKey::kStreamsGroupDescribe: {
+      using Message = wire::StreamsGroupDescribeRequest;
+      using Response = wire::StreamsGroupDescribeResponse;
+      return &split_ids<Message, &Message::group_ids, Response, &Response::groups>;
     }
     case wire::ApiKey::kDeleteGroups:
       return &split_ids<wire::DeleteGroupsRequest, &wire::DeleteGroupsRequest::groups_names,

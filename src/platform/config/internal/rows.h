@@ -17,7 +17,9 @@ inline constexpr std::string_view kAssignsInPlace =
     "the coordinator computes an assignment within the heartbeat that needs it";
 inline constexpr std::string_view kNoWriteBuffer = "the coordinator keeps no write buffer";
 inline constexpr std::string_view kOneShareAssignor = "share groups always use the simple assignor";
-inline constexpr std::string_view kNoStreamsGroups = "streams groups are not served yet";
+inline constexpr std::string_view kNoWarmups = "no warm-up tasks are assigned, as in Kafka 4.4";
+inline constexpr std::string_view kOnlySticky =
+    "the sticky assignor is built in, and others are Java classes";
 inline constexpr std::string_view kNoTiers = "tiered storage is not served yet";
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";
 inline constexpr std::string_view kNoAssertions = "a node gets its tokens without assertions";

@@ -54,6 +54,7 @@ class ValuesReader {
 };
 
 void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups);
+void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups);
 // After the offsets, whose replication factor is the default.
 void read_transactions(ValuesReader& values, BrokerConfig& config);
 // Listeners, advertised listeners, security protocols, the quorum's addresses.

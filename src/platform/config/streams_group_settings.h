@@ -1,0 +1,34 @@
+// The settings of streams groups. Part of BrokerConfig.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/time.h"
+
+namespace moldau::config {
+
+// A group may have its own values, within the bounds. The broker's own count as they are, also
+// outside the bounds, because nodes of 0.5.0 started with such files.
+struct StreamsGroupSettings {
+  base::Milliseconds64 session_timeout{0};
+  base::Milliseconds64 session_timeout_min{0};
+  base::Milliseconds64 session_timeout_max{0};
+  base::Milliseconds64 heartbeat_interval{0};
+  base::Milliseconds64 heartbeat_interval_min{0};
+  base::Milliseconds64 heartbeat_interval_max{0};
+  base::Milliseconds64 assignment_interval{0};
+  base::Milliseconds64 assignment_interval_min{0};
+  base::Milliseconds64 assignment_interval_max{0};
+  base::Milliseconds64 task_offset_interval{0};
+  base::Milliseconds64 task_offset_interval_min{0};
+  base::Milliseconds64 initial_delay{0};
+  std::int32_t members_max = 0;
+  std::int32_t standbys = 0;
+  std::int32_t standbys_max = 0;
+  std::int64_t acceptable_recovery_lag = 0;
+  std::string rack_tags;  // separated by commas
+  bool enabled = false;   // by group.coordinator.rebalance.protocols
+};
+
+}  // namespace moldau::config
