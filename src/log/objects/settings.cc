@@ -1,6 +1,7 @@
 #include "objects/settings.h"
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -145,7 +146,13 @@ Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place
   const std::string addressing = setting_text(layers, "moldau.tier.s3.addressing");
   // AWS's certificates do not cover a bucket whose name has a dot.
   s3.bucket_in_path =
-      addressing == "auto" ? !at_aws || s3.bucket.contains('.') : addressing == "path";
+      addressing != "virtual" && (addressing == "path" || !at_aws || s3.bucket.contains('.'));
+  std::array<std::byte, 16> address{};
+  if (!s3.bucket_in_path && rt::parse_address(s3.server.endpoint.host, address)) {
+    return std::unexpected(
+        "moldau.tier.s3.addressing=virtual needs a host name in moldau.tier.s3.endpoint, not an "
+        "address");
+  }
   if (!s3.bucket_in_path) s3.server.endpoint.host.insert(0, s3.bucket + ".");
   TRY(read_credentials(layers, s3));
   return s3;
