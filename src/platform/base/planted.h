@@ -51,6 +51,12 @@ enum class PlantedBug : std::uint8_t {
   // Of key lookups.
   kLookupSeesAborted,        // a record of an aborted transaction counts
   kLookupIgnoresTruncation,  // the index keeps what it knew of offsets that are given again
+  // Of tiered storage.
+  kUncopiedDeleted,     // a replica deletes local segments that no manifest covers
+  kFailedPutCommitted,  // the manifest names a segment whose upload has failed
+  kAbortsNotCopied,     // a segment's index lacks its aborted transactions
+  kChunkNotChecked,     // what the store sends is served whatever its checksum says
+  kOrphansKept,         // objects that no manifest names stay for ever
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small
