@@ -113,8 +113,7 @@ TEST_F(AdminChangesTest, EachOwnerOfSettingsAndQuotasIsOneChange) {
   EXPECT_EQ(told(), (Told{"changed the settings of all brokers: log.retention.ms=5",
                           "changed the settings of broker 1: log.retention.ms=6",
                           "changed the settings of group readers: "
-                          "share.session.timeout.ms=50000 (without effect: share groups are not "
-                          "served yet)",
+                          "share.session.timeout.ms=50000",
                           "changed the settings of client metrics all: interval.ms=1000 (without "
                           "effect: metrics of clients are not collected yet)",
                           "changed the quotas of client-id billing: producer_byte_rate=1000, "

@@ -371,6 +371,8 @@ constexpr std::string_view kShownElsewhere[] = {
     "transaction.partition.verification.enable",
     // coord/internal/consumer_heartbeat_test.cc
     "group.consumer.assignment.interval.ms",
+    // coord/internal/share_groups_test.cc
+    "group.share.assignment.interval.ms",
     // controller/internal/resizing_test.cc
     "moldau.replication.floor",
     // tests/sasl/test_logins.py

@@ -202,7 +202,7 @@ TEST_F(Groups, TheFirstToAskForACoordinatorMakesTheTopic) {
   EXPECT_EQ(config::Values(configs.begin(), configs.end()), expected);
 }
 
-// Transactional and share clients shall not ask again and again.
+// A share key that is none, too: the client shall not ask again and again.
 TEST_F(Groups, CoordinatorsOfOtherTypesAreRefusedAtOnce) {
   EXPECT_EQ(find(3).error_code, ErrorCode::kInvalidRequest);
   EXPECT_EQ(find(2).error_code, ErrorCode::kInvalidRequest);

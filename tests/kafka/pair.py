@@ -27,8 +27,11 @@ PROPERTIES = [
     "group.consumer.assignment.interval.ms=0",
     "group.consumer.assignor.offload.enable=false",
     "group.initial.rebalance.delay.ms=0",
+    "group.share.assignment.interval.ms=0",
+    "group.share.assignor.offload.enable=false",
     "log.retention.ms=-1",
     "offsets.topic.num.partitions=3",
+    "share.coordinator.state.topic.num.partitions=3",
     "transaction.state.log.num.partitions=3",
 ]
 

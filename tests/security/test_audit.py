@@ -26,15 +26,17 @@ NO_ADMIN_CHANGE = {
         DescribeUserScramCredentials DescribeQuorum DescribeCluster DescribeProducers
         DescribeTransactions ListTransactions ConsumerGroupDescribe ListConfigResources
         DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource
-        ReadSchemas
+        ReadSchemas ShareGroupDescribe DescribeShareGroupOffsets
         StreamsGroupDescribe""",
     "the daily work of producers and consumers": """Produce InitProducerId AddPartitionsToTxn
         AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup ShareFetch
         ShareAcknowledge
-        ConsumerGroupHeartbeat
+        ConsumerGroupHeartbeat ShareGroupHeartbeat
         StreamsGroupHeartbeat StreamsGroupTopologyDescriptionUpdate""",
     "the entry is that of the login, or of the request inside": """SaslHandshake SaslAuthenticate
         Envelope""",
+    "what brokers store for share groups": """InitializeShareGroupState ReadShareGroupState
+        WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary""",
     "what nodes report of themselves": """Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot
         AlterPartition BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
         AssignReplicasToDirs UpdateRaftVoter ReportLinks""",
@@ -127,6 +129,11 @@ def change_groups(cluster):
         cluster.wait("it has joined", lambda: raw.ask(11, 5, join)[4:6] == b"\0\0")
         raw.ask(13, 3, text("j") + array([text("") + text("pod-1")]))
     yield "LeaveGroup", "removed member pod-1 from group j"
+        offsets = b"\0\2q\2\2a\2" + struct.pack(">iq", 0, 1) + b"\0\0\0"
+        cluster.wait("they are set", lambda: raw.ask(91, 0, offsets)[5:7] == b"\0\0")
+        yield "AlterShareGroupOffsets", "set the offsets of share group q: a-0=1"
+        raw.ask(92, 0, b"\0\2q\2\2a\0\0")
+        yield "DeleteShareGroupOffsets", "deleted the offsets of share group q in topic a"
 
 
 def change_access(cluster):

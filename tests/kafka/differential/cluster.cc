@@ -86,7 +86,7 @@ rt::Task<> update_features(World& world) {
       request, world.both.draw_version<wire::UpdateFeaturesRequest>(world.rng));
 }
 
-// Type 1 is in transactions.cc. Type 2 comes with share groups: the question alone makes its topic.
+// Type 1 is in transactions.cc. Type 2 is in share_groups.cc: the question alone makes its topic.
 rt::Task<> find_coordinator(World& world) {
   wire::FindCoordinatorRequest request;
   request.key = world.pick<std::string>({"group", "", "another group"});

@@ -60,6 +60,11 @@ rt::Task<int> run(io::Runtime& runtime, const Options& options) {
     std::fputs(fmt::format("seed {}: {} requests\n", seed, report.exchanges() - before).c_str(),
                stdout);
   }
+  for (std::uint64_t seed = first; seed <= last; ++seed) {
+    report.begin_seed(seed);
+    World world(both, seed);
+    co_await run_share_groups(&world);
+  }
   if (whole) {
     report.begin_seed(kNoSeed);
     World rest(both, kNoSeed);

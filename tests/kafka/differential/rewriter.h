@@ -69,6 +69,8 @@ class ToAliases : public Rewriter<ToAliases> {
         metadata_log_(api == wire::ApiKey::kDescribeQuorum),
         partition_sets_(api == wire::ApiKey::kConsumerGroupHeartbeat ||
                         api == wire::ApiKey::kConsumerGroupDescribe ||
+                        api == wire::ApiKey::kShareGroupHeartbeat ||
+                        api == wire::ApiKey::kShareGroupDescribe ||
                         api == wire::ApiKey::kDescribeTransactions) {}
 
   using Rewriter::value;

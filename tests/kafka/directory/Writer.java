@@ -83,11 +83,11 @@ final class Writer implements AutoCloseable {
     }
     Transactions.commitAndAbort(bootstrap, round);
     Transactions.settle(admin);
-    if (!onKafka) return;
     if (admin.describeFeatures().featureMetadata().get().finalizedFeatures()
         .containsKey("share.version")) {
       share(round);
     }
+    if (!onKafka) return;
     ScramCredentialInfo scram = new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096 + round);
     admin.alterUserScramCredentials(
         List.of(new UserScramCredentialUpsertion("user", scram, "secret"))).all().get();

@@ -125,9 +125,11 @@ VARIANTS = {
     "DescribeConfigs": OF_SETTINGS,
     "DescribeDelegationToken": {"": {"owners": None}},
     "DescribeQuorum": {"": OF_THE_LOG},
+    "DescribeShareGroupOffsets": {"": {}, "all": {"groups": [{"topics": None}]}},
     "DescribeTopicPartitions": {"": {}, "all": {"topics": []}},
     "Fetch": {"": FETCH, "follower": {**FETCH, "replica_id": 77, "replica_state": {}}},
-    "FindCoordinator": {"": coordinator_of(group, 0), "transaction": coordinator_of(txn, 1)},
+    "FindCoordinator": {"": coordinator_of(group, 0), "transaction": coordinator_of(txn, 1),
+                        "share": coordinator_of(group, 2)},
     "IncrementalAlterConfigs": OF_SETTINGS,
     "InitProducerId": {"": {"transactional_id": None}, "transactional": {}},
     "ListOffsets": {"": {"replica_id": -1, "timestamp": -1}},
@@ -135,11 +137,13 @@ VARIANTS = {
     "OffsetFetch": {"": {}, "all": {"topics": None, "groups": [{"topics": None}]}},
     "Produce": {"": {"acks": -1, "records": batch(False)},
                 "transactional": {"acks": -1, "records": batch(True), "transactional_id": txn}},
+    "ShareGroupHeartbeat": {"": CONSUMER},
     "SyncGroup": {"": {"protocol_type": "consumer", "protocol_name": "range"}},
     "UpdateFeatures": {"": {"feature_updates": [], "validate_only": True}},
 }
 # The first version that can say a variant.
 SINCE = {"CreateDelegationToken": 3, "DeleteTopics, by id": 6, "DescribeCluster, controllers": 1,
+         "FindCoordinator, share": 6,
          "FindCoordinator, transaction": 1, "Metadata, by id": 12, "OffsetFetch, all": 2}
 # Nobody may dial an address that a request names.
 EVERYWHERE = {"listeners": [], "leader_endpoints": []}

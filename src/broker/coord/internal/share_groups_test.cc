@@ -102,6 +102,20 @@ TEST_F(ShareGroups, MembersKeepEpochAndPartitionsUnderTheNextCoordinator) {
   EXPECT_EQ(owned("b").size(), 3U);
 }
 
+TEST_F(ShareGroups, TheClustersAssignmentIntervalActsAtOnce) {
+  settle_shares({"a"});
+  wire::ConfigRecord record;
+  record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
+  record.name = "group.share.assignment.interval.ms";
+  record.value = "1000";
+  change_image(record);
+  settle_shares({"a", "b"});
+  EXPECT_EQ(owned("b"), Numbers{});
+  advance(seconds(1));
+  settle_shares({"a", "b"});
+  EXPECT_EQ(owned("b").size(), 3U);
+}
+
 TEST_F(ShareGroups, EachAttemptToInitializeFencesTheOnesBefore) {
   const ShareWork first = share_beat("a").work;
   fail_over();
