@@ -199,9 +199,12 @@ std::string with_floor(const config::Values& in_force, std::string_view key,
     return std::to_string(std::max<std::int64_t>(least, std::strtoll(value.c_str(), nullptr, 10)));
   };
   if (key == "default.replication.factor" || key == "offsets.topic.replication.factor" ||
-      key == "transaction.state.log.replication.factor")
+      key == "transaction.state.log.replication.factor" ||
+      key == "share.coordinator.state.topic.replication.factor")
     return at_least(floor);
-  const bool raised = key == "transaction.state.log.min.isr" && floor >= config::kSafeReplicas;
+  const bool raised =
+      (key == "transaction.state.log.min.isr" || key == "share.coordinator.state.topic.min.isr") &&
+      floor >= config::kSafeReplicas;
   return raised ? at_least(config::kSafeMinIsr) : value;
 }
 

@@ -223,12 +223,14 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
     std::string_view key;
     std::string_view without;
   };
-  constexpr std::array<Internal, 2> kInternal{
+  constexpr std::array<Internal, 3> kInternal{
       {{.key = "offsets.topic.replication.factor", .without = "consumer groups may be unavailable"},
        {.key = "transaction.state.log.replication.factor",
-        .without = "transactions may be unavailable"}}};
+        .without = "transactions may be unavailable"},
+       {.key = "share.coordinator.state.topic.replication.factor",
+        .without = "share groups may be unavailable"}}};
   for (const Internal& internal : kInternal) {
-    // Unless it is set, the factor of transactions follows that of offsets: one fix mends both.
+    // Unless they are set, the other factors follow that of offsets: one fix mends all.
     if (&internal != kInternal.data() && !node.config.layers.file.contains(internal.key)) continue;
     const auto text = node.config.layers.get(internal.key);
     const std::int64_t copies =
