@@ -136,6 +136,14 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{PlantedBug::kOutdatedMarkerRetried, "unclean-election", "commits nothing"}));
 
 INSTANTIATE_TEST_SUITE_P(
+    OfShareGroups, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kReleaseAccepts, "queue", "is lost"},
+                      Plant{PlantedBug::kDeadLetterSkipped, "queue", "has no dead letter"},
+                      Plant{PlantedBug::kLockedTwice, "queue", "locked twice"},
+                      Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
+                      Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"}));
+
+INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,
     ::testing::Values(Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
                       Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version"}));

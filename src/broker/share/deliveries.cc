@@ -261,6 +261,9 @@ std::expected<void, Refusal> Deliveries::acknowledge(std::string_view member,
         }
         return unlock(range);
       case AckType::kReject:
+        if (base::planted(base::PlantedBug::kDeadLetterSkipped)) {
+          return settle(range, State::kArchived);
+        }
         range.rejected = true;
         return settle(range, rules_.dead_letters ? State::kArchiving : State::kArchived);
       case AckType::kRenew:

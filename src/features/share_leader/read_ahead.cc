@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "base/planted.h"
 #include "record/batch.h"
 
 namespace moldau::broker::share_leader {
@@ -40,6 +41,7 @@ class ChainCursor {
 class AbortedRanges {
  public:
   explicit AbortedRanges(std::span<const logstate::AbortedTxn> aborted) {
+    if (base::planted(base::PlantedBug::kAbortedAcquired)) return;
     for (const logstate::AbortedTxn& txn : aborted) {
       first_by_last_[{txn.producer_id, txn.last_offset}] = txn.first_offset;
     }
