@@ -16,6 +16,7 @@ mkdir -p "$out/java"
   go build -mod=readonly -o "$out/go-matrix" ./matrix)
 (cd go && go build -mod=readonly -o "$out/go-members" ./members)
 (cd go && go build -mod=readonly -o "$out/go-logins" ./logins)
+(cd go && go build -mod=readonly -o "$out/go-worker" ./worker)
 
 # made_from FOLDER FILE...: whether a folder was finished from these files as they are now.
 made_from() { cat "${@:2}" | cmp --silent - "$1/made-from"; }

@@ -116,7 +116,7 @@ def other_settings(commands):
 def settings_without_effect(commands):
     """Whoever sets them is told at once, and `check` tells everybody else."""
     commands.run("topic", "create", "limited", "-p", "1")
-    for kind, name, setting in (("group", "crowd", "share.session.timeout.ms=50000"),
+    for kind, name, setting in (("group", "crowd", "share.assignor.offload.enable=false"),
                                 ("client-metrics", "slow", "interval.ms=60000"),
                                 ("topic", "limited", "local.retention.ms=60000"),
                                 ("broker", "all", "num.io.threads=9")):

@@ -9,7 +9,6 @@ import re
 from dataclasses import dataclass
 
 KINDS = {
-    "groups": "the newer kinds of groups are not served yet",
     "security": "need a secured broker that their own tools set up",
     "kafka": "fails on Apache Kafka too",
     "sometimes": "fails on Apache Kafka too, now and then",

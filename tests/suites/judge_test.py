@@ -60,7 +60,7 @@ class RunnersTest(unittest.TestCase):
 
 
 class JudgeTest(unittest.TestCase):
-    LEFT_OUT = ["txn* groups", "slow sometimes gives up early", "x[1] kafka wants a thing"]
+    LEFT_OUT = ["txn* security", "slow sometimes gives up early", "x[1] kafka wants a thing"]
 
     def judged(self, *results, asked=(), whole=False):
         verdict = judge.Judge(judge.read_left_out(self.LEFT_OUT))
@@ -75,7 +75,8 @@ class JudgeTest(unittest.TestCase):
         for status, name in (("PASS", "a"), ("FAIL", "x[1]"), ("FAIL", "txn_a"), ("SKIP", "txn_b")):
             verdict.add(status, name)
         self.assertEqual(verdict.summary(),
-                         "1 passed; left out: 2 (the newer kinds of groups are not served yet), "
+                         "1 passed; left out: 2 (need a secured broker that their own tools set "
+                         "up), "
                          "1 (fails on Apache Kafka too)")
 
     def test_a_second_try_forgives_what_then_passes(self):

@@ -1,0 +1,54 @@
+"""A librdkafka member of a share group. tests/queues/workers.py says what a worker does and prints.
+
+librdkafka cannot renew a lock.
+"""
+
+import sys
+import threading
+import time
+
+from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
+
+TYPES = {"release": AcknowledgeType.RELEASE, "reject": AcknowledgeType.REJECT}
+
+
+def verb(record):
+    verbs = record.value().decode().split()[1].split(",")
+    return verbs[min(record.delivery_count(), len(verbs)) - 1]
+
+
+def tell(event, record):
+    print("worker", event, record.value().decode().split()[0], record.delivery_count(), flush=True)
+
+
+def work(consumer, records, long_seconds):
+    for record in records:
+        tell("got", record)
+    if "stall" in map(verb, records):
+        time.sleep(long_seconds)
+    for record in records:
+        consumer.acknowledge(record, TYPES.get(verb(record), AcknowledgeType.ACCEPT))
+    confirmed = {each.partition for each, error in consumer.commit_sync().items() if error is None}
+    for record in records:
+        tell(verb(record) if record.partition() in confirmed else "refused", record)
+
+
+def main(bootstrap, group, topic, long_ms):
+    reading = threading.Thread(target=sys.stdin.read, daemon=True)
+    reading.start()
+    with ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "client.id": "python",
+                        "share.acknowledgement.mode": "explicit"}) as consumer:
+        consumer.subscribe([topic])
+        while reading.is_alive():
+            try:
+                records = list(consumer.poll(0.2))
+            except KafkaException as error:
+                print(error, flush=True)
+                time.sleep(0.2)
+                continue
+            if records:
+                work(consumer, records, int(long_ms) / 1000)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,77 @@
+"""ACLs, quotas and limits of share groups, as clients meet them."""
+
+import contextlib
+
+from harness import Cluster, expect, thorough
+from workers import COMMANDS, SETTINGS, Worker, produce, set_group, wait_until_finished
+
+from balancers import log_in_to_controllers  # isort: skip
+
+
+def take(cluster, *options, status=0):
+    return cluster.run("consume", "jobs", "--share-group", "workers", *options, status=status)
+
+
+@thorough
+def test_a_member_needs_read_on_its_group_and_its_topic(folder):
+    acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found": "true"}
+    with Cluster(folder, 1, SETTINGS | acls, start=False) as cluster:
+        log_in_to_controllers(cluster)
+        cluster.format()
+        cluster.start()
+        cluster.create_topic("jobs", 1)
+        set_group(cluster, "workers")
+        produce(cluster, "jobs", ["secret accept"])
+        for resource, error in (("group:workers", "GROUP"), ("topic:jobs", "TOPIC")):
+            cluster.run("acl", "allow", "ANONYMOUS", "describe", resource)
+            refused = take(cluster, "-n", 1, status=1)
+            expect(f"{error}_AUTHORIZATION_FAILED" in refused.stderr, refused.stderr)
+            for client in COMMANDS:
+                with Worker(folder, client, cluster.bootstrap, "workers", "jobs") as worker:
+                    cluster.wait(f"{client} is refused", lambda worker=worker:
+                                 "authoriz" in worker.log.read_text().lower())
+                    expect("worker got" not in worker.log.read_text(), f"{client} got a record")
+            cluster.run("acl", "allow", "ANONYMOUS", "read", resource)
+        expect(take(cluster, "-n", 1).stdout == "secret accept\n", "the record is gone")
+        said = cluster.run("group", "delete", "workers", status=1).stderr
+        expect("GROUP_AUTHORIZATION_FAILED" in said, said)
+
+
+@thorough
+def test_the_quota_for_fetches_holds_members_back(folder):
+    with Cluster(folder, 1, SETTINGS) as cluster:
+        cluster.create_topic("jobs", 1)
+        set_group(cluster, "workers")
+        produce(cluster, "jobs", (f"n{number} accept {'x' * 1000}" for number in range(1500)))
+        cluster.run("quota", "set", "--client", "java", "consume=100KB")
+        with Worker(folder, "java", cluster.bootstrap, "workers", "jobs"):
+            wait_until_finished(cluster, "workers")
+        expect(cluster[1].metric('moldau_throttled_requests_total{api="ShareFetch"}') > 0,
+               "no fetch was throttled")
+
+
+@thorough
+def test_the_window_of_locks_and_the_size_of_a_group(folder):
+    with (Cluster(folder, 1, SETTINGS | {"group.share.max.size": 2}) as cluster,
+          contextlib.ExitStack() as running):
+        cluster.create_topic("jobs", 1)
+        set_group(cluster, "workers", share_partition_max_record_locks=100)
+        produce(cluster, "jobs", ["first stall"])
+        slow, quick = (Worker(folder, client, cluster.bootstrap, "workers", "jobs")
+                       for client in ("python", "go"))
+        running.enter_context(slow)
+        running.enter_context(quick)
+        cluster.wait("a member stalls", lambda: slow.events() or quick.events())
+        if quick.events():
+            slow, quick = quick, slow
+        produce(cluster, "jobs", (f"n{number} accept" for number in range(1000)),
+                "--batch-bytes", 300)
+        # Read in this order, the first shows what was given before the stalled record was finished.
+        given, stalled = cluster.wait("the other member goes on", quick.events), slow.story("first")
+        expect(stalled != "got 1" or len({name for _, name, _ in given}) < 150, len(given))
+        cluster.wait("two members", lambda: len(
+            cluster.query("group", "describe", "workers")[0]["members"]) == 2)
+        said = take(cluster, status=1).stderr
+        expect("GROUP_MAX_SIZE_REACHED" in said, said)
+        wait_until_finished(cluster, "workers")

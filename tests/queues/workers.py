@@ -1,0 +1,83 @@
+"""Members of share groups in three real clients, and what the tests of queues have in common.
+
+A worker is started with BOOTSTRAP GROUP TOPIC LONG_MS, and leaves when its input ends. The value of
+a record is `NAME VERB,VERB...`: what to do at its first delivery, its second and so on, where the
+last verb repeats. `stall` accepts after LONG_MS, and `renew` does so too but renews the lock
+meanwhile. A worker prints `worker got NAME COUNT` for each delivery, and then `worker VERB NAME
+COUNT` if its acknowledgement was confirmed, or else `worker refused NAME COUNT`.
+"""
+
+import contextlib
+import subprocess
+import sys
+
+from harness import ROOT, WAIT_SECONDS_MAX, expect
+
+sys.path.append(str(ROOT / "tests/balancers"))
+
+CLIENTS = ROOT / "build/clients"
+COMMANDS = {
+    "java": [ROOT / "tests/clients/java/run.sh", "Worker"],
+    "go": [CLIENTS / "go-worker"],
+    "python": [CLIENTS / "python/bin/python", ROOT / "tests/clients/python/worker.py"],
+}
+SHORT_LOCK_MS = 3000
+LONG_MS = 4000
+# Groups form at once, and may have short locks.
+SETTINGS = {
+    "group.share.min.heartbeat.interval.ms": 200, "group.share.heartbeat.interval.ms": 200,
+    "group.share.assignment.interval.ms": 0, "group.share.min.record.lock.duration.ms": 1000,
+    "share.coordinator.state.topic.num.partitions": 3,
+}
+
+
+class Worker(contextlib.AbstractContextManager):
+    def __init__(self, folder, client, bootstrap, group, topic, prefix=()):
+        self.client = client
+        self.log = folder / f"worker-{client}-{group}.log"
+        with self.log.open("wb") as log:
+            self.process = subprocess.Popen(
+                [*prefix, *COMMANDS[client], bootstrap, group, topic, str(LONG_MS)],
+                stdin=subprocess.PIPE, stdout=log, stderr=log)
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
+
+    def leave(self):
+        self.process.communicate(timeout=WAIT_SECONDS_MAX)
+        expect(self.process.returncode == 0, f"{self.client}: {self.log.read_text()[-1000:]}")
+
+    def events(self):
+        """(event, name, delivery count) of each whole line."""
+        expect(not self.process.poll(), f"{self.client} ended: {self.log.read_text()[-1000:]}")
+        lines = (line.split() for line in self.log.read_text().split("\n")[:-1])
+        return [(words[1], words[2], int(words[3])) for words in lines if words[:1] == ["worker"]]
+
+    def story(self, name):
+        """Such as `got 1, release 1, got 2`."""
+        return ", ".join(f"{event} {count}" for event, its, count in self.events() if its == name)
+
+
+def set_group(cluster, group, **settings):
+    """share.auto.offset.reset=earliest, and keys with _ for each dot. Waits for all brokers."""
+    keys = {"share.auto.offset.reset": "earliest"}
+    keys |= {key.replace("_", "."): str(value) for key, value in settings.items()}
+    cluster.run("config", "set", "group", group, *(f"{key}={value}" for key, value in keys.items()))
+    for node in cluster:
+        cluster.wait(f"node {node.id} has the settings of {group}", lambda node=node: all(
+            value in cluster.run("config", "describe", "group", group, key, "--json",
+                                 via=node).stdout for key, value in keys.items()))
+
+
+def produce(cluster, topic, lines, *options):
+    cluster.run("produce", topic, *options, text="".join(f"{line}\n" for line in lines))
+
+
+def partitions_of(cluster, group):
+    return cluster.query("group", "describe", group)[0]["partitions"]
+
+
+def wait_until_finished(cluster, group):
+    cluster.wait(f"{group} has no lag", lambda: {
+        each["lag"] for each in partitions_of(cluster, group) if each["end"] != 0} == {0})
