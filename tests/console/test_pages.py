@@ -210,6 +210,15 @@ def walk_regions(tab, cluster, pictures):
         tab.shows("paused")
 
 
+def walk_share_group(tab, cluster, pictures):
+    cluster.run("group", "reset", "packers", "--share", "--topic", "orders", "--to", "beginning",
+                "--execute")
+    member = ("consume", "orders", "--share-group", "packers")
+    with scene.running(cluster, *member):
+        tab.open("/groups/packers", "share protocol", "Start", "moldau")
+        tab.inspect("share-group", pictures)
+
+
 def walk_failure(tab, cluster, pictures):
     tab.open("/", "All 3 brokers are up")
     cluster[3].kill()
@@ -241,6 +250,7 @@ def walk_all(folder, pictures):
                     scene.add_group(api, name, "hostile")
                 walk_hostile(tab, pictures)
                 walk_regions(tab, cluster, pictures)
+                walk_share_group(tab, cluster, pictures)
                 walk_failure(tab, cluster, pictures)
 
 

@@ -128,7 +128,7 @@ def test_kills_lose_nothing_and_repeat_nothing_that_was_confirmed(folder):
         for victims in [[node] for node in cluster] + [list(cluster)]:
             before = len(seen("accept"))
             write()
-            cluster.wait("the workers are at it", lambda before=before: len(seen("accept")) > before)
+            cluster.wait("the workers accept", lambda before=before: len(seen("accept")) > before)
             for node in victims:
                 node.kill()
             if len(victims) == 1:

@@ -32,6 +32,7 @@ std::string names_for(const CLI::App& command, const CLI::Option& option) {
   const std::string name =
       option.get_positional() ? option.get_name(true) : option.get_single_name();
   if (name == "topic" || name == "group") return name;
+  if (name == "share-group") return "group";
   const CLI::App* parent = command.get_parent();
   const std::string of = parent == nullptr ? "" : parent->get_name();
   if (name == "name" && command.get_name() != "create") return of;
