@@ -35,16 +35,18 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def batch(*records, packed=False, producer=NO_PRODUCER):
-    """A record is a Record or its value. `producer` is the id, the epoch and the sequence."""
+def batch(*records, packed=False, producer=NO_PRODUCER, transactional=False, age=0):
+    """A record is a Record or its value. `producer` is the id, the epoch and the sequence. `age` is
+    in milliseconds."""
     body = b""
     for delta, one in enumerate(records):
         record = one if isinstance(one, Record) else Record(one)
         headers = b"".join(sized(name.encode()) + sized(value) for name, value in record.headers)
         body += sized(b"\0\0" + varint(delta) + sized(record.key) + sized(record.value)
                       + varint(len(record.headers)) + headers)
-    now = int(time.time() * 1000)
-    covered = (struct.pack(">hiqqqhii", packed, len(records) - 1, now, now, *producer, len(records))
+    now = int(time.time() * 1000) - age
+    covered = (struct.pack(">hiqqqhii", packed | transactional << 4, len(records) - 1, now, now,
+                           *producer, len(records))
                + (gzip.compress(body) if packed else body))
     return struct.pack(">qiibI", 0, 9 + len(covered), -1, 2, crc32c(covered)) + covered
 

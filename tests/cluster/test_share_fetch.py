@@ -1,0 +1,241 @@
+"""ShareFetch and ShareAcknowledge on the wire: locks, sessions, crashes, one address, letters."""
+
+import concurrent.futures
+import contextlib
+import sys
+
+from harness import ROOT, Cluster, expect, thorough
+from share_wire import (ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
+                        REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member,
+                        Queue, ask, batch, batches_in, port_of)
+
+sys.path.append(str(ROOT / "tests" / "balancers"))
+
+from balancers import add_listener
+
+
+def same(found, expected):
+    expect(found == expected, f"{found} instead of {expected}")
+
+
+def members(queue, node, *names):
+    return [Member(queue, port_of(node), name) for name in names]
+
+
+def check_locks(cluster):
+    queue = Queue(cluster, "locks")
+    ann, bob = members(queue, cluster[1], "ann", "bob")
+    for _ in range(3):
+        queue.produce(10)
+    same(ann.fetch(5), [(0, 9, 1)])
+    same(bob.fetch(12, strict=True), [(10, 21, 1)])
+    same(batches_in(bob.entries[0]["records"]), [10, 20])
+    same(bob.acknowledge([(9, 10, ACCEPT)]), INVALID_RECORD_STATE)
+    same(bob.acknowledge([(10, 10, ACCEPT)], epoch=7), INVALID_SESSION_EPOCH)
+    same(ann.fetch(acks=[(0, 3, ACCEPT), (4, 5, RELEASE), (6, 9, REJECT)]),
+         [(4, 5, 2), (22, 29, 1)])
+    same(batches_in(ann.entries[0]["records"]), [0, 20])
+    same(queue.start_offset(), 4)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(ann.fetch, acks=[(4, 5, ACCEPT), (22, 29, ACCEPT)])
+        bob.hang_up()
+        same(waiting.result(), [(10, 21, 2)])
+    same(bob.acknowledge([(10, 10, ACCEPT)], epoch=2), SESSION_NOT_FOUND)
+    queue.set("share.record.lock.duration.ms=1000")
+    same(ann.acknowledge([(10, 12, RENEW)], is_renew_ack=True), 0)
+    same(bob.fetch(), [(10, 12, 3)])
+    same(bob.acknowledge([(10, 12, ACCEPT)], epoch=-1), 0)
+    same(ann.acknowledge([(13, 21, ACCEPT)], epoch=-1), 0)
+    same(queue.start_offset(), 30)
+    return queue
+
+
+def check_admin_changes(queue):
+    """The leader still has the state of before each change."""
+    ann, = members(queue, queue.cluster[1], "ann")
+    altered = queue.coordinate("AlterShareGroupOffsets", 0, topic_name=queue.name,
+                               partition_index=0, start_offset=25)
+    same(altered["responses"][0]["partitions"][0]["error_code"], 0)
+    same(ann.fetch(), [(25, 29, 1)])
+    same(ann.acknowledge([(25, 29, ACCEPT)], epoch=-1), 0)
+    queue.cluster.run("group", "delete", queue.name)
+    queue.set("share.auto.offset.reset=earliest")
+    queue.initialize()
+    same(ann.fetch(1), [(0, 9, 1)])
+    ask(queue.cluster[1], "DeleteRecords", 2, name=queue.name, partition_index=0, offset=15)
+    same(ann.fetch(1, acks=[(0, 9, RELEASE)]), [(15, 19, 1)])
+    ann.hang_up()
+
+
+def check_transactions(cluster):
+    queue = Queue(cluster, "committed", 1, "share.isolation.level=read_committed")
+    node = cluster[1]
+    ask(node, "FindCoordinator", 3, key="t", key_type=1)
+    for committed in False, True:
+        producer = cluster.wait("a producer id", lambda: (
+            made := ask(node, "InitProducerId", 2, transactional_id="t")) and made[
+                "error_code"] == 0 and made)
+        ids = {"transactional_id": "t", "producer_id": producer["producer_id"],
+               "producer_epoch": producer["producer_epoch"]}
+        ask(node, "AddPartitionsToTxn", 3, name=queue.name, partitions=[0],
+            **{f"v3_and_below_{key}": value for key, value in ids.items()})
+        records = batch(b"a", b"b", producer=(ids["producer_id"], ids["producer_epoch"], 0),
+                        transactional=True)
+        ask(node, "Produce", 9, transactional_id="t", acks=-1, name=queue.name, index=0,
+            records=records)
+        same(ask(node, "EndTxn", 3, committed=committed, **ids)["error_code"], 0)
+    ann, = members(queue, node, "ann")
+    same(ann.fetch(), [(3, 4, 1)])
+    same(batches_in(ann.entries[0]["records"]), [3])
+    same(ann.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
+    same(queue.start_offset(), 6)
+
+
+def check_starts_and_limits(cluster):
+    queue = Queue(cluster, "starts", 4)
+    queue.set("share.auto.offset.reset=latest")
+    queue.produce(3)
+    ann, *others = members(queue, cluster[1], "ann", "b", "c", "d")
+    same(ann.fetch_all(wait=0), {})
+    same(queue.start_offset(), 3)
+    for partition in range(4):
+        queue.produce(3, partition, size=10_000)
+    same(sum(last - first + 1 for ranges in ann.fetch_all(7, strict=True).values()
+             for first, last, _ in ranges), 7)
+    same(len(ann.fetch_all(max_bytes=1)), 1)
+    for other in others:
+        other.fetch(0)
+    same([other.response["error_code"] for other in others], [0, 0, SESSION_LIMIT_REACHED])
+    for member in ann, *others:
+        member.hang_up()
+    cluster.wait("the sessions end", lambda: cluster[1].metric("moldau_share_sessions") == 0)
+    queue = Queue(cluster, "recent", 1, "share.auto.offset.reset=by_duration:PT1H")
+    queue.produce(2, age=7_200_000)
+    queue.produce(2)
+    same(members(queue, cluster[1], "ann")[0].fetch(), [(2, 3, 1)])
+
+
+def test_one_node(folder):
+    with Cluster(folder, 1, FAST | {"group.share.max.share.sessions": 3}) as cluster:
+        check_admin_changes(check_locks(cluster))
+        check_transactions(cluster)
+        check_starts_and_limits(cluster)
+        cluster[1].stop()
+
+
+def fetch_until_records(cluster, member, **given):
+    return cluster.wait("records come", lambda: member.fetch_all(wait=500, **given))
+
+
+def test_one_address_and_a_killed_leader(folder):
+    cluster = Cluster(folder, 3, FAST)
+    ports = add_listener(cluster, "ANY", settings={"moldau.routing": "any"})
+    with cluster:
+        queue = Queue(cluster, "work", 3)
+        leader = cluster.leader("work")
+        entry = next(node for node in cluster if node is not leader)
+        direct, = members(queue, entry, "direct")
+        direct.fetch(wait=0)
+        same((direct.entries[0]["error_code"], direct.entries[0]["current_leader"]["leader_id"]),
+             (NOT_LEADER, leader.id))
+        direct.hang_up()
+        ann, bob = (Member(queue, ports[entry.id], name) for name in ("ann", "bob"))
+        for partition in range(3):
+            queue.produce(10, partition)
+            same(ann.fetch_all(), {partition: [(0, 9, 1)]})
+        same(ann.acknowledge({0: [(0, 1, ACCEPT)]}, epoch=9), INVALID_SESSION_EPOCH)
+        same(ann.acknowledge({n: [(0, 1, ACCEPT), (5, 9, ACCEPT)] for n in range(3)}), 0)
+        ann.hang_up()
+        cluster.wait("the leaders close the sessions", lambda: all(
+            node.metric("moldau_share_sessions") == 0 for node in cluster))
+        taken = {}
+        while len(taken) < 3:
+            got = fetch_until_records(cluster, bob, records=1, strict=True)
+            (partition, [(first, last, count)]), = got.items()
+            same((last, count), (first, 2))
+            taken.setdefault(partition, first)
+        same(bob.acknowledge({0: [(2, 2, REJECT)]}), 0)
+        leader.kill()
+        taken = []
+        while len(taken) < 2:
+            for first, last, _ in fetch_until_records(cluster, bob).get(0, ()):
+                taken += range(first, last + 1)
+        same(taken, [3, 4])
+        same(bob.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
+        same(queue.start_offset(), 10)
+
+
+def test_dead_letters_wait_for_their_topic_across_a_crash(folder):
+    with Cluster(folder, 1, FAST | {"broker.rack": "eu/1"}) as cluster:
+        node = cluster[1]
+        queue = Queue(cluster, "work", 1, "errors.deadletterqueue.topic.name=dlq.work",
+                      "errors.deadletterqueue.copy.record.enable=true",
+                      "share.delivery.count.limit=2")
+        cluster.run("config", "set", "topic", "work", "moldau.residency=eu")
+        queue.produce(4, size=600)
+        ann, = members(queue, node, "ann")
+        same(ann.fetch(), [(0, 3, 1)])
+        same(ann.fetch(acks=[(0, 1, REJECT), (2, 2, ACCEPT), (3, 3, RELEASE)]), [(3, 3, 2)])
+        same(ann.acknowledge([(3, 3, RELEASE)]), 0)
+        node.kill()
+        ann.hang_up()
+        cluster.start()
+        same(ann.fetch(wait=0), [])
+
+        def is_told(cause):
+            cluster.wait(f"the check names {cause}",
+                         lambda: cause in cluster.run("check", status=None).stdout)
+            same(node.metric("moldau_share_dead_letters_waiting"), 3)
+
+        is_told("dlq.work does not exist")
+        cluster.create_topic("dlq.work", 1, "--config", "errors.deadletterqueue.group.enable=true",
+                             "--config", "max.message.bytes=1200")
+        is_told("moldau.residency=eu")
+        same(queue.start_offset(), 0)
+        cluster.run("config", "set", "topic", "dlq.work", "moldau.residency=eu")
+        cluster.wait("the records are archived", lambda: queue.start_offset() == 4)
+        rejected, exceeded = ("Offset rejected by client.",
+                              "Offset delivery count exceeded the threshold.")
+        same(queue.letters("dlq.work"), [
+            ["v" * 600, "work", "0", offset, "work", count, message] for offset, count, message in
+            [("0", "1", rejected), ("1", "1", rejected), ("3", "2", exceeded)]])
+        expect("dead-letters" not in cluster.run("check", "--json", status=None).stdout, "stays")
+
+
+@thorough
+def test_dead_letters_go_to_a_new_topic_on_other_brokers(folder):
+    with Cluster(folder, 3, FAST | {"errors.deadletterqueue.auto.create.topics.enable": "true"}
+                 ) as cluster:
+        queue = Queue(cluster, "work", 3, "errors.deadletterqueue.topic.name=dlq.work")
+        for partition in range(3):
+            queue.produce(2, partition)
+            ann, = members(queue, cluster.leader("work", partition), "ann")
+            same(fetch_until_records(cluster, ann), {partition: [(0, 1, 1)]})
+            same(ann.acknowledge({partition: [(0, 1, REJECT)]}, epoch=-1), 0)
+            cluster.wait("they are archived", lambda n=partition: queue.start_offset(n) == 2)
+        same([letter[:4] for letter in queue.letters("dlq.work")],
+             [[None, "work", partition, offset] for partition in "012" for offset in "01"])
+
+
+@thorough
+def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
+    with Cluster(folder, ["broker,controller"] * 3 + ["broker"] * 2, FAST) as cluster:
+        first, second = cluster[4], cluster[5]
+        for node in first, second:  # so that the coordinators' topics lie elsewhere
+            node.stop()
+        Queue(cluster, "other")
+        cluster.start()
+        queue = Queue(cluster, "work", 1, options=(
+            "--assignment", "4:5", "--config", "min.insync.replicas=1", "--config",
+            "unclean.leader.election.enable=true"))
+        queue.produce(5)
+        second.stop()
+        queue.produce(5)
+        ann, bob = Member(queue, port_of(first), "ann"), Member(queue, port_of(second), "bob")
+        same(fetch_until_records(cluster, ann), {0: [(0, 9, 1)]})
+        same(ann.acknowledge([(0, 9, ACCEPT)]), 0)
+        first.kill()
+        with contextlib.closing(bob.connection):
+            cluster.start(second)
+            queue.produce(20)
+            same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})
