@@ -31,11 +31,12 @@ def ask(node, api, version, **given):
 
 
 class Queue:
-    """A new topic, and a group without members whose state is initialized."""
+    """A topic, and a group of its name without members whose state is initialized."""
 
-    def __init__(self, cluster, name, partitions=1, *settings, options=()):
+    def __init__(self, cluster, name, partitions=1, *settings, is_new=True):
         self.cluster, self.name, self.partitions = cluster, name, partitions
-        cluster.create_topic(name, partitions, *options)
+        if is_new:
+            cluster.create_topic(name, partitions)
         topics = ask(next(iter(cluster)), "Metadata", 12, topics=[{"name": name,
                                                                    "topic_id": bytes(16)}])
         self.topic_id = topics["topics"][0]["topic_id"]

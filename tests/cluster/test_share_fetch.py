@@ -1,7 +1,6 @@
 """ShareFetch and ShareAcknowledge on the wire: locks, sessions, crashes, one address, letters."""
 
 import concurrent.futures
-import contextlib
 import sys
 
 from harness import ROOT, Cluster, expect, thorough
@@ -225,9 +224,12 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
             node.stop()
         Queue(cluster, "other")
         cluster.start()
-        queue = Queue(cluster, "work", 1, options=(
-            "--assignment", "4:5", "--config", "min.insync.replicas=1", "--config",
-            "unclean.leader.election.enable=true"))
+        ask(first, "CreateTopics", 7, name="work", num_partitions=-1, replication_factor=-1,
+            assignments=[{"broker_ids": [4, 5]}], configs=[
+                {"name": "min.insync.replicas", "value": "1"},
+                {"name": "unclean.leader.election.enable", "value": "true"}])
+        cluster.wait_for_full_isr("work")
+        queue = Queue(cluster, "work", is_new=False)
         queue.produce(5)
         second.stop()
         queue.produce(5)
@@ -235,7 +237,6 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
         same(fetch_until_records(cluster, ann), {0: [(0, 9, 1)]})
         same(ann.acknowledge([(0, 9, ACCEPT)]), 0)
         first.kill()
-        with contextlib.closing(bob.connection):
-            cluster.start(second)
-            queue.produce(20)
-            same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})
+        cluster.start(second)
+        queue.produce(20)
+        same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})

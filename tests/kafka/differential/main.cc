@@ -64,6 +64,7 @@ rt::Task<int> run(io::Runtime& runtime, const Options& options) {
     report.begin_seed(seed);
     World world(both, seed);
     co_await run_share_groups(&world);
+    co_await run_share_fetches(&world);
   }
   if (whole) {
     report.begin_seed(kNoSeed);

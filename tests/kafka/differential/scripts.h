@@ -75,6 +75,8 @@ rt::Task<> run_static_members(World& world);
 rt::Task<> run_transactions(World& world);
 // It makes __share_group_state, whose size differs: so it comes after all worlds.
 rt::Task<> run_share_groups(World* world);
+// After run_share_groups(), which waits for the coordinators.
+rt::Task<> run_share_fetches(World* world);
 // One valid request for each version that nobody has been asked for.
 rt::Task<> ask_unasked(World& world);
 

@@ -1,6 +1,6 @@
-// ShareFetch and ShareAcknowledge: two members acquire and acknowledge the batches of one partition,
-// now and then with a wrong session, range or type. A model says when records are due, because only
-// then may a fetch wait long enough for Apache Kafka to load the state.
+// ShareFetch and ShareAcknowledge: two members acquire and acknowledge the batches of one
+// partition, now and then with a wrong session, range or type. A model says when records are due,
+// because only then may a fetch wait long enough for Apache Kafka to load the state.
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -196,14 +196,17 @@ rt::Task<> share_round(World* world, const SharedQueue* queue, Sharer* member, S
   add_acknowledgement(renew, member->held[0].first_offset, member->held[0].last_offset, {kRenew});
   co_await ask_as<wire::ShareFetchResponse>(world, member, renew, 2);
   bool due = co_await settle_shared<wire::ShareFetchResponse, ShareFetch>(world, queue, other);
-  while (co_await settle_shared<wire::ShareAcknowledgeResponse, ShareAck>(world, queue, member) ||
-         std::exchange(due, false)) {
-    due = false;
+  for (;; due = false) {
+    const bool released =
+        co_await settle_shared<wire::ShareAcknowledgeResponse, ShareAck>(world, queue, member);
+    if (!released && !due) co_return;
     co_await fetch_shared(world, queue, member, 100, false);
   }
 }
 
-rt::Task<> run_sharers(World* world) {
+}  // namespace
+
+rt::Task<> run_share_fetches(World* world) {
   wire::CreateTopicsRequest create;
   auto& topic = create.topics.emplace_back();
   topic.name = base::TopicName(world->new_name("queue-"));
@@ -238,9 +241,5 @@ rt::Task<> run_sharers(World* world) {
   remove.groups_names = {queue.group};
   co_await world->both.ask<wire::DeleteGroupsResponse>(remove, std::int16_t{2});
 }
-
-}  // namespace
-
-[[clang::coro_wrapper]] rt::Task<> run_share_fetches(World& world) { return run_sharers(&world); }
 
 }  // namespace moldau::differential
