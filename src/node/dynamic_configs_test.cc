@@ -339,6 +339,10 @@ constexpr std::string_view kShownElsewhere[] = {
     "moldau.schema.key",
     "moldau.schema.subject",
     "moldau.schema.value",
+    // tests/cluster/test_share_fetch.py
+    "errors.deadletterqueue.auto.create.topics.enable",
+    "errors.deadletterqueue.group.enable",
+    "errors.deadletterqueue.topic.name.prefix",
     // replication_test.cc
     "follower.replication.throttled.rate",
     "follower.replication.throttled.replicas",

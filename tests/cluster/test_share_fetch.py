@@ -187,8 +187,10 @@ def test_dead_letters_wait_for_their_topic_across_a_crash(folder):
             same(node.metric("moldau_share_dead_letters_waiting"), 3)
 
         is_told("dlq.work does not exist")
-        cluster.create_topic("dlq.work", 1, "--config", "errors.deadletterqueue.group.enable=true",
-                             "--config", "max.message.bytes=1200")
+        cluster.create_topic("dlq.work", 1, "--config", "max.message.bytes=1200")
+        is_told("lacks errors.deadletterqueue.group.enable")
+        cluster.run("config", "set", "topic", "dlq.work",
+                    "errors.deadletterqueue.group.enable=true")
         is_told("moldau.residency=eu")
         same(queue.start_offset(), 0)
         cluster.run("config", "set", "topic", "dlq.work", "moldau.residency=eu")
@@ -203,16 +205,18 @@ def test_dead_letters_wait_for_their_topic_across_a_crash(folder):
 
 @thorough
 def test_dead_letters_go_to_a_new_topic_on_other_brokers(folder):
-    with Cluster(folder, 3, FAST | {"errors.deadletterqueue.auto.create.topics.enable": "true"}
-                 ) as cluster:
-        queue = Queue(cluster, "work", 3, "errors.deadletterqueue.topic.name=dlq.work")
+    with Cluster(folder, 3, FAST) as cluster:
+        cluster.run("config", "set", "broker", "all",
+                    "errors.deadletterqueue.auto.create.topics.enable=true",
+                    "errors.deadletterqueue.topic.name.prefix=dead-")
+        queue = Queue(cluster, "work", 3, "errors.deadletterqueue.topic.name=dead-work")
         for partition in range(3):
             queue.produce(2, partition)
             ann, = members(queue, cluster.leader("work", partition), "ann")
             same(fetch_until_records(cluster, ann), {partition: [(0, 1, 1)]})
             same(ann.acknowledge({partition: [(0, 1, REJECT)]}, epoch=-1), 0)
             cluster.wait("they are archived", lambda n=partition: queue.start_offset(n) == 2)
-        same([letter[:4] for letter in queue.letters("dlq.work")],
+        same([letter[:4] for letter in queue.letters("dead-work")],
              [[None, "work", partition, offset] for partition in "012" for offset in "01"])
 
 
