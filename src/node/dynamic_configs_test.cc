@@ -377,6 +377,8 @@ constexpr std::string_view kShownElsewhere[] = {
     "group.consumer.assignment.interval.ms",
     // coord/internal/share_groups_test.cc
     "group.share.assignment.interval.ms",
+    // coord/internal/streams_heartbeat_test.cc
+    "group.streams.assignment.interval.ms",
     // controller/internal/resizing_test.cc
     "moldau.replication.floor",
     // tests/sasl/test_logins.py

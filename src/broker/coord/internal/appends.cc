@@ -34,6 +34,12 @@ void replay_so_far(Shard& shard, Step& step) {
   }
 }
 
+void respond_when_settled(const Shard& shard, Step& step, const base::GroupId& id, Answer answer) {
+  const GroupEntry* entry = shard.durable.entry(id);
+  const bool settled = entry == nullptr || (entry->group.settled() && entry->consumer_changes == 0);
+  (settled && step.records.empty() ? step.answers : step.held_back).push_back(std::move(answer));
+}
+
 Output finish(Shard& shard, Step step) {
   Appends& appends = shard.appends;
   Output output;

@@ -39,6 +39,8 @@ struct Appends {
 
 // Lets the durable state show the step's records before the step ends.
 void replay_so_far(Shard& shard, Step& step);
+// At once, unless it rests on records of the step or of the group that are not committed.
+void respond_when_settled(const Shard& shard, Step& step, const base::GroupId& id, Answer answer);
 // Ends each step: replays its records, notes who waits for them, and hands out the rest.
 [[nodiscard]] Output finish(Shard& shard, Step step);
 

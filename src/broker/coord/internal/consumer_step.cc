@@ -133,10 +133,7 @@ void ConsumerStep::write(std::string name, ConsumerValue value) {
 }
 
 void ConsumerStep::respond(Token token, Response response) {
-  const GroupEntry* entry = shard_->durable.entry(*id_);
-  const bool settled = entry == nullptr || (entry->group.settled() && entry->consumer_changes == 0);
-  auto& answers = settled && step_->records.empty() ? step_->answers : step_->held_back;
-  answers.push_back({.token = token, .response = std::move(response)});
+  respond_when_settled(*shard_, *step_, *id_, {.token = token, .response = std::move(response)});
 }
 
 std::optional<GroupError> ConsumerStep::check_room(const Caller& caller,

@@ -242,10 +242,8 @@ void serve_share_group(Shard& shard, Step& step, const Caller& caller,
     outcome.error_code = result.error().code;
     outcome.error_message = std::move(result.error().message);
   }
-  const GroupEntry* entry = shard.durable.entry(request.group_id);
-  const bool settled = entry == nullptr || (entry->group.settled() && entry->consumer_changes == 0);
-  auto& answers = settled && step.records.empty() ? step.answers : step.held_back;
-  answers.push_back({.token = caller.token, .response = std::move(outcome)});
+  respond_when_settled(shard, step, request.group_id,
+                       {.token = caller.token, .response = std::move(outcome)});
 }
 
 wire::ShareGroupDescribeResponse describe_share_groups(

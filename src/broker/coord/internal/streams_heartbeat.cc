@@ -415,11 +415,14 @@ void streams_heartbeat(Shard& shard, Step& step, const Caller& caller,
                        const wire::StreamsGroupHeartbeatRequest& request, MissingTopics& missing) {
   StreamsStep turn(shard, step, request.group_id);
   auto response = StreamsBeat(turn, caller, request).run(missing);
-  if (response) return turn.respond(caller.token, std::move(*response));
-  StreamsReply refused;
-  refused.error_code = response.error().code;
-  refused.error_message = base::utf8_prefix(response.error().message, kStatusBytesMax);
-  turn.respond(caller.token, std::move(refused));
+  StreamsReply reply;
+  if (response) {
+    reply = std::move(*response);
+  } else {
+    reply.error_code = response.error().code;
+    reply.error_message = base::utf8_prefix(response.error().message, kStatusBytesMax);
+  }
+  respond_when_settled(shard, step, request.group_id, {caller.token, std::move(reply)});
 }
 
 }  // namespace moldau::coord

@@ -174,6 +174,31 @@ TEST_F(Streams, MembersThatComeWithinTheInitialDelayShareTheFirstAssignment) {
   EXPECT_EQ(tasks("b"), "0_1 0_3 0_5 1_1 1_3 1_5");
 }
 
+TEST_F(Streams, TheClustersAssignmentIntervalActsAtOnce) {
+  static_cast<void>(ask("a"));
+  wire::ConfigRecord record;
+  record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
+  record.name = "group.streams.assignment.interval.ms";
+  record.value = "2000";
+  change_image(record);
+  EXPECT_EQ(statuses(ask("b")), "5 Assignment delayed due to the configured assignment interval.");
+  advance(seconds(2));
+  EXPECT_EQ(statuses(ask("b")), "");
+}
+
+TEST_F(StreamsWithoutTopics, ATopologyThatReadsTooManyPartitionsGetsNoTasks) {
+  add_topic("wide", 4, 101);
+  topology_.subtopologies.clear();
+  for (std::size_t i = 0; i < kSubtopologiesMax; ++i) {
+    topology_.subtopologies.push_back(
+        {.subtopology_id = std::to_string(i), .source_topics = {TopicName("wide")}});
+  }
+  EXPECT_EQ(statuses(ask("a")),
+            "5 The group gets no new assignment: its tasks would read 101000 partitions, and the "
+            "limit is 100000.");
+  EXPECT_EQ(tasks("a"), "");
+}
+
 TEST_F(Streams, ATaskMovesOnlyWhenItsOwnerHasGivenItUp) {
   static_cast<void>(ask("a"));
   EXPECT_EQ(ask("b").heartbeat_interval_ms, milliseconds(500));

@@ -109,13 +109,6 @@ void StreamsStep::write(std::string name, StreamsValue value) {
   if (!std::exchange(wrote_, true)) step_->sequels.emplace_back(StreamsChanged{.group = *id_});
 }
 
-void StreamsStep::respond(Token token, Response response) {
-  const GroupEntry* entry = shard_->durable.entry(*id_);
-  const bool settled = entry == nullptr || (entry->group.settled() && entry->consumer_changes == 0);
-  auto& answers = settled && step_->records.empty() ? step_->answers : step_->held_back;
-  answers.push_back({.token = token, .response = std::move(response)});
-}
-
 void StreamsStep::erase_member(const std::string& member_id) {
   write(member_id, Stored<HeldTasks>());
   write(member_id, Stored<TaskCopies>());
@@ -169,9 +162,13 @@ std::string StreamsStep::lack_of_room(const Caller& caller, const StreamsLayout&
            " partitions, and the limit is " + std::to_string(kStreamsPartitionsMax);
   }
   const std::size_t members = group().members().size();
-  const std::size_t copies = std::min(members, 1 + static_cast<std::size_t>(terms_.standbys));
+  std::set<std::string_view> processes;
+  for (const auto& member : group().members()) processes.insert(member.second.profile().process_id);
+  const std::size_t copies =
+      std::min(processes.size(), 1 + static_cast<std::size_t>(terms_.standbys));
   std::size_t wanted = 0;
-  std::size_t ids = 0;  // each member has them in its target and in what it holds
+  // Each member has its subtopologies' ids twice. Those of usual length are within kTaskCopyBytes.
+  std::size_t ids = 0;
   for (const auto& [id, part] : layout.subtopologies) {
     const std::size_t count = static_cast<std::size_t>(part.tasks) * (part.stateful() ? copies : 1);
     wanted += count * kTaskCopyBytes;

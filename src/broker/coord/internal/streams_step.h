@@ -50,8 +50,6 @@ class StreamsStep {
   [[nodiscard]] LiveStreamsGroup& live() const;
 
   void write(std::string name, StreamsValue value);
-  // At once, unless it rests on records that are not committed.
-  void respond(Token token, Response response);
 
   // A static member goes on under a new id, with its target and its tasks.
   void replace_member(const std::string& old_id, const std::string& new_id);
