@@ -1,6 +1,7 @@
-// The join of enrich.sql in Kafka Streams, exactly once. It runs until it is stopped.
+// The join of enrich.sql in Kafka Streams, exactly once. It also counts each airport's departures in
+// a store, of which other instances can keep standbys. It runs until it is stopped.
 //
-// usage: Enrich BOOTSTRAP OUTPUT_TOPIC STATE_FOLDER
+// usage: Enrich BOOTSTRAP OUTPUT_TOPIC STATE_FOLDER [SETTING=VALUE...]
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -14,6 +15,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.GlobalKTable;
 import org.apache.kafka.streams.kstream.KStream;
+import org.apache.kafka.streams.kstream.Materialized;
 
 public final class Enrich {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -52,6 +54,10 @@ public final class Enrich {
     settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
     settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
     settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+    for (int i = 3; i < arguments.length; i++) {
+      String[] setting = arguments[i].split("=", 2);
+      settings.put(setting[0], setting[1]);
+    }
 
     StreamsBuilder builder = new StreamsBuilder();
     GlobalKTable<String, String> airports = builder.globalTable("airports");
@@ -59,9 +65,16 @@ public final class Enrich {
         builder.<String, String>stream("flights")
             .mapValues(Enrich::parse)
             .filter((key, flight) -> flight != null);
-    withAirport(withAirport(flights, airports, "origin"), airports, "destination")
-        .map((key, flight) -> KeyValue.pair(flight.get("origin").asText(), flight.toString()))
-        .to(arguments[1]);
+    KStream<String, String> byOrigin =
+        withAirport(withAirport(flights, airports, "origin"), airports, "destination")
+            .map((key, flight) -> KeyValue.pair(flight.get("origin").asText(), flight.toString()));
+    byOrigin.to(arguments[1]);
+    byOrigin
+        .groupByKey()
+        .aggregate(
+            () -> "0",
+            (origin, flight, count) -> Long.toString(Long.parseLong(count) + 1),
+            Materialized.as("departures"));
 
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
     Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
