@@ -30,6 +30,7 @@ tool_classes=(
   share-groups=org.apache.kafka.tools.consumer.group.ShareGroupCommand
   console-share-consumer=org.apache.kafka.tools.consumer.ConsoleShareConsumer
   share-consumer-perf-test=org.apache.kafka.tools.ShareConsumerPerformance
+  streams-groups=org.apache.kafka.tools.streams.StreamsGroupCommand
   client-metrics=org.apache.kafka.tools.ClientMetricsCommand
   cluster=org.apache.kafka.tools.ClusterTool
   delete-records=org.apache.kafka.tools.DeleteRecordsCommand

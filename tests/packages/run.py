@@ -181,7 +181,7 @@ def check_licences(checks, name, share, more=()):
     folder = share / "doc/moldau/licences"
     found = " ".join(path.name for path in folder.glob("*") if path.stat().st_size > 0)
     wanted = ["zstd", "lz4", "snappy", "zlib", "uring", "perftools", "boost", "fmt", "cli11",
-              "stdc++", *more]
+              "stdc++", "xxhash", *more]
     missing = [library for library in wanted if library not in found]
     checks.check(f"{name}: the licences of all libraries", not missing, missing)
     own = share / "doc/moldau/copyright"

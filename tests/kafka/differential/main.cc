@@ -36,7 +36,7 @@ rt::Task<> run_world(Both& both, std::uint64_t seed, bool fresh) {
   for (const auto script :
        {&run_cluster, &run_topics, &run_records, &run_groups, &run_configs, &run_admin, &run_topics,
         &run_frames, &run_settings, &run_quotas, &run_static_members, &run_consumer_groups,
-        &run_transactions, &run_staged_offsets, &run_hasty})
+        &run_transactions, &run_staged_offsets, &run_streams_groups, &run_hasty})
     co_await script(world);
 }
 

@@ -64,6 +64,7 @@ rt::Task<> run_configs(World& world);
 rt::Task<> run_records(World& world);
 rt::Task<> run_groups(World& world);
 rt::Task<> run_consumer_groups(World& world);
+rt::Task<> run_streams_groups(World& world);
 rt::Task<> run_staged_offsets(World& world);
 // Valid settings of brokers, groups and client metrics, taken back at once.
 rt::Task<> run_settings(World& world);

@@ -20,6 +20,7 @@ from client import Client  # noqa: E402
 from journey import PROPERTIES, Journey  # noqa: E402
 from kept import compact_own_topics  # noqa: E402
 from place import METADATA, Failure, Place  # noqa: E402
+from streams import move_groups  # noqa: E402
 
 
 def check_metadata(place, static_quorum):
@@ -79,6 +80,7 @@ def main():
         return cases.run(
             [(home.name, functools.partial(of_version, moldau, client, logs, homes, number))
              for number, home in enumerate(homes)] +
+            [("streams groups", functools.partial(move_groups, moldau, homes[-1], logs))] +
             [(f"earlier Moldau, {archive.name}",
               functools.partial(earlier.upgrade, moldau, client, logs, archive))
              for archive in earlier.ARCHIVES], sys.argv[4:])

@@ -99,6 +99,10 @@ ACL = {"resource_type": TOPIC, "resource_name": "other", "principal": "User:othe
        "permission_type": ALLOW}
 CONSUMER = {"member_id": "member", "rebalance_timeout_ms": 10_000, "topic_partitions": [],
             "subscribed_topic_names": lambda names: [names.topic_name]}
+STREAMS = {"member_id": "member", "process_id": "process", "rebalance_timeout_ms": 10_000,
+           "active_tasks": [], "standby_tasks": [], "warmup_tasks": [], "topology": {},
+           "state_changelog_topics": [], "repartition_sink_topics": [],
+           "repartition_source_topics": [], "copartition_groups": []}
 OF_THE_LOG = {"topic_name": "__cluster_metadata"}
 FETCH = {"max_wait_ms": 0, "forgotten_topics_data": [], "partition_max_bytes": 1000}
 
@@ -142,6 +146,7 @@ VARIANTS = {
                         "forgotten_topics_data": [], "max_records": 1, "batch_size": 1,
                         "max_wait_ms": 0}},
     "ShareGroupHeartbeat": {"": CONSUMER},
+    "StreamsGroupHeartbeat": {"": STREAMS},
     "SyncGroup": {"": {"protocol_type": "consumer", "protocol_name": "range"}},
     "UpdateFeatures": {"": {"feature_updates": [], "validate_only": True}},
 }
