@@ -1,0 +1,1 @@
+add_module(tier DEPS base wire record logstate)

@@ -1,0 +1,36 @@
+// The keys of a cluster's objects. Prefixes end with '/'. Pure; any loop.
+//
+//   CLUSTER/marker
+//   CLUSTER/deleted/TOPIC-ID
+//   CLUSTER/TOPIC-ID/PARTITION/manifest
+//   CLUSTER/TOPIC-ID/PARTITION/BASE-WRITER-NONCE.{log,idx,page}
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "tier/manifest.h"
+
+namespace moldau::tier {
+
+inline constexpr std::string_view kBatchesSuffix = ".log";
+inline constexpr std::string_view kIndexSuffix = ".idx";
+inline constexpr std::string_view kPageSuffix = ".page";
+
+// A cluster id with characters that no key may have is written in hexadecimal.
+[[nodiscard]] std::string cluster_prefix(std::string_view cluster_id);
+[[nodiscard]] std::string marker_key(std::string_view cluster_id);
+[[nodiscard]] std::string deletions_prefix(std::string_view cluster_id);
+[[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
+                                           const base::TopicIdPartition& partition);
+[[nodiscard]] std::string manifest_key(std::string_view prefix);
+// `prefix` counts when the id has no home.
+[[nodiscard]] std::string object_key(std::string_view prefix, const ObjectId& id,
+                                     std::string_view suffix);
+// The id, without a home, in a key that object_key() can have made.
+[[nodiscard]] std::optional<ObjectId> parse_object_key(std::string_view key);
+[[nodiscard]] bool is_partition_prefix(std::string_view text);
+
+}  // namespace moldau::tier

@@ -1,0 +1,405 @@
+#include "tiering/archive.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "base/result.h"
+#include "record/filter.h"
+#include "rt/scope.h"
+#include "rt/work.h"
+#include "tier/names.h"
+#include "tier/policy.h"
+
+namespace moldau::tiering {
+namespace {
+
+using Kind = objects::Error::Kind;
+
+constexpr std::size_t kRemovalsAtOnce = 8;
+// Segments that stay in the manifest when older ones move into a page: they may yet be merged.
+constexpr std::size_t kUnsealedMin = 5 * tier::kMergedSegments;
+
+std::unexpected<objects::Error> damaged(std::string_view key, std::string_view why) {
+  return refusal("the object " + std::string(key) + " is damaged: " + std::string(why));
+}
+
+template <class T>
+Result<T> decoded(std::string_view key, base::Bytes bytes) {
+  auto object = tier::decode<T>(bytes);
+  if (!object) return damaged(key, object.error());
+  return std::move(*object);
+}
+
+rt::Task<> keep_error(rt::Task<Result<void>> task, Result<void>* outcome) {
+  auto done = co_await std::move(task);
+  if (!done && *outcome) *outcome = std::move(done);
+}
+
+// The batches that end at or below terms.end, and what is kept of the one that reaches beyond.
+Result<base::SharedBytes> batches_below(const base::SharedBytes& batches, const CutTerms& terms,
+                                        base::Timestamp now) {
+  record::BatchIterator iterator(batches);
+  for (std::size_t whole = 0;; whole = iterator.position()) {
+    const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt);
+    if (batch && batch->header().next_offset() <= terms.end) continue;
+    base::ByteChain kept(batches.slice(0, whole));
+    if (batch && terms.inside_batch && batch->header().base_offset < terms.end) {
+      const auto part = record::cut_batch(*batch, terms.end, now);
+      if (!part) return refusal("the batch at the cut cannot be read");
+      kept.append(*part);
+    }
+    return kept.flatten();
+  }
+}
+
+}  // namespace
+
+std::unexpected<objects::Error> refusal(std::string message) {
+  return std::unexpected(objects::Error{.kind = Kind::kRefused, .message = std::move(message)});
+}
+
+Archive::Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit)
+    : loop_(&loop), store_(&store), prefix_(std::move(prefix)), limit_(limit) {}
+
+tier::ObjectId Archive::new_id(base::Offset base, base::LeaderEpoch writer) const {
+  return {.home = {},
+          .base = base,
+          .writer = std::max(writer, base::LeaderEpoch(0)),
+          .nonce = loop_->rng().next()};
+}
+
+rt::Task<Result<Stored>> Archive::load() const {
+  const std::string key = tier::manifest_key(prefix_);
+  auto object = co_await store_->get(key, limit_);
+  if (!object && object.error().kind == Kind::kAbsent) co_return Stored();
+  if (!object) co_return std::unexpected(std::move(object).error());
+  tier::Manifest manifest = CO_TRY(decoded<tier::Manifest>(key, object->bytes.span()));
+  co_return Stored{.manifest = std::move(manifest), .version = std::move(object->version)};
+}
+
+rt::Task<Result<Stored>> Archive::commit(Stored next) const {
+  ++next.manifest.sequence;
+  next.manifest.nonce = loop_->rng().next();
+  const std::string key = tier::manifest_key(prefix_);
+  const base::SharedBytes bytes = tier::encode(next.manifest);
+  // A manifest that nobody can read would take all of the partition's history with it.
+  CO_TRY(decoded<tier::Manifest>(key + " that was about to be written", bytes.span()));
+  auto version = co_await store_->put_if(key, bytes, next.version, limit_);
+  if (version) {
+    next.version = std::move(*version);
+    co_return std::move(next);
+  }
+  if (version.error().kind == Kind::kUnknown) {
+    auto found = co_await load();
+    if (found && found->manifest == next.manifest) co_return found;
+  }
+  co_return std::unexpected(std::move(version).error());
+}
+
+rt::Task<Result<tier::Page>> Archive::read_page_at(tier::ObjectId id) const {
+  const std::string key = tier::object_key(prefix_, id, tier::kPageSuffix);
+  const objects::Object object = CO_TRY(co_await store_->get(key, limit_));
+  tier::Page page = CO_TRY(decoded<tier::Page>(key, object.bytes.span()));
+  if (page.segments.front().id.base != id.base) co_return damaged(key, "it is another page");
+  tier::set_homes(page, id.home);
+  co_return page;
+}
+
+rt::Task<Result<tier::Page>> Archive::read_page(tier::PageRef page) const {
+  tier::Page read = CO_TRY(co_await read_page_at(page.id));
+  if (read.segments.size() != page.segments || read.segments.back().end() != page.end) {
+    co_return damaged(tier::object_key(prefix_, page.id, tier::kPageSuffix), "it is another page");
+  }
+  co_return read;
+}
+
+rt::Task<Result<std::vector<tier::Segment>>> Archive::all_segments(tier::Manifest manifest) const {
+  std::vector<tier::Segment> all;
+  for (const tier::PageRef& ref : manifest.pages) {
+    const tier::Page page = CO_TRY(co_await read_page(ref));
+    all.insert(all.end(), page.segments.begin() + ref.dropped, page.segments.end());
+  }
+  all.insert(all.end(), manifest.segments.begin(), manifest.segments.end());
+  co_return all;
+}
+
+rt::Task<Result<tier::Index>> Archive::read_index(tier::Segment segment) const {
+  const std::string key = tier::object_key(prefix_, segment.id, tier::kIndexSuffix);
+  const objects::Object object = CO_TRY(co_await store_->get(key, limit_));
+  if (object.bytes.size() != segment.index_bytes) co_return damaged(key, "its size is wrong");
+  co_return decoded<tier::Index>(key, object.bytes.span());
+}
+
+rt::Task<Result<logstate::ProducerState>> Archive::last_producers(
+    const tier::Manifest* manifest) const {
+  if (manifest->segments.empty()) co_return logstate::ProducerState();
+  const tier::Segment last = manifest->segments.back();
+  const tier::Index index = CO_TRY(co_await read_index(last));
+  auto producers = tier::producers_of(index, last.end());
+  if (producers) co_return std::move(*producers);
+  co_return damaged(tier::object_key(prefix_, last.id, tier::kIndexSuffix), producers.error());
+}
+
+rt::Task<Result<base::SharedBytes>> Archive::read_chunk(tier::Segment segment,
+                                                        std::size_t chunk) const {
+  const std::string key = tier::object_key(prefix_, segment.id, tier::kBatchesSuffix);
+  const tier::Chunk wanted = segment.chunks.at(chunk);
+  std::uint64_t position = 0;
+  for (std::size_t i = 0; i < chunk; ++i) position += segment.chunks[i].bytes;
+  base::ByteChain parts;
+  while (parts.size() < wanted.bytes) {
+    const std::size_t length = std::min(wanted.bytes - parts.size(), objects::kWholeBytesMax);
+    const auto part =
+        CO_TRY(co_await store_->get_range(key, position + parts.size(), length, limit_));
+    if (part.size() != length) co_return damaged(key, "it is cut off");
+    parts.append(part);
+  }
+  base::SharedBytes bytes = parts.flatten();
+  if (base::crc32c(bytes.span()) != wanted.crc) {
+    co_return damaged(key, "the checksum is wrong from byte " + std::to_string(position) + " on");
+  }
+  co_return bytes;
+}
+
+rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {
+  const tier::ObjectId& id = built.segment.id;
+  base::SharedBytes batches = co_await rt::run_work(
+      *loop_, [chain = std::move(built.batches)]() mutable {
+        return std::exchange(chain, {}).flatten();
+      });
+  Result<void> outcome;
+  rt::Scope beside(*loop_);
+  beside.spawn(keep_error(
+      objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kIndexSuffix), built.index,
+                         limit_),
+      &outcome));
+  co_await keep_error(objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kBatchesSuffix),
+                                         std::move(batches), limit_),
+                      &outcome);
+  co_await beside.join();
+  co_return outcome;
+}
+
+rt::Task<Result<void>> Archive::seal_pages(tier::Manifest* manifest,
+                                           base::LeaderEpoch writer) const {
+  std::vector<tier::Segment>& segments = manifest->segments;
+  auto sealed = segments.begin();
+  constexpr auto kInPage = static_cast<std::ptrdiff_t>(tier::kPageSegments);
+  for (; segments.end() - sealed >= kInPage + std::ptrdiff_t{kUnsealedMin}; sealed += kInPage) {
+    const tier::Page page{.segments = {sealed, sealed + kInPage}};
+    const tier::ObjectId id = new_id(sealed->id.base, writer);
+    CO_TRY(co_await objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kPageSuffix),
+                                       tier::encode(page), limit_));
+    manifest->pages.push_back(tier::page_ref(id, page));
+  }
+  segments.erase(segments.begin(), sealed);
+  co_return Result<void>();
+}
+
+// Brings segments back into a manifest that has none behind its pages.
+rt::Task<Result<void>> Archive::unseal_last_page(tier::Manifest* manifest, CutTerms terms) const {
+  if (!manifest->segments.empty() || manifest->pages.empty()) co_return Result<void>();
+  const tier::PageRef ref = manifest->pages.back();
+  const tier::Page page = CO_TRY(co_await read_page(ref));
+  manifest->pages.pop_back();
+  manifest->segments.assign(page.segments.begin() + ref.dropped, page.segments.end());
+  if (terms.garbage_due) {
+    manifest->garbage.emplace_back(tier::Garbage::Kind::kPage, ref.id, *terms.garbage_due);
+  }
+  co_return Result<void>();
+}
+
+rt::Task<Result<void>> Archive::cut_last_segment(tier::Manifest* manifest, CutTerms terms) const {
+  const tier::Segment old = manifest->segments.back();
+  manifest->segments.pop_back();
+  if (terms.garbage_due) {
+    manifest->garbage.emplace_back(tier::Garbage::Kind::kSegment, old.id, *terms.garbage_due);
+  }
+  CO_TRY(co_await unseal_last_page(manifest, terms));
+  if (old.id.base >= terms.end) co_return Result<void>();
+  // The manifest's epochs are complete, and must not be taken from the batches again.
+  tier::Manifest scratch{.end = old.id.base};
+  logstate::ProducerState producers = CO_TRY(co_await last_producers(manifest));
+  tier::SegmentBuilder builder(scratch, producers, base::LeaderEpoch(0), tier::kChunkBytes);
+  for (std::size_t i = 0; i < old.chunks.size(); ++i) {
+    const base::SharedBytes chunk = CO_TRY(co_await read_chunk(old, i));
+    const auto added = builder.add(CO_TRY(batches_below(chunk, terms, loop_->wall_now())));
+    if (!added) co_return refusal(added.error());
+    if (old.chunks[i].end >= terms.end) break;
+  }
+  if (builder.bytes() == 0) co_return Result<void>();
+  const tier::Index index = CO_TRY(co_await read_index(old));
+  auto aborted = logstate::collect_aborted(index.aborted, old.id.base, builder.end()).txns;
+  tier::BuiltSegment built =
+      builder.finish(new_id(old.id.base, terms.writer), std::move(aborted), old.last_copied);
+  manifest->segments.push_back(built.segment);
+  co_return co_await write_segment(std::move(built));
+}
+
+rt::Task<Result<tier::Manifest>> Archive::cut(tier::Manifest manifest, CutTerms terms) const {
+  if (terms.end >= manifest.end) co_return manifest;
+  const base::Timestamp due = terms.garbage_due.value_or(base::Timestamp(0));
+  const std::size_t garbage_before = manifest.garbage.size();
+  if (terms.end <= manifest.start) tier::discard_all(manifest, terms.end, due);
+  while (!manifest.pages.empty() && manifest.pages.back().id.base >= terms.end) {
+    manifest.garbage.emplace_back(tier::Garbage::Kind::kPageAndSegments, manifest.pages.back().id,
+                                  due);
+    manifest.pages.pop_back();
+  }
+  while (!manifest.segments.empty() && manifest.segments.back().end() > terms.end) {
+    CO_TRY(co_await cut_last_segment(&manifest, terms));
+  }
+  if (!terms.garbage_due) manifest.garbage.resize(garbage_before);
+  manifest.end = terms.end;
+  manifest.was_cut = true;
+  manifest.compacted_upto = std::min(manifest.compacted_upto, terms.end);
+  manifest.purged_upto = std::min(manifest.purged_upto, terms.end);
+  std::erase_if(manifest.epochs, [&](const auto& one) { return one.start_offset >= terms.end; });
+  std::erase_if(manifest.late_aborts,
+                [&](const auto& txn) { return txn.first_offset >= terms.end; });
+  manifest.open.clear();
+  const logstate::ProducerState producers = CO_TRY(co_await last_producers(&manifest));
+  for (const auto& [first, producer] : producers.open_transactions()) {
+    manifest.open.emplace_back(producer, first);
+  }
+  co_return manifest;
+}
+
+rt::Task<Result<tier::Manifest>> Archive::merge(tier::Manifest manifest, std::size_t count,
+                                                base::LeaderEpoch writer,
+                                                base::Timestamp garbage_due) const {
+  const auto first = manifest.segments.end() - static_cast<std::ptrdiff_t>(count);
+  tier::BuiltSegment built{.segment = {.id = new_id(first->id.base, writer),
+                                       .chunks = {},
+                                       .merges = static_cast<std::int8_t>(first->merges + 1),
+                                       .first_copied = first->first_copied,
+                                       .last_copied = manifest.segments.back().last_copied},
+                           .batches = {},
+                           .index = {}};
+  tier::Index merged;
+  for (auto old = first; old != manifest.segments.end(); ++old) {
+    for (std::size_t i = 0; i < old->chunks.size(); ++i) {
+      built.batches.append(CO_TRY(co_await read_chunk(*old, i)));
+      tier::add_chunk(built.segment.chunks, old->chunks[i], tier::kChunkBytes);
+    }
+    manifest.garbage.emplace_back(tier::Garbage::Kind::kSegment, old->id, garbage_due);
+    if (!old->has_aborted && old + 1 != manifest.segments.end()) continue;
+    const tier::Index index = CO_TRY(co_await read_index(*old));
+    merged.aborted.insert(merged.aborted.end(), index.aborted.begin(), index.aborted.end());
+    merged.producers = index.producers;
+  }
+  tier::sort_aborted(merged.aborted);
+  built.index = tier::encode(merged);
+  built.segment.index_bytes = static_cast<std::uint32_t>(built.index.size());
+  built.segment.has_aborted = !merged.aborted.empty();
+  manifest.segments.erase(first, manifest.segments.end());
+  manifest.segments.push_back(built.segment);
+  CO_TRY(co_await write_segment(std::move(built)));
+  co_return manifest;
+}
+
+rt::Task<Result<void>> Archive::remove_all(std::vector<std::string> keys) const {
+  Result<void> outcome;
+  rt::Scope scope(*loop_);
+  for (std::size_t i = 0; i < keys.size() && outcome; ++i) {
+    scope.spawn(keep_error(store_->remove(keys[i], limit_), &outcome));
+    if (scope.size() == kRemovalsAtOnce) co_await scope.join();
+  }
+  co_await scope.join();
+  co_return outcome;
+}
+
+// A page goes after its segments, so that whoever finds it absent knows that they are gone.
+rt::Task<Result<void>> Archive::remove(std::vector<tier::Garbage> garbage) const {
+  std::vector<std::string> keys;
+  const auto add_segment = [&](const tier::ObjectId& id) {
+    keys.push_back(tier::object_key(prefix_, id, tier::kBatchesSuffix));
+    keys.push_back(tier::object_key(prefix_, id, tier::kIndexSuffix));
+  };
+  for (const tier::Garbage& one : garbage) {
+    if (one.kind == tier::Garbage::Kind::kSegment) {
+      add_segment(one.id);
+      continue;
+    }
+    if (one.kind == tier::Garbage::Kind::kPageAndSegments) {
+      const auto page = co_await read_page_at(one.id);
+      if (!page && page.error().kind != Kind::kAbsent) co_return std::unexpected(page.error());
+      for (const tier::Segment& segment : page.value_or(tier::Page()).segments) {
+        add_segment(segment.id);
+      }
+      CO_TRY(co_await remove_all(std::exchange(keys, {})));
+    }
+    keys.push_back(tier::object_key(prefix_, one.id, tier::kPageSuffix));
+  }
+  co_return co_await remove_all(std::move(keys));
+}
+
+rt::Task<Result<std::vector<std::string>>> Archive::list_keys() const {
+  std::vector<std::string> keys;
+  objects::ListRequest request{.prefix = prefix_};
+  do {
+    objects::Page page = CO_TRY(co_await store_->list(request, limit_));
+    for (objects::Entry& entry : page.entries) keys.push_back(std::move(entry.key));
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return keys;
+}
+
+rt::Task<Result<std::size_t>> Archive::remove_orphans(tier::Manifest manifest) const {
+  // Nonces are random. Should two be equal, an orphan stays.
+  std::set<std::uint64_t> named;
+  for (const tier::Segment& segment : manifest.segments) named.insert(segment.id.nonce);
+  for (const tier::PageRef& page : manifest.pages) {
+    named.insert(page.id.nonce);
+    const tier::Page read = CO_TRY(co_await read_page(page));
+    for (const tier::Segment& segment : read.segments) named.insert(segment.id.nonce);
+  }
+  for (const tier::Garbage& garbage : manifest.garbage) {
+    named.insert(garbage.id.nonce);
+    if (garbage.kind != tier::Garbage::Kind::kPageAndSegments) continue;
+    const auto page = co_await read_page_at(garbage.id);
+    if (!page && page.error().kind != Kind::kAbsent) co_return std::unexpected(page.error());
+    for (const tier::Segment& segment : page.value_or(tier::Page()).segments) {
+      named.insert(segment.id.nonce);
+    }
+  }
+  std::vector<std::string> orphans;
+  objects::ListRequest request{.prefix = prefix_};
+  do {
+    objects::Page page = CO_TRY(co_await store_->list(request, limit_));
+    for (objects::Entry& entry : page.entries) {
+      const auto id = tier::parse_object_key(entry.key);
+      if (!id || id->writer > manifest.leader_epoch || named.contains(id->nonce)) continue;
+      orphans.push_back(std::move(entry.key));
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  const std::size_t count = orphans.size();
+  CO_TRY(co_await remove_all(std::move(orphans)));
+  CO_TRY(co_await store_->sweep(prefix_, std::chrono::hours(1), limit_));
+  co_return count;
+}
+
+rt::Task<Result<void>> Archive::erase() const {
+  Stored stored = CO_TRY(co_await load());
+  if (stored.manifest.state == tier::State::kTakenOver) co_return Result<void>();
+  if (stored.manifest.state != tier::State::kDeleted) {
+    stored.manifest.state = tier::State::kDeleted;
+    stored.manifest.settings.clear();
+    tier::discard_all(stored.manifest, stored.manifest.end, loop_->wall_now());
+    stored = CO_TRY(co_await commit(std::move(stored)));
+  }
+  // Only the manifest knows of objects under other prefixes.
+  CO_TRY(co_await remove(stored.manifest.garbage));
+  std::vector<std::string> keys = CO_TRY(co_await list_keys());
+  std::erase(keys, tier::manifest_key(prefix_));
+  CO_TRY(co_await remove_all(std::move(keys)));
+  if (stored.manifest.garbage.empty()) co_return Result<void>();
+  stored.manifest.garbage.clear();
+  CO_TRY(co_await commit(std::move(stored)));
+  co_return Result<void>();
+}
+
+}  // namespace moldau::tiering

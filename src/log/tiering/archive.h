@@ -1,0 +1,96 @@
+// Archive reads and writes the objects under one partition's prefix. It keeps no state, and checks
+// all that it reads: damage is an error of the kind kRefused. It must outlive its calls. One loop.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "objects/store.h"
+#include "rt/loop.h"
+#include "tier/manifest.h"
+#include "tier/segment_builder.h"
+
+namespace moldau::tiering {
+
+using objects::Result;
+
+// An error that an operator has to look into.
+[[nodiscard]] std::unexpected<objects::Error> refusal(std::string message);
+
+struct Stored {
+  tier::Manifest manifest;
+  std::optional<objects::Version> version;  // nothing: the store has no manifest
+};
+
+struct CutTerms {
+  base::Offset end{0};
+  base::LeaderEpoch writer{0};
+  // A batch that reaches beyond `end` keeps its records below it, as in a fork. Else it goes.
+  bool inside_batch = false;
+  // When what is cut off may be deleted. Nothing: it is not this manifest's, and is left alone.
+  std::optional<base::Timestamp> garbage_due;
+};
+
+class Archive {
+ public:
+  Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit);
+
+  [[nodiscard]] const std::string& prefix() const { return prefix_; }
+
+  [[nodiscard]] rt::Task<Result<Stored>> load() const;
+  // Replaces the version that `next` has, or creates the manifest. After a write whose outcome is
+  // unknown it reads the manifest to learn it. After any error, load() again.
+  [[nodiscard]] rt::Task<Result<Stored>> commit(Stored next) const;
+
+  // With the dropped segments. Where the page has a home, its segments have one too.
+  [[nodiscard]] rt::Task<Result<tier::Page>> read_page(tier::PageRef page) const;
+  // All that have not expired, oldest first.
+  [[nodiscard]] rt::Task<Result<std::vector<tier::Segment>>> all_segments(
+      tier::Manifest manifest) const;
+  [[nodiscard]] rt::Task<Result<tier::Index>> read_index(tier::Segment segment) const;
+  // At the end of the manifest's last segment; none without one.
+  [[nodiscard]] rt::Task<Result<logstate::ProducerState>> last_producers(
+      const tier::Manifest* manifest) const;
+  [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_chunk(tier::Segment segment,
+                                                               std::size_t chunk) const;
+
+  [[nodiscard]] tier::ObjectId new_id(base::Offset base, base::LeaderEpoch writer) const;
+  // These write new objects, which count only once a commit names them.
+  [[nodiscard]] rt::Task<Result<void>> write_segment(tier::BuiltSegment built) const;
+  // Moves older segments of the manifest into pages, when it has many.
+  [[nodiscard]] rt::Task<Result<void>> seal_pages(tier::Manifest* manifest,
+                                                  base::LeaderEpoch writer) const;
+  // The manifest without the offsets from terms.end on. A segment that holds that offset is written
+  // anew, under this prefix.
+  [[nodiscard]] rt::Task<Result<tier::Manifest>> cut(tier::Manifest manifest, CutTerms terms) const;
+  // The last `count` segments as one.
+  [[nodiscard]] rt::Task<Result<tier::Manifest>> merge(tier::Manifest manifest, std::size_t count,
+                                                       base::LeaderEpoch writer,
+                                                       base::Timestamp garbage_due) const;
+
+  [[nodiscard]] rt::Task<Result<void>> remove(std::vector<tier::Garbage> garbage) const;
+  // Deletes the objects under the prefix that the manifest does not name, unless a later leader has
+  // written them. Only right after a commit of that manifest, with no write under way.
+  [[nodiscard]] rt::Task<Result<std::size_t>> remove_orphans(tier::Manifest manifest) const;
+  // For a deleted topic: deletes all, and leaves a manifest that says so. It leaves alone what was
+  // taken over. Several brokers may do this at once.
+  [[nodiscard]] rt::Task<Result<void>> erase() const;
+
+ private:
+  [[nodiscard]] rt::Task<Result<void>> unseal_last_page(tier::Manifest* manifest,
+                                                        CutTerms terms) const;
+  [[nodiscard]] rt::Task<Result<void>> cut_last_segment(tier::Manifest* manifest,
+                                                        CutTerms terms) const;
+  [[nodiscard]] rt::Task<Result<std::vector<std::string>>> list_keys() const;
+  [[nodiscard]] rt::Task<Result<void>> remove_all(std::vector<std::string> keys) const;
+  [[nodiscard]] rt::Task<Result<tier::Page>> read_page_at(tier::ObjectId id) const;
+
+  rt::Loop* loop_;
+  objects::Store* store_;
+  std::string prefix_;
+  objects::Limit limit_;
+};
+
+}  // namespace moldau::tiering
