@@ -37,29 +37,6 @@ constexpr std::size_t kForkChunkBytes = std::size_t{1} << 20;
 // it.
 constexpr std::uint64_t kRolledForForkBytes = std::uint64_t{16} << 20;
 
-class RecordsBelow final : public record::RecordChoice {
- public:
-  explicit RecordsBelow(base::Offset end) : end_(end) {}
-  bool keep(const record::RecordView& record) override { return record.offset < end_; }
-
- private:
-  base::Offset end_;
-};
-
-// The batch as if it had ended at `end`; empty when no record is left.
-record::Result<base::SharedBytes> cut_batch(const record::BatchView& batch, base::Offset end,
-                                            base::Timestamp horizon) {
-  TRY(batch.check_crc());
-  RecordsBelow choice(end);
-  record::CodecContexts contexts;
-  const record::FilterOptions options{.delete_horizon = horizon};
-  auto kept = TRY(record::filter_batch(batch, choice, options, contexts)).batch;
-  if (!kept) return base::SharedBytes();
-  kept->header.last_offset_delta = static_cast<std::int32_t>(end - 1 - kept->header.base_offset);
-  kept->header.crc = record::checksum(kept->header, kept->body.span());
-  return kept->flatten();
-}
-
 class ProducersUpto final : public internal::BatchVisitor {
  public:
   ProducersUpto(logstate::ProducerState& state, base::Offset end) : state_(&state), end_(end) {}
@@ -298,7 +275,7 @@ rt::Task<Result<bool>> ForkStaging::copy_chunk(base::SharedBytes chunk, internal
         std::min(log_->options->delete_retention.count(), INT64_MAX - terms_.abort_time.value());
     auto part = co_await rt::run_work(
         *log_->store->loop,
-        [view = *batch, end = terms_.end, horizon] { return cut_batch(view, end, horizon); });
+        [view = *batch, end = terms_.end, horizon] { return record::cut_batch(view, end, horizon); });
     if (!part) co_return error(part.error());
     CO_TRY(co_await write(std::move(*part), into));
     co_return false;

@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "base/result.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
@@ -28,7 +29,7 @@ const base::TopicId& Log::topic_id() const { return state_->topic_id; }
 const base::DirectoryId& Log::directory_id() const { return state_->committer->directory().id(); }
 const std::string& Log::path() const { return state_->path; }
 
-base::Offset Log::log_start_offset() const { return state_->log_start; }
+base::Offset Log::log_start_offset() const { return internal::first_offset(*state_); }
 base::Offset Log::end_offset() const { return state_->end; }
 base::Offset Log::durable_end() const { return state_->durable_end; }
 base::Offset Log::recovery_point() const { return state_->recovery_point; }
@@ -58,14 +59,25 @@ void Log::set_options(const LogOptions& options) {
   LogOptions changed = options;
   // Fixed for the life of the process: the journal depends on it.
   changed.sync = state_->options->sync;
+  const base::Offset start = log_start_offset();
+  if (changed.tiered != state_->options->tiered) {
+    internal::TierState& tier = internal::tier_of(*state_);
+    tier.note = {};
+    tier.saved = false;
+  }
   state_->options = state_->store->share(changed);
   state_->retention_due = base::Timestamp(0);
   state_->cleaning_due = base::Timestamp(0);
   state_->cleaning_put_off = base::Timestamp(0);
   state_->uncleanable = false;
+  if (log_start_offset() > start && state_->listener != nullptr) {
+    state_->listener->log_start_moved(*this, log_start_offset());
+  }
 }
 
-bool Log::prepared() const { return state_->prepared; }
+bool Log::prepared() const {
+  return state_->prepared && (state_->wanted || state_->tier == nullptr || !state_->tier->lent);
+}
 
 rt::Task<Result<void>> Log::prepare() {
   state_->wanted = true;
@@ -135,7 +147,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
     return AppendInfo{.base_offset = earlier.first_offset(),
                       .last_offset = earlier.last_offset,
                       .timestamp = earlier.timestamp,
-                      .log_start_offset = log.log_start,
+                      .log_start_offset = internal::first_offset(log),
                       .duplicate = true};
   }
   if (origin == logstate::AppendOrigin::kClient)
@@ -148,7 +160,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
   const AppendInfo info{.base_offset = batch.header.base_offset,
                         .last_offset = batch.header.last_offset(),
                         .timestamp = batch.header.max_timestamp,
-                        .log_start_offset = log.log_start};
+                        .log_start_offset = internal::first_offset(log)};
   TRY(internal::append_batches(log, {&batch, 1}));
   return info;
 }
@@ -177,7 +189,7 @@ Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batc
   const AppendInfo info{.base_offset = batches.front().header.base_offset,
                         .last_offset = batches.back().header.last_offset(),
                         .timestamp = batches.back().header.max_timestamp,
-                        .log_start_offset = log.log_start};
+                        .log_start_offset = internal::first_offset(log)};
   TRY(internal::append_batches(log, batches));
   if (base::planted(base::PlantedBug::kFollowerForgetsProducers))
     log.producer_state().clear(log.end);

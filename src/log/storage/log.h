@@ -40,6 +40,7 @@ namespace moldau::storage {
 
 class Log;
 class LogStore;
+class TierAccess;
 namespace internal {
 struct DirtyRange;
 struct LogState;
@@ -82,6 +83,8 @@ struct ReadRequest {
   base::Offset mapped_upto{0};
   // A first batch beyond this and beyond bytes_max may be withheld, so that it takes no memory.
   std::size_t first_bytes_max = SIZE_MAX;
+  // When false, a read below the local start only begins the download that it needs.
+  bool waits_for_tier = true;
 };
 struct ReadResult {
   base::ByteChain batches;      // whole batches; the first may begin before `from`
@@ -89,6 +92,7 @@ struct ReadResult {
   std::vector<logstate::AbortedTxn> aborted;  // only for read_committed()
   bool from_cache = false;
   std::size_t withheld_bytes = 0;  // of the first batch; then there are no batches
+  bool awaits_tier = false;        // there are no batches before a download has ended
 };
 
 struct FoundOffset {
@@ -196,7 +200,8 @@ class Log {
   // end_offset() when there is none. It stops earlier after kBatchesPassedMax of these.
   [[nodiscard]] rt::Task<Result<base::Offset>> first_record_from(base::Offset offset);
   static constexpr std::size_t kBatchesPassedMax = 256;
-  // The first offset with a local segment (ListOffsets -4); without tiers the log start.
+  // Where the segments on the disk begin (ListOffsets -4). Below it a tiered log reads through its
+  // RemotePart; every other log starts here.
   [[nodiscard]] base::Offset local_log_start_offset() const;
 
   // --- For key indexes and forks -------------------------------------------------------------
@@ -272,6 +277,7 @@ class Log {
 
  private:
   friend class LogStore;
+  friend class TierAccess;
   friend struct LogTestPeer;
   friend rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
                                                  ForkProgress* progress, rt::StopToken token);
@@ -291,6 +297,12 @@ class Log {
   [[nodiscard]] rt::Task<Result<std::optional<FoundOffset>>> look_for_timestamp(
       base::Timestamp timestamp, base::Offset upto);
   [[nodiscard]] rt::Task<Result<std::optional<FoundOffset>>> look_for_max_timestamp();
+  [[nodiscard]] rt::Task<Result<ReadResult>> read_any(ReadRequest request, bool committed);
+  [[nodiscard]] rt::Task<Result<ReadResult>> read_local(ReadRequest request);
+  [[nodiscard]] rt::Task<Result<ReadResult>> read_local_committed(ReadRequest request);
+  [[nodiscard]] rt::Task<Result<std::optional<record::BatchHeader>>> header_at(base::Offset offset);
+  [[nodiscard]] rt::Task<Result<std::optional<FoundOffset>>> look_in_tier(base::Timestamp timestamp,
+                                                                          base::Offset upto);
   [[nodiscard]] rt::Task<Result<base::Offset>> find_expired();
   [[nodiscard]] rt::Task<Result<internal::DirtyRange>> find_dirty();
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
@@ -35,7 +36,7 @@ rt::Task<Result<void>> Log::truncate_fully_and_start_at(base::Offset offset) {
   for (;;) {
     internal::LogState& log = *state_;
     const internal::UseOfLog use(log);
-    const auto truncated = co_await internal::restart_at(log, offset);
+    const auto truncated = co_await internal::restart_empty(&log, offset);
     if (!log.left()) co_return truncated;
   }
 }
@@ -78,11 +79,14 @@ rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
                                                         " is above the high watermark " +
                                                         std::to_string(log.high_watermark.value()));
     }
+    const auto noted = co_await internal::raise_remote_start(&log, offset);
+    if (log.left()) continue;
+    CO_TRY(noted);
     const auto moved =
         co_await internal::move_log_start(log, offset, internal::StartMover::kRequest);
     if (log.left()) continue;
     CO_TRY(moved);
-    co_return log.log_start;
+    co_return internal::first_offset(log);
   }
 }
 
@@ -94,9 +98,21 @@ base::Timestamp newest_of(const internal::LogState& log, const internal::Segment
   return newest < base::Timestamp(0) ? segment.modified : newest;
 }
 
+// What the disk shall keep; -1 for no limit.
+struct KeptOnDisk {
+  explicit KeptOnDisk(const internal::LogState& log) {
+    const LogOptions& options = *log.options;
+    const bool local = internal::is_offloaded(log);
+    ms = (local ? options.local_retention_time : options.retention_time).count();
+    bytes = local ? options.local_retention_bytes : options.retention_bytes;
+  }
+  std::int64_t ms = -1;
+  std::int64_t bytes = -1;
+};
+
 // When the oldest segment is too old.
 base::Timestamp due_time(const internal::LogState& log) {
-  const std::int64_t kept = log.options->retention_time.count();
+  const std::int64_t kept = KeptOnDisk(log).ms;
   const base::Timestamp newest = newest_of(log, *log.segments.front());
   if (kept < 0 || kept > INT64_MAX - newest.value()) return base::Timestamp(INT64_MAX);
   return newest + kept;
@@ -109,10 +125,10 @@ base::Timestamp due_time(const internal::LogState& log) {
 rt::Task<Result<base::Offset>> Log::find_expired() {
   internal::LogState& log = *state_;
   const base::Timestamp now = log.store->loop->wall_now();
+  const std::shared_ptr<const LogOptions> options = log.options;
+  const KeptOnDisk kept(log);
   std::int64_t excess =
-      log.options->retention_bytes < 0
-          ? -1
-          : static_cast<std::int64_t>(log.size_bytes()) - log.options->retention_bytes;
+      kept.bytes < 0 ? -1 : static_cast<std::int64_t>(log.size_bytes()) - kept.bytes;
   const auto segments = log.segments;
   base::Offset expired = log.log_start;
   for (std::size_t i = 0; i < segments.size(); ++i) {
@@ -123,22 +139,22 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     CO_TRY(co_await internal::learn_largest(log, segment));
     if (segment->deleted) break;  // Compaction works here: another time.
     const auto size = static_cast<std::int64_t>(segment->size);
-    const bool too_old = log.options->retention_time.count() >= 0 &&
-                         now - newest_of(log, *segment) > log.options->retention_time.count();
+    const bool too_old = kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;
     expired = std::max(expired, upper);
   }
+  if (options != log.options) co_return log.log_start;  // It went by limits that hold no more.
+  if (expired <= log.log_start && !log.segments.empty()) log.retention_due = due_time(log);
   co_return expired;
 }
 
 // Of a log that nobody has used since the start: whether to load it for a closer look.
 bool Log::may_have_expired() const {
   const internal::LogState& log = *state_;
-  const LogOptions& options = *log.options;
-  return log.directory_exists && log.log_start < log.end &&
-         (options.retention_time.count() >= 0 || options.retention_bytes >= 0) &&
+  const KeptOnDisk kept(log);
+  return log.directory_exists && log.log_start < log.end && (kept.ms >= 0 || kept.bytes >= 0) &&
          log.store->loop->wall_now() >= log.retention_due;
 }
 
@@ -149,7 +165,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
                                   log.options->producer_id_expiration.count());
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};
-  if (log.failed() || log.closing()) co_return std::size_t{0};
+  if (log.failed() || log.closing() || internal::is_offloaded(log)) co_return std::size_t{0};
   if (!log.prepared && !may_have_expired()) co_return std::size_t{0};
   const internal::UseOfLog use(log);
   const bool loaded_here = !log.prepared;
@@ -157,13 +173,15 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   if (log.segments.empty()) co_return std::size_t{0};
   const base::Offset expired = CO_TRY(co_await find_expired());
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
+  if (internal::is_offloaded(log)) co_return std::size_t{0};
   if (expired <= log.log_start) {
-    log.retention_due = due_time(log);
     if (loaded_here) let_go();
     co_return std::size_t{0};
   }
-  const auto removed = co_await internal::move_log_start(log, std::min(expired, log.durable_end),
-                                                         internal::StartMover::kRetention);
+  const base::Offset start = std::min(expired, log.durable_end);
+  CO_TRY(co_await internal::raise_remote_start(&log, start));
+  const auto removed =
+      co_await internal::move_log_start(log, start, internal::StartMover::kRetention);
   if (log.left()) co_return std::size_t{0};  // Another time, where it lies now.
   co_return removed;
 }

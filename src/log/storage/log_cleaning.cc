@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/cleaner/cleaning.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -26,7 +27,13 @@ constexpr std::int64_t kWithoutSpaceMs = 300'000;
 constexpr std::size_t kLookedAtInTurn = 256;
 
 bool is_compacted(const internal::LogState& log) {
-  return log.options->cleanup_compact && !log.options->compaction_suspended && !log.is_metadata;
+  // A tombstone that goes here would bring an older record in the store back to life.
+  return log.options->cleanup_compact && !log.options->compaction_suspended && !log.is_metadata &&
+         !internal::has_remote_part(log);
+}
+
+bool is_being_copied(const internal::LogState& log) {
+  return log.tier != nullptr && log.tier->holds_compaction;
 }
 
 struct DirtyTotals {
@@ -50,7 +57,7 @@ rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   internal::LogState& log = *state_;
   const internal::DirtyRange none;
   if (log.failed() || log.closing() || log.changing_past() || log.cleaning) co_return none;
-  if (log.move != nullptr) co_return none;
+  if (log.move != nullptr || is_being_copied(log)) co_return none;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool loads = !log.prepared;
   if (loads && !log.directory_exists) co_return none;
@@ -127,7 +134,7 @@ rt::Task<bool> LogStore::clean(internal::DirtyLog dirty, internal::CleanerShare 
 rt::Task<bool> LogStore::clean_loaded(Log& log, internal::CleanerShare share) {
   internal::LogState& state = *log.state_;
   auto range = co_await log.find_dirty();
-  if (!range || !range->due || state.cleaning) co_return false;
+  if (!range || !range->due || state.cleaning || is_being_copied(state)) co_return false;
   state.cleaning = true;
   const std::uint64_t before = state.size_bytes();
   internal::LogCleaner cleaner(state, share, std::move(*range));

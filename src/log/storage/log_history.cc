@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -59,7 +60,6 @@ bool Log::follow_compaction(const CompactionMarks& leader, base::LeaderEpoch epo
 }
 
 rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {
-  const internal::UseOfLog use(*state_);
   CO_TRY(co_await prepare());
   PointInTime point{.offset = state_->high_watermark};
   if (time.value() == INT64_MAX) co_return point;
@@ -71,6 +71,7 @@ rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {
   const bool tombstones_may_be_gone =
       state_->store->loop->wall_now() - time > state_->options->delete_retention.count();
   if (point.offset == compacted && compacted > state_->log_start && tombstones_may_be_gone) {
+    const internal::UseOfLog use(*state_);
     const auto last = CO_TRY(co_await internal::read_header(*state_, compacted - 1));
     point.compacted = !last || last->next_offset() != compacted ||
                       last->record_count != last->last_offset_delta + 1;
@@ -83,17 +84,6 @@ rt::Task<std::optional<BatchPart>> Log::read_part(base::Offset offset, std::size
   const internal::UseOfLog use(*state_);
   if (!state_->prepared) co_return std::nullopt;
   co_return co_await internal::read_batch_part(state_.get(), offset, position, size);
-}
-
-rt::Task<Result<std::vector<logstate::AbortedTxn>>> Log::aborted_between(base::Offset from,
-                                                                         base::Offset upto) {
-  const internal::UseOfLog use(*state_);
-  CO_TRY(co_await prepare());
-  internal::Mending mending(*state_);
-  for (;;) {
-    auto aborted = state_->outage().checked(co_await internal::aborted_txns(*state_, from, upto));
-    if (aborted || !co_await mending.helps(aborted.error().code)) co_return aborted;
-  }
 }
 
 Result<void> Log::check_spare_space(std::uint64_t bytes) const {

@@ -192,6 +192,7 @@ void LogStore::exchange(Log& log, Log& other) {
   fresh.listener = std::exchange(old.listener, nullptr);
   fresh.options = old.options;
   fresh.wanted = true;
+  fresh.tier = old.tier;
   fresh.past_changes = old.past_changes + 1;
   fresh.cleaning_upto = old.cleaning_upto;
   fresh.leader_compacted_upto = old.leader_compacted_upto;

@@ -1,5 +1,7 @@
 #include "storage/log_options.h"
 
+#include "config/tier_settings.h"
+
 namespace moldau::storage {
 
 LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
@@ -25,7 +27,11 @@ LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
           .flush_interval = topic.flush_interval,
           .preallocate = topic.preallocate,
           .pins_indexes = topic.lookup,
-          .fork_epoch = base::LeaderEpoch(topic.fork_epoch)};
+          .fork_epoch = base::LeaderEpoch(topic.fork_epoch),
+          .tiered = config::is_tiered({}, topic, false),
+          .tier_copy_disabled = topic.remote_copy_disabled,
+          .local_retention_bytes = config::local_bytes_of(topic),
+          .local_retention_time = config::local_time_of(topic)};
 }
 
 }  // namespace moldau::storage

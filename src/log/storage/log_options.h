@@ -45,6 +45,11 @@ struct LogOptions {
   // Offset indexes stay in memory once they were needed: readers come at any offset.
   bool pins_indexes = false;
   base::LeaderEpoch fork_epoch{0};  // batches of lower epochs came from another topic
+  // See tier_access.h. The local limits have -2 resolved.
+  bool tiered = false;
+  bool tier_copy_disabled = false;
+  std::int64_t local_retention_bytes = -1;
+  base::Milliseconds64 local_retention_time{-1};
 
   friend bool operator==(const LogOptions&, const LogOptions&) = default;
 };

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/dirs/log_move.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/forked_log.h"
@@ -425,7 +426,10 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   Outage& outage = directory.outage();
   Result<void> loaded;
   co_await state_->opening.acquire(1);
-  if (outage.cause() == nullptr) {
+  if (outage.cause() == nullptr && log->options->tiered) {
+    loaded = outage.checked(co_await internal::read_tier_note(log.get()));
+  }
+  if (outage.cause() == nullptr && loaded) {
     loaded =
         outage.checked(co_await load_log(*log, found, clean, clean && directory.stopped_by_us()));
   }

@@ -18,6 +18,8 @@ namespace {
 using Kind = objects::Error::Kind;
 
 constexpr std::size_t kRemovalsAtOnce = 8;
+// For a tombstone in a batch that is cut: the default of delete.retention.ms.
+constexpr std::int64_t kTombstoneMs = 86'400'000;
 // Segments that stay in the manifest when older ones move into a page: they may yet be merged.
 constexpr std::size_t kUnsealedMin = 5 * tier::kMergedSegments;
 
@@ -38,17 +40,20 @@ rt::Task<> keep_error(rt::Task<Result<void>> task, Result<void>* outcome) {
 }
 
 // The batches that end at or below terms.end, and what is kept of the one that reaches beyond.
+// When that one goes, `end` comes down to its beginning.
 Result<base::SharedBytes> batches_below(const base::SharedBytes& batches, const CutTerms& terms,
-                                        base::Timestamp now) {
+                                        base::Timestamp now, base::Offset& end) {
   record::BatchIterator iterator(batches);
   for (std::size_t whole = 0;; whole = iterator.position()) {
     const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt);
     if (batch && batch->header().next_offset() <= terms.end) continue;
     base::ByteChain kept(batches.slice(0, whole));
     if (batch && terms.inside_batch && batch->header().base_offset < terms.end) {
-      const auto part = record::cut_batch(*batch, terms.end, now);
+      const auto part = record::cut_batch(*batch, terms.end, now + kTombstoneMs);
       if (!part) return refusal("the batch at the cut cannot be read");
       kept.append(*part);
+    } else if (batch) {
+      end = std::min(end, batch->header().base_offset);
     }
     return kept.flatten();
   }
@@ -225,7 +230,8 @@ rt::Task<Result<void>> Archive::cut_last_segment(tier::Manifest* manifest, CutTe
   tier::SegmentBuilder builder(scratch, producers, base::LeaderEpoch(0), tier::kChunkBytes);
   for (std::size_t i = 0; i < old.chunks.size(); ++i) {
     const base::SharedBytes chunk = CO_TRY(co_await read_chunk(old, i));
-    const auto added = builder.add(CO_TRY(batches_below(chunk, terms, loop_->wall_now())));
+    const auto kept = CO_TRY(batches_below(chunk, terms, loop_->wall_now(), manifest->end));
+    const auto added = builder.add(kept);
     if (!added) co_return refusal(added.error());
     if (old.chunks[i].end >= terms.end) break;
   }
@@ -248,11 +254,13 @@ rt::Task<Result<tier::Manifest>> Archive::cut(tier::Manifest manifest, CutTerms 
                                   due);
     manifest.pages.pop_back();
   }
+  manifest.end = terms.end;
   while (!manifest.segments.empty() && manifest.segments.back().end() > terms.end) {
     CO_TRY(co_await cut_last_segment(&manifest, terms));
   }
   if (!terms.garbage_due) manifest.garbage.resize(garbage_before);
-  manifest.end = terms.end;
+  terms.end = manifest.end;
+  manifest.start = std::min(manifest.start, terms.end);
   manifest.was_cut = true;
   manifest.compacted_upto = std::min(manifest.compacted_upto, terms.end);
   manifest.purged_upto = std::min(manifest.purged_upto, terms.end);

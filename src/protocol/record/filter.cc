@@ -232,4 +232,30 @@ Result<FilteredBatch> filter_batch(const BatchView& batch, RecordChoice& choice,
   return result;
 }
 
+namespace {
+
+class RecordsBelow final : public RecordChoice {
+ public:
+  explicit RecordsBelow(base::Offset end) : end_(end) {}
+  bool keep(const RecordView& record) override { return record.offset < end_; }
+
+ private:
+  base::Offset end_;
+};
+
+}  // namespace
+
+Result<base::SharedBytes> cut_batch(const BatchView& batch, base::Offset end,
+                                            base::Timestamp horizon) {
+  TRY(batch.check_crc());
+  RecordsBelow choice(end);
+  CodecContexts contexts;
+  const FilterOptions options{.delete_horizon = horizon};
+  auto kept = TRY(filter_batch(batch, choice, options, contexts)).batch;
+  if (!kept) return base::SharedBytes();
+  kept->header.last_offset_delta = static_cast<std::int32_t>(end - 1 - kept->header.base_offset);
+  kept->header.crc = checksum(kept->header, kept->body.span());
+  return kept->flatten();
+}
+
 }  // namespace moldau::record

@@ -46,6 +46,11 @@ struct FilteredBatch {
                                                  const FilterOptions& options,
                                                  CodecContexts& contexts);
 
+// The batch as if it had ended at `end`; empty when no record is left. `horizon`: as in
+// FilterOptions.
+[[nodiscard]] Result<base::SharedBytes> cut_batch(const BatchView& batch, base::Offset end,
+                                                  base::Timestamp horizon);
+
 // Only the header of the batch: what filter_batch() leaves when no record is kept.
 [[nodiscard]] StoredBatch empty_batch(const BatchHeader& header);
 

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "logstate/leader_epoch_cache.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_append.h"
@@ -328,6 +329,10 @@ rt::Task<Result<void>> LogMove::copy_rest() {
   CO_TRY(co_await write_small(
       std::string(kLeaderEpochName),
       base::SharedBytes::copy_of(logstate::encode_leader_epochs(log.epochs.entries()))));
+  if (log.tier != nullptr && log.tier->saved) {
+    CO_TRY(co_await write_small(std::string(kTierNoteName),
+                                base::SharedBytes::copy_of(tier_note_text(log.tier->note))));
+  }
   CO_TRY(co_await remove_outdated());
   const auto synced = co_await disk_of(log).sync_directory(path_);
   if (!synced) co_return not_synced_there(path_, synced.error());
@@ -358,6 +363,7 @@ rt::Task<Result<std::unique_ptr<LogState>>> LogMove::load() {
                                          .options = *log.options,
                                          .is_internal = log.space_use == SpaceUse::kInternal});
   copy->path = path_;
+  copy->tier = log.tier;
   LogLoader loader(*copy, found_as_left(log), true);
   const auto loaded = target().outage().checked(co_await loader.load());
   if (loader.damage()) log.damaged = log.segment_for(loader.damage()->base);

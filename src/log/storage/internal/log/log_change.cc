@@ -9,6 +9,7 @@
 #include "logstate/producer_snapshot.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
@@ -453,10 +454,13 @@ rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
     }
     co_return false;
   }
-  if (log.segments.empty() || offset <= log.segments.front()->base_offset ||
-      offset < log.log_start) {
-    // Nothing that anybody may read is left; the log start comes down with the end.
-    CO_TRY(co_await restart_at(log, offset));
+  // The snapshot at the first segment has the producers of the remote part.
+  const bool keeps_first = has_remote_part(log) && offset >= log.log_start;
+  if (log.segments.empty() || offset < log.log_start ||
+      (offset <= log.segments.front()->base_offset && !keeps_first)) {
+    // Nothing that anybody may read is left; the log start comes down with the end. Below its
+    // local start a tiered log does not know its producers, and has to begin from the store.
+    CO_TRY(co_await restart_empty(&log, std::min(offset, first_offset(log))));
     co_return true;
   }
   const base::Offset border = CO_TRY(co_await truncate_at_batch(&log, offset));
@@ -531,6 +535,22 @@ rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset) {
   co_return co_await write_offsets_now(log);
 }
 
+rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset) {
+  if (!log->options->tiered) co_return co_await restart_at(*log, offset);
+  CO_TRY(co_await change_tier_note(log, {.standing = Standing::kPartial}));
+  CO_TRY(co_await restart_at(*log, offset));
+  co_return co_await change_tier_note(log, {.start = offset, .standing = Standing::kBehind});
+}
+
+rt::Task<Result<void>> raise_remote_start(LogState* log, base::Offset offset) {
+  if (!log->options->tiered || offset <= first_offset(*log)) co_return Result<void>();
+  const UseOfLog use(*log);
+  CO_TRY(co_await change_tier_note(log, {.start_at_least = offset}));
+  if (log->prepared && log->epochs.truncate_from_start(first_offset(*log))) ++log->epochs_version;
+  if (log->listener != nullptr) log->listener->log_start_moved(*log->log, first_offset(*log));
+  co_return Result<void>();
+}
+
 namespace {
 
 // While it lives the log start is about to move, or the segments below it are being taken.
@@ -597,9 +617,9 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
   CO_TRY(co_await record_start(log, offset, first_base, mover));
   log.log_start = std::max(log.log_start, offset);
   log.high_watermark = std::max(log.high_watermark, log.log_start);
-  if (log.epochs.truncate_from_start(log.log_start)) ++log.epochs_version;
+  if (log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
   log.producer_state().advance_log_start(log.log_start);
-  if (log.listener != nullptr) log.listener->log_start_moved(*log.log, log.log_start);
+  if (log.listener != nullptr) log.listener->log_start_moved(*log.log, first_offset(log));
   co_await log.gate.enter();
   const Gate::Pass pass(log.gate);
   const std::size_t count = retirable(log, first_base);

@@ -26,6 +26,11 @@ namespace moldau::storage::internal {
 // kCorruptMessage: nothing has changed, and mending may help.
 [[nodiscard]] rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset);
 [[nodiscard]] rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset);
+// The same, and the offset is the log start of a tiered log too.
+[[nodiscard]] rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset);
+// Raises the log start of a tiered log as far as its local start allows. Before move_log_start(),
+// unless the store has what goes.
+[[nodiscard]] rt::Task<Result<void>> raise_remote_start(LogState* log, base::Offset offset);
 // Of a log whose appends found no space: cuts it to what is durable, and lets it go on. In the
 // background, again and again until it works.
 void take_back_later(LogState& log);

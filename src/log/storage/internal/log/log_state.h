@@ -28,6 +28,7 @@
 namespace moldau::storage::internal {
 
 struct StoreState;
+struct TierState;
 class Committer;
 class LogMove;
 
@@ -138,7 +139,9 @@ struct LogState : TailOwner {
   std::shared_ptr<const LogOptions> options;  // shared by logs with the same ones
   std::string path;
 
-  base::Offset log_start{0};
+  std::shared_ptr<TierState> tier;  // null unless its topic is or was tiered
+
+  base::Offset log_start{0};  // the local one: see first_offset()
   base::Offset end{0};
   base::Offset written_end{0};
   base::Offset durable_end{0};

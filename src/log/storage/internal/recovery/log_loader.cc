@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
@@ -743,7 +744,7 @@ rt::Task<Result<void>> LogLoader::finish() {
   if (base::planted(base::PlantedBug::kProducersForgotten)) log.producers->clear(next_offset_);
   log.producers->advance_log_start(log.log_start);
   if (log.epochs.truncate_from_end(next_offset_)) ++log.epochs_version;
-  if (log.epochs.truncate_from_start(log.log_start)) ++log.epochs_version;
+  if (log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
   if (!log.segments.empty()) {
     CO_TRY(co_await make_private(log_, log.segments.back()));
     CO_TRY(co_await load_first_timestamp());
