@@ -1,0 +1,101 @@
+// Joins the partitions of one loop to tiering: it tells each TieredLog what its partition is, and
+// has it visit the store in turn. It exists only on a broker whose tier is on, or that has a
+// replica of a tiered topic. One loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "base/backoff.h"
+#include "replication/partition.h"
+#include "replication/throttle.h"
+#include "rt/scope.h"
+#include "tiering/tier.h"
+#include "tiering/tiered_log.h"
+
+namespace moldau::broker {
+
+class TieredPartitions;
+
+// Of a partition whose log is open. The partition owns it.
+class TieredPartition final : public PartitionObserver {
+ public:
+  TieredPartition(TieredPartitions& all, Partition& partition);
+
+  [[nodiscard]] tiering::TieredLog& log() { return log_; }
+  [[nodiscard]] Partition& partition() const { return *partition_; }
+  [[nodiscard]] bool is_tiered() const;
+  // Grows with each download that a read has asked for.
+  [[nodiscard]] std::uint32_t arrivals() const { return arrivals_; }
+  [[nodiscard]] tiering::Facts facts(base::LeaderEpoch epoch) const;
+
+  void visit_soon();
+  void visit_if_due(base::Instant now);
+  void leader_has(base::Offset high_watermark);
+
+  // The leader epoch for which the replica compares its log with the store, or has done so.
+  base::LeaderEpoch looks_for{-1};
+  base::LeaderEpoch looked_for{-1};
+
+  void setup_changed() override;
+  void role_changed() override;
+  void log_changed() override;
+
+ private:
+  rt::Task<> visit(std::unique_ptr<Partition::Use> use);
+
+  TieredPartitions* all_;
+  Partition* partition_;
+  tiering::TieredLog log_;
+  std::uint32_t arrivals_ = 0;
+  bool closed_ = false;
+  bool visiting_ = false;
+  bool again_ = false;
+  bool caught_up_ = false;
+  base::Offset log_start_;
+  base::Instant due_;
+  std::optional<base::Backoff> backoff_;  // from a failure until the next success
+};
+
+class TieredPartitions {
+ public:
+  TieredPartitions(ReplicaManager& replicas, const config::TierSettings& settings);
+
+  [[nodiscard]] ReplicaManager& replicas() const { return *replicas_; }
+  [[nodiscard]] tiering::Tier& tier() { return tier_; }
+  void update(config::TierSettings settings, tiering::Trouble trouble);
+  // Those that are tiered now, in order of their ids.
+  void for_each(const std::function<void(TieredPartition&)>& visit) const;
+  // Topics whose deletion has removed a tiered partition of this loop since the last call.
+  [[nodiscard]] std::set<base::TopicId> take_deleted() { return std::exchange(deleted_, {}); }
+  // After the partitions have stopped.
+  rt::Task<> stop();
+
+ private:
+  friend class TieredPartition;
+  class ThrottlePace final : public tiering::Pace {
+   public:
+    ThrottlePace(rt::Loop& loop, ReplicationThrottle& throttle)
+        : loop_(&loop), throttle_(&throttle) {}
+    rt::Task<> admit(std::size_t bytes, rt::StopToken token) override;
+
+   private:
+    rt::Loop* loop_;
+    ReplicationThrottle* throttle_;
+  };
+
+  rt::Task<> tick();
+
+  ReplicaManager* replicas_;
+  ThrottlePace copy_pace_;
+  ThrottlePace fetch_pace_;
+  tiering::Tier tier_;
+  std::map<base::TopicIdPartition, TieredPartition*> partitions_;  // until they stop
+  std::set<base::TopicId> deleted_;
+  rt::Scope scope_;  // last: its frames use the members above
+};
+
+}  // namespace moldau::broker

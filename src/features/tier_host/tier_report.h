@@ -1,0 +1,41 @@
+// What the tiered partitions of a broker say about themselves, as findings and metrics.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "apis/health.h"
+#include "apis/metric_family.h"
+#include "replication/tiered_partitions.h"
+
+namespace moldau::broker {
+
+struct TierReport {
+  // Of the partitions that this broker leads.
+  struct Topic {
+    std::uint64_t stored_bytes = 0;
+    std::uint64_t stored_segments = 0;
+    std::uint64_t uncopied_bytes = 0;
+    base::Duration uncopied_for{0};  // the longest
+  };
+  using Failures = std::map<objects::Error::Kind, std::uint64_t>;
+
+  // On the loop of those partitions.
+  void add(TieredPartitions& partitions);
+  [[nodiscard]] MetricFamilies metrics(bool usable) const;
+
+  Health health;
+  std::map<std::string, Topic> topics;
+  std::uint64_t copied_bytes = 0;
+  std::uint64_t copied_segments = 0;
+  std::uint64_t deleted_objects = 0;
+  std::uint64_t downloaded_bytes = 0;
+  std::uint64_t cache_bytes = 0;
+  std::uint64_t reads = 0;
+  std::uint64_t read_waits = 0;
+  Failures copy_failures;
+  Failures read_failures;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,342 @@
+#include "tiering/remote_view.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+
+namespace moldau::tiering {
+namespace {
+
+constexpr base::Duration kReadTimeout = std::chrono::seconds(30);
+// Nobody tells a reader that the cache has room again.
+constexpr base::Duration kRoomLook = std::chrono::milliseconds(50);
+// What a load of the manifest has found holds for so long.
+constexpr base::Duration kLoadHolds = std::chrono::milliseconds(500);
+// A chunk that is read in part stays for the next fetch.
+constexpr base::Duration kKeptForRest = std::chrono::milliseconds(200);
+constexpr base::Duration kErrorShown = std::chrono::minutes(1);
+// Until a reader shows that it goes on.
+constexpr std::size_t kFirstWindowBytes = 4 * tier::kChunkBytes;
+constexpr std::size_t kChunksAheadMax = 64;
+
+std::unexpected<std::string> awaited() { return std::unexpected(std::string()); }
+
+std::size_t chunk_at(const tier::Segment& segment, base::Offset offset) {
+  return static_cast<std::size_t>(
+      std::ranges::upper_bound(segment.chunks, offset, {}, &tier::Chunk::end) -
+      segment.chunks.begin());
+}
+
+// Adds batches of the chunk to the result. True when it has taken the last one.
+std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
+                                              const storage::ReadRequest& request,
+                                              base::Offset local_start,
+                                              storage::ReadResult& result) {
+  record::BatchIterator batches(chunk);
+  std::size_t from = 0;
+  std::size_t upto = 0;
+  while (batches.remaining() > 0) {
+    const std::optional<record::BatchView> batch = batches.next().value_or(std::nullopt);
+    if (!batch) return std::unexpected("an object has a malformed batch");
+    const record::BatchHeader& header = batch->header();
+    if (header.next_offset() <= request.from) {
+      from = upto = batches.position();
+      continue;
+    }
+    const std::size_t taken = result.batches.size() + upto - from;
+    if (header.base_offset >= local_start && taken == 0) result.next_offset = local_start;
+    if (header.base_offset >= local_start || header.last_offset() >= request.upto) break;
+    const bool first = taken == 0 && request.at_least_one_batch;
+    if (taken + batch->size() > request.bytes_max && !first) break;
+    if (batch->size() > std::max(request.bytes_max, request.first_bytes_max)) {
+      result.withheld_bytes = batch->size();
+      break;
+    }
+    upto = batches.position();
+    result.next_offset = header.next_offset();
+  }
+  // A response must not keep a whole chunk in memory for a few batches.
+  result.batches.append(chunk.slice(from, upto - from).compacted());
+  return upto == chunk.size();
+}
+
+}  // namespace
+
+RemoteView::RemoteView(Tier& tier, base::TopicIdPartition id, std::function<void()> arrived)
+    : tier_(&tier), id_(id), arrived_(std::move(arrived)), changed_(tier.loop()) {}
+
+Archive RemoteView::archive(rt::StopToken token) const {
+  return tier_->archive(id_, {.token = token});
+}
+
+void RemoteView::publish(std::shared_ptr<const tier::Manifest> manifest) {
+  if (manifest_ == nullptr || manifest->sequence >= manifest_->sequence) {
+    manifest_ = std::move(manifest);
+  }
+}
+
+void RemoteView::close() {
+  closed_ = true;
+  changed_.notify_all();
+}
+
+void RemoteView::download_ended() {
+  changed_.notify_all();
+  if (!closed_) arrived_();
+}
+
+std::string RemoteView::last_error() const {
+  return tier_->loop().now() - last_error_at_ < kErrorShown ? last_error_ : std::string();
+}
+
+std::unexpected<storage::Error> RemoteView::failed(std::string why) {
+  if (!closed_ && last_error() != why && why != tier_->read_trouble()) {
+    LOG_WARN(tier_->loop().log(), "tier",
+             "cannot read partition {partition} of topic id {topic_id} from the store: {error}",
+             id_.partition, id_.topic_id.to_string(), why);
+  }
+  last_error_ = why;
+  last_error_at_ = tier_->loop().now();
+  return storage::error(storage::ErrorCode::kKafkaStorageError, std::move(why));
+}
+
+template <class T>
+rt::Task<storage::Result<T>> RemoteView::complete(std::function<Step<T>()> attempt,
+                                                  base::Duration timeout) {
+  rt::Loop& loop = tier_->loop();
+  const base::Instant deadline = loop.now() + timeout;
+  for (;;) {
+    Step<T> step = attempt();
+    if (step) co_return std::move(*step);
+    if (!step.error().empty()) co_return failed(std::move(step).error());
+    if (loop.now() >= deadline) co_return failed("the store has not responded in time");
+    co_await changed_.wait(std::min(deadline, loop.now() + kRoomLook));
+  }
+}
+
+rt::Task<> RemoteView::load(std::shared_ptr<RemoteView> view, rt::StopToken token) {
+  const Archive archive = view->archive(token);
+  auto stored = co_await archive.load();
+  view->load_error_ = stored ? "" : stored.error().message;
+  if (stored && stored->version) {
+    view->publish(std::make_shared<const tier::Manifest>(std::move(stored->manifest)));
+  }
+  view->loading_ = false;
+  view->loaded_at_ = view->tier_->loop().now();
+  view->download_ended();
+}
+
+std::unexpected<std::string> RemoteView::reload(std::string or_fail) {
+  if (loading_) return awaited();
+  if (loaded_at_ && tier_->loop().now() - *loaded_at_ < kLoadHolds) {
+    return std::unexpected(load_error_.empty() ? std::move(or_fail) : load_error_);
+  }
+  rt::Scope& scope = tier_->downloads().scope();
+  if (scope.stop_requested()) return std::unexpected("the broker stops");
+  loading_ = true;
+  scope.spawn(load(shared_from_this(), scope.token()));
+  return awaited();
+}
+
+RemoteView::Step<void> RemoteView::cover(storage::OffsetRange range) {
+  if (closed_) return std::unexpected("the replica is being closed");
+  if (!tier_->read_trouble().empty()) return std::unexpected(tier_->read_trouble());
+  if (manifest_ == nullptr) return reload("the store has no manifest of the partition");
+  if (manifest_->start <= range.from && range.upto <= manifest_->end) return {};
+  return reload("the store has the offsets from " + std::to_string(manifest_->start.value()) +
+                " to " + std::to_string(manifest_->end.value()) + ", and a reader needs those from " +
+                std::to_string(range.from.value()) + " to " + std::to_string(range.upto.value()));
+}
+
+RemoteView::Step<Download*> RemoteView::arrived(Download* download) {
+  if (download == nullptr || !download->ended) return awaited();
+  const std::optional<objects::Error>& error = download->error;
+  if (!error) return download;
+  // Merging and compaction replace objects.
+  if (error->kind == objects::Error::Kind::kAbsent) return reload(error->message);
+  return std::unexpected(error->message);
+}
+
+RemoteView::Step<RemoteView::SegmentRef> RemoteView::segment_at(base::Offset offset, bool ahead) {
+  const auto in = [offset](const auto& owner) {
+    const auto at = std::ranges::upper_bound(owner->segments, offset, {}, &tier::Segment::end);
+    return at == owner->segments.end() ? nullptr : SegmentRef(owner, &*at);
+  };
+  const auto page = std::ranges::upper_bound(manifest_->pages, offset, {}, &tier::PageRef::end);
+  if (page == manifest_->pages.end()) return in(manifest_);
+  Download* download = tier_->downloads().page(shared_from_this(), *page, ahead);
+  if (ahead && (download == nullptr || download->page == nullptr)) return awaited();
+  download = TRY(arrived(download));
+  if (!ahead) download->kept_until = tier_->loop().now() + kRoomLook;
+  return in(download->page);
+}
+
+RemoteView::Step<void> RemoteView::add_aborted(const tier::Segment& segment,
+                                               storage::OffsetRange range,
+                                               std::vector<logstate::AbortedTxn>& aborted) {
+  if (!segment.has_aborted) return {};
+  Download* download = TRY(arrived(tier_->downloads().index(shared_from_this(), segment, false)));
+  download->kept_until = tier_->loop().now();
+  for (const logstate::AbortedTxn& txn : download->index->aborted) {
+    if (txn.last_offset >= range.from && txn.first_offset < range.upto) aborted.push_back(txn);
+  }
+  return {};
+}
+
+void RemoteView::add_late_aborts(storage::OffsetRange range,
+                                 std::vector<logstate::AbortedTxn>& aborted) const {
+  for (const logstate::AbortedTxn& txn : manifest_->late_aborts) {
+    if (txn.last_offset >= range.from && txn.first_offset < range.upto) aborted.push_back(txn);
+  }
+}
+
+void RemoteView::read_ahead(SegmentRef segment, std::size_t chunk, base::Offset upto,
+                            std::size_t window, bool committed) {
+  Downloads& downloads = tier_->downloads();
+  const Downloads::Asker self = shared_from_this();
+  for (std::size_t count = 0, bytes = 0; count < kChunksAheadMax && bytes < window; ++count) {
+    const base::Offset next = segment->chunks[chunk].end;
+    if (next >= upto) return;
+    if (++chunk == segment->chunks.size()) {
+      segment = segment_at(next, true).value_or(nullptr);
+      if (segment == nullptr) return;
+      chunk = 0;
+      if (committed && segment->has_aborted) std::ignore = downloads.index(self, *segment, true);
+    }
+    if (downloads.chunk(self, *segment, chunk, true) == nullptr) return;
+    bytes += segment->chunks[chunk].bytes;
+  }
+}
+
+RemoteView::Step<storage::ReadResult> RemoteView::try_read(const storage::ReadRequest& request,
+                                                           base::Offset local_start,
+                                                           bool committed) {
+  // A manifest that reaches the local start has the late aborts of all markers below it.
+  TRY(cover({request.from, local_start}));
+  const SegmentRef segment = TRY(segment_at(request.from));
+  if (segment == nullptr) return storage::ReadResult{.next_offset = local_start};
+  Downloads& downloads = tier_->downloads();
+  const Downloads::Asker self = shared_from_this();
+  if (committed && segment->has_aborted) std::ignore = downloads.index(self, *segment, false);
+  std::size_t chunk = chunk_at(*segment, request.from);
+  Download* download = TRY(arrived(downloads.chunk(self, *segment, chunk, false)));
+  const std::size_t window = download->ahead
+                                 ? downloads.window_bytes()
+                                 : std::min(kFirstWindowBytes, downloads.window_bytes());
+  storage::ReadResult result{.next_offset = request.from};
+  if (committed) {
+    TRY(add_aborted(*segment, {request.from, segment->end()}, result.aborted));
+    add_late_aborts({request.from, segment->end()}, result.aborted);
+  }
+  const base::Instant now = tier_->loop().now();
+  for (;;) {
+    const bool whole = TRY(take_batches(download->chunk, request, local_start, result));
+    download->kept_until = whole ? now : now + kKeptForRest;
+    if (!whole || chunk + 1 == segment->chunks.size() || result.next_offset >= request.upto ||
+        result.batches.size() >= request.bytes_max) {
+      break;
+    }
+    download = downloads.chunk(self, *segment, chunk + 1, true);
+    if (download == nullptr || download->chunk.empty()) break;
+    ++chunk;
+  }
+  std::erase_if(result.aborted,
+                [&](const auto& txn) { return txn.first_offset >= result.next_offset; });
+  ++downloads.counters().hits;
+  last_error_.clear();
+  if (request.bytes_max > 1) {
+    read_ahead(segment, chunk, std::min(request.upto, local_start), window, committed);
+  }
+  return result;
+}
+
+rt::Task<storage::Result<storage::ReadResult>> RemoteView::read(storage::ReadRequest request,
+                                                                base::Offset local_start,
+                                                                bool committed) {
+  if (request.waits_for_tier) {
+    co_return co_await complete<storage::ReadResult>(
+        [=, this] { return try_read(request, local_start, committed); }, kReadTimeout);
+  }
+  auto step = try_read(request, local_start, committed);
+  if (step) co_return std::move(*step);
+  if (!step.error().empty()) co_return failed(std::move(step).error());
+  co_return storage::ReadResult{.next_offset = request.from, .awaits_tier = true};
+}
+
+rt::Task<storage::Result<std::vector<logstate::AbortedTxn>>> RemoteView::aborted(
+    storage::OffsetRange range) {
+  std::vector<logstate::AbortedTxn> aborted;
+  for (base::Offset from = range.from; from < range.upto;) {
+    const auto next_segment = [&]() -> Step<base::Offset> {
+      TRY(cover({from, range.upto}));
+      const SegmentRef segment = TRY(segment_at(from));
+      if (segment == nullptr) return range.upto;
+      TRY(add_aborted(*segment, range, aborted));
+      return segment->end();
+    };
+    from = CO_TRY(co_await complete<base::Offset>(next_segment, kReadTimeout));
+  }
+  if (manifest_ != nullptr) add_late_aborts(range, aborted);
+  co_return aborted;
+}
+
+RemoteView::Step<std::optional<storage::TimedRange>> RemoteView::find_chunk(
+    storage::OffsetRange& range, base::Timestamp time) {
+  TRY(cover(range));
+  while (range.from < range.upto) {
+    const auto page =
+        std::ranges::upper_bound(manifest_->pages, range.from, {}, &tier::PageRef::end);
+    if (page != manifest_->pages.end() && page->max_timestamp < time) {
+      range.from = page->end;
+      continue;
+    }
+    const SegmentRef segment = TRY(segment_at(range.from));
+    if (segment == nullptr) break;
+    for (std::size_t i = chunk_at(*segment, range.from); i < segment->chunks.size(); ++i) {
+      const tier::Chunk& chunk = segment->chunks[i];
+      if (range.from >= range.upto) break;
+      if (chunk.max_timestamp >= time) {
+        return storage::TimedRange{.offsets = {range.from, chunk.end},
+                                   .largest = chunk.max_timestamp};
+      }
+      range.from = chunk.end;
+    }
+  }
+  return std::nullopt;
+}
+
+rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::first_at(
+    storage::OffsetRange range, base::Timestamp time) {
+  co_return co_await complete<std::optional<storage::TimedRange>>(
+      [&] { return find_chunk(range, time); }, tier_->settings().search_timeout);
+}
+
+// Pages that lie wholly in the range give a time that the result must reach, so that few are read.
+rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::latest(
+    storage::OffsetRange range) {
+  std::optional<storage::TimedRange> best;
+  const auto attempt = [&]() -> Step<std::optional<storage::TimedRange>> {
+    if (range.from >= range.upto) return best;
+    TRY(cover(range));
+    base::Timestamp least(0);
+    for (const tier::PageRef& page : manifest_->pages) {
+      if (page.id.base >= range.from && page.end <= range.upto) {
+        least = std::max(least, page.max_timestamp);
+      }
+    }
+    while (!best || best->largest.value() < INT64_MAX) {
+      const auto found = TRY(find_chunk(range, best ? std::max(least, best->largest + 1) : least));
+      if (!found) break;
+      best = found;
+      range.from = found->offsets.upto;
+      if (range.from >= range.upto) break;
+    }
+    return best;
+  };
+  co_return co_await complete<std::optional<storage::TimedRange>>(
+      attempt, tier_->settings().search_timeout);
+}
+
+}  // namespace moldau::tiering

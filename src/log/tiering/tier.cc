@@ -1,0 +1,65 @@
+#include "tiering/tier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tier/names.h"
+
+namespace moldau::tiering {
+namespace {
+
+constexpr std::size_t kMiB = std::size_t{1} << 20;
+// Partitions of a loop that use the store at one time, apart from reads.
+constexpr std::size_t kVisitsAtOnce = 16;
+
+}  // namespace
+
+// A copy holds its batches twice for a moment.
+Memory memory_for(std::optional<std::int64_t> limit, std::size_t loops) {
+  constexpr std::size_t kLoopBytesMax = 64 * kMiB;
+  constexpr std::size_t kPartsOfLimit = 40;
+  const std::size_t share =
+      limit ? std::min(static_cast<std::size_t>(*limit) / kPartsOfLimit / loops, kLoopBytesMax)
+            : kLoopBytesMax;
+  const std::size_t copies = share < 16 * kMiB ? 1 : 2;
+  return {.cache_bytes = std::max(share, 3 * kMiB),
+          .segment_bytes = std::clamp(share / 2 / copies, kMiB, tier::kSegmentBytes),
+          .copies_at_once = copies};
+}
+
+Tier::Tier(rt::Loop& loop, Parts parts)
+    : loop_(&loop),
+      parts_(std::move(parts)),
+      judged_(loop),
+      visits_(loop, kVisitsAtOnce),
+      copies_(loop, parts_.memory.copies_at_once),
+      downloads_(loop, parts_.memory.cache_bytes, *parts_.fetch_pace) {
+  trouble_.judged = parts_.store == nullptr;
+  trouble_.reading = trouble_.judged
+                         ? "this broker's tier is off: give it remote.log.storage.system.enable="
+                           "true and the moldau.tier.* settings of the other brokers"
+                         : "this broker has not reached the store yet";
+  trouble_.writing = trouble_.reading;
+}
+
+objects::Store& Tier::store() const {
+  ASSERT(parts_.store != nullptr);
+  return *parts_.store;
+}
+
+Archive Tier::archive(const base::TopicIdPartition& id, objects::Limit limit) const {
+  return {*loop_, store(), tier::partition_prefix(parts_.cluster_id, id), limit};
+}
+
+rt::Task<> Tier::wait_judged(base::Instant deadline, rt::StopToken token) {
+  while (!trouble_.judged && loop_->now() < deadline && co_await judged_.wait(deadline, token)) {
+  }
+}
+
+void Tier::update(config::TierSettings settings, Trouble trouble) {
+  parts_.settings = std::move(settings);
+  trouble_ = std::move(trouble);
+  judged_.notify_all();
+}
+
+}  // namespace moldau::tiering

@@ -1,0 +1,103 @@
+// Tier is tiered storage on one loop: the store, whether this broker may use it, the downloads, and
+// the limits that its partitions share. One loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/ids.h"
+#include "config/tier_settings.h"
+#include "objects/store.h"
+#include "rt/loop.h"
+#include "rt/sync.h"
+#include "tiering/archive.h"
+#include "tiering/downloads.h"
+#include "tiering/pace.h"
+
+namespace moldau::tiering {
+
+// Of one loop.
+struct Memory {
+  std::size_t cache_bytes = 0;
+  std::size_t segment_bytes = 0;  // of a full segment in the store
+  std::size_t copies_at_once = 0;
+};
+// `limit`: what the process may take, if anything limits it.
+[[nodiscard]] Memory memory_for(std::optional<std::int64_t> limit, std::size_t loops);
+
+struct Counters {
+  std::uint64_t copied_bytes = 0;
+  std::uint64_t copied_segments = 0;
+  std::uint64_t deleted_segments = 0;
+  std::map<objects::Error::Kind, std::uint64_t> failures;  // of visits
+};
+
+// What keeps this broker from using the store, as clauses. Empty: nothing.
+struct Trouble {
+  std::string reading;
+  std::string writing;  // not empty either, if `reading` is not
+  bool judged = false;  // the broker has tried
+
+  friend bool operator==(const Trouble&, const Trouble&) = default;
+};
+
+class Tier {
+ public:
+  struct Parts {
+    objects::Store* store = nullptr;  // null on a broker whose tier is off
+    std::string cluster_id;
+    config::TierSettings settings;
+    Memory memory;
+    Pace* copy_pace = nullptr;
+    Pace* fetch_pace = nullptr;
+  };
+  Tier(rt::Loop& loop, Parts parts);
+
+  [[nodiscard]] rt::Loop& loop() const { return *loop_; }
+  [[nodiscard]] const config::TierSettings& settings() const { return parts_.settings; }
+  [[nodiscard]] const std::string& cluster_id() const { return parts_.cluster_id; }
+  [[nodiscard]] const Memory& memory() const { return parts_.memory; }
+  // These two only when the tier is on.
+  [[nodiscard]] objects::Store& store() const;
+  [[nodiscard]] Archive archive(const base::TopicIdPartition& id, objects::Limit limit) const;
+
+  // Empty once the store is known to be the cluster's and to keep its conditions.
+  [[nodiscard]] const std::string& trouble() const { return trouble_.writing; }
+  [[nodiscard]] const std::string& read_trouble() const { return trouble_.reading; }
+  // Returns when the broker has judged the store for the first time, at the latest at the deadline.
+  [[nodiscard]] rt::Task<> wait_judged(base::Instant deadline, rt::StopToken token);
+  void update(config::TierSettings settings, Trouble trouble);
+
+  [[nodiscard]] Downloads& downloads() { return downloads_; }
+  [[nodiscard]] Pace& copy_pace() const { return *parts_.copy_pace; }
+  [[nodiscard]] rt::Semaphore& visits() { return visits_; }
+  [[nodiscard]] rt::Semaphore& copies() { return copies_; }
+  [[nodiscard]] Counters& counters() { return counters_; }
+
+ private:
+  rt::Loop* loop_;
+  Parts parts_;
+  Trouble trouble_;
+  rt::Signal judged_;
+  rt::Semaphore visits_;
+  rt::Semaphore copies_;
+  Counters counters_;
+  Downloads downloads_;
+};
+
+// One unit of a semaphore, which its holder has acquired.
+class Turn {
+ public:
+  explicit Turn(rt::Semaphore& semaphore) : semaphore_(&semaphore) {}
+  Turn(const Turn&) = delete;
+  Turn& operator=(const Turn&) = delete;
+  ~Turn() { semaphore_->release(1); }
+
+ private:
+  rt::Semaphore* semaphore_;
+};
+
+}  // namespace moldau::tiering

@@ -1,0 +1,400 @@
+// A visit, and what a leader does with the manifest apart from copying.
+#include "tiering/tiered_log.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "config/residency.h"
+
+namespace moldau::tiering {
+namespace {
+
+// What a new leader cuts off stays for an operator to rescue.
+constexpr std::int64_t kCutKeptMs = 7 * 86'400'000LL;
+constexpr std::int64_t kGarbageDelayMsMax = 365 * 86'400'000LL;
+constexpr std::size_t kExpiredPagesAtOnce = 8;
+constexpr std::size_t kGarbageAtOnce = 64;
+
+bool describes(const tier::Manifest& manifest, const Facts& facts) {
+  return manifest.topic == facts.topic && manifest.partitions == facts.partitions &&
+         manifest.settings == facts.settings;
+}
+
+std::string text(base::Offset offset) { return std::to_string(offset.value()); }
+
+std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start) {
+  return refusal(std::move(what) + ", and this replica has only the offsets from " +
+                 text(local_start) +
+                 " on. Put the objects back, or give up the older records with `moldau topic "
+                 "delete-records`");
+}
+
+}  // namespace
+
+objects::Error local_error(const storage::Error& error) {
+  return {.kind = objects::Error::Kind::kSource, .message = error.message};
+}
+
+std::unexpected<objects::Error> stopped() {
+  return std::unexpected(objects::Error{.kind = objects::Error::Kind::kStopped, .message = {}});
+}
+
+TieredLog::TieredLog(Tier& tier, base::TopicIdPartition id, storage::Log& log, Hooks hooks)
+    : tier_(&tier),
+      id_(id),
+      log_(&log),
+      access_(log),
+      wants_visit_(std::move(hooks.wants_visit)),
+      view_(std::make_shared<RemoteView>(tier, id, std::move(hooks.download_ended))),
+      stop_(std::make_shared<rt::StopSource>()),
+      mutex_(tier.loop()),
+      past_changes_(log.past_changes()) {
+  access_.attach(view_);
+}
+
+void TieredLog::interrupt() {
+  if (!closed_) std::exchange(stop_, std::make_shared<rt::StopSource>())->request_stop();
+}
+
+void TieredLog::close() {
+  closed_ = true;
+  stop_->request_stop();
+  view_->close();
+}
+
+void TieredLog::copy_now() {
+  wanted_ = stable_end();
+  wants_visit_();
+}
+
+base::Offset TieredLog::stable_end() const {
+  const base::Offset watermark = log_->high_watermark();
+  if (access_.is_loaded()) stable_at_ = {watermark, log_->last_stable_offset()};
+  return stable_at_.first == watermark ? stable_at_.second : watermark;
+}
+
+Status TieredLog::status() const {
+  Status status{.log_start = log_->log_start_offset(),
+                .local_start = log_->local_log_start_offset(),
+                .stable_end = stable_end(),
+                .high_watermark = log_->high_watermark(),
+                .error = error_,
+                .read_error = view_->last_error()};
+  if (!leads_) return status;
+  const Leading& leading = leading_;
+  status.copying_disabled = leading.copying_disabled;
+  base::Timestamp whole_at = leading.since;
+  if (const auto& stored = leading.manifest; stored != nullptr && leading.version) {
+    status.confirmed = leading.confirmed && stored->start >= status.log_start;
+    status.copied_upto = stored->end;
+    status.stored_bytes = stored->bytes();
+    status.stored_segments = stored->segment_count();
+    const base::Timestamp known = std::max(stored->synced, leading.caught_up);
+    if (known > base::Timestamp(0)) whole_at = known;
+  }
+  const base::Offset from = std::max(status.copied_upto, status.log_start);
+  if (from >= status.stable_end) return status;
+  if (access_.is_loaded()) uncopied_ = access_.size_from(from);
+  status.uncopied_bytes = std::max<std::uint64_t>(uncopied_.about, 1);
+  const base::Timestamp now = tier_->loop().wall_now();
+  const std::int64_t behind_ms = std::clamp<std::int64_t>(now - whole_at, 0, kGarbageDelayMsMax);
+  status.uncopied_for = base::Milliseconds64(behind_ms);
+  // A new leader has had no chance yet, however old the last copy is.
+  status.overdue =
+      !status.copying_disabled && std::min(behind_ms, now - leading.since) > leading.lag_allowed_ms;
+  return status;
+}
+
+base::Timestamp TieredLog::garbage_due(const Visit& visit) const {
+  return tier_->loop().wall_now() +
+         std::min(visit.config().file_delete_delay.count(), kGarbageDelayMsMax);
+}
+
+std::size_t TieredLog::segment_bytes(const Visit& visit) const {
+  return std::min(tier_->memory().segment_bytes,
+                  static_cast<std::size_t>(visit.config().segment_bytes));
+}
+
+TieredLog::Done TieredLog::open_archive(Visit& visit, bool writes) const {
+  if (visit.stop->stop_requested()) return stopped();
+  const std::string& trouble = writes ? tier_->trouble() : tier_->read_trouble();
+  if (!trouble.empty()) return refusal(trouble);
+  visit.archive.emplace(tier_->archive(id_, {.token = visit.token()}));
+  return {};
+}
+
+TieredLog::Outcome TieredLog::conclude(const Visit& visit, const Done& done) {
+  access_.release();
+  if (done) {
+    if (!error_.empty() && logged_error_) {
+      LOG_INFO(tier_->loop().log(), "tier", "{topic}-{partition} uses the store again",
+               visit.facts.topic, id_.partition);
+    }
+    error_.clear();
+    logged_error_ = false;
+    return visit.more ? Outcome::kMore : Outcome::kDone;
+  }
+  // A write may have been applied, or be applied later.
+  leading_.stale = true;
+  if (visit.stop->stop_requested()) return Outcome::kDone;
+  const objects::Error& error = done.error();
+  if (error.message != tier_->trouble()) {
+    ++tier_->counters().failures[error.kind];
+    if (!std::exchange(logged_error_, true)) {
+      LOG_WARN(tier_->loop().log(), "tier",
+               "{topic}-{partition} cannot use the store: {error}; its local records stay, and it "
+               "tries again",
+               visit.facts.topic, id_.partition, error.message);
+    }
+  }
+  error_ = error.message;
+  return Outcome::kFailed;
+}
+
+rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
+  Visit visit{.facts = std::move(facts), .stop = stop_};
+  const auto guard = co_await mutex_.lock();
+  if (visit.stop->stop_requested()) co_return Outcome::kDone;
+  if (std::exchange(past_changes_, log_->past_changes()) != past_changes_) {
+    view_->forget();
+    leading_.stale = true;
+  }
+  if (!visit.facts.leads || leading_.epoch != visit.facts.epoch) {
+    leading_ = {.epoch = visit.facts.epoch, .since = tier_->loop().wall_now()};
+  }
+  leads_ = visit.facts.leads;
+  has_led_ = has_led_ || leads_;
+  const std::int64_t sync_ms = tier_->settings().sync_time.count();
+  const std::int64_t lag_ms = config::copy_lag_time_of(visit.config()).count();
+  leading_.copying_disabled = visit.config().remote_copy_disabled;
+  leading_.lag_allowed_ms = 2 * sync_ms + std::min(lag_ms, kGarbageDelayMsMax);
+  const Done done = co_await run(&visit);
+  co_return conclude(visit, done);
+}
+
+rt::Task<TieredLog::Done> TieredLog::run(Visit* visit) {
+  const Facts& facts = visit->facts;
+  if (!facts.tiered) co_return facts.leads ? co_await wind_down(visit) : Done();
+  const storage::Standing standing = access_.standing();
+  const bool knows = facts.leads || (facts.caught_up && standing != storage::Standing::kPartial);
+  if (knows ? standing != storage::Standing::kKnown || !access_.is_saved()
+            : standing == storage::Standing::kKnown && !access_.is_saved()) {
+    CO_TRY(of_log(co_await access_.save(storage::Standing::kKnown)));
+  }
+  if (!co_await tier_->visits().acquire(1, visit->token())) co_return stopped();
+  const Turn turn(tier_->visits());
+  if (facts.leads) co_return co_await lead(visit);
+  const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
+  if (expired <= log_->local_log_start_offset() || log_->lost_from()) co_return Done();
+  CO_TRY(open_archive(*visit, false));
+  co_return co_await offload(visit, expired, true);
+}
+
+rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
+  const Facts& facts = visit->facts;
+  const config::Values settings(facts.settings.begin(), facts.settings.end());
+  const config::Residency rule = config::Residency::of_topic(settings);
+  const std::string& region = tier_->settings().region;
+  if (rule.restricts() && (region.empty() || !rule.allows(region))) {
+    co_return refusal(rule.rule_of(facts.topic.view()) + " does not allow moldau.tier.region=" +
+                      region + ", so nothing is copied");
+  }
+  CO_TRY(open_archive(*visit, true));
+  CO_TRY(co_await load(visit));
+  const bool rests = !access_.is_loaded() && leading_.version &&
+                     manifest().state == tier::State::kLive && manifest().end == log_->end_offset();
+  leading_.confirmed = leading_.claimed || rests;
+  if (!rests || !describes(manifest(), facts)) CO_TRY(co_await claim(visit));
+  if (!describes(manifest(), facts)) CO_TRY(co_await commit(visit, manifest()));
+  CO_TRY(co_await cover_loss(visit));
+  CO_TRY(co_await expire(visit));
+  const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
+  if (!visit->config().remote_copy_disabled) CO_TRY(co_await copy(visit, expired));
+  if (std::min(expired, manifest().end) > log_->local_log_start_offset()) {
+    CO_TRY(co_await claim(visit));
+    CO_TRY(co_await offload(visit, expired, true));
+  }
+  CO_TRY(co_await clean_up(visit));
+  co_return co_await merge(visit);
+}
+
+rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
+  if (leading_.manifest != nullptr && !leading_.stale) co_return Done();
+  leading_.claimed = false;
+  leading_.confirmed = false;
+  Stored stored = CO_TRY(co_await visit->store().load());
+  const auto found = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
+  if (stored.version) view_->publish(found);
+  leading_.manifest = found;
+  leading_.version = std::move(stored.version);
+  CO_TRY(check_is_ours(*found, visit->facts.epoch));
+  leading_.stale = false;
+  co_return Done();
+}
+
+TieredLog::Done TieredLog::check_is_ours(const tier::Manifest& stored, base::LeaderEpoch epoch) {
+  if (stored.state == tier::State::kTakenOver) {
+    return refusal("the cluster " + stored.heir +
+                   " has taken over the partition's objects, so this cluster copies and deletes "
+                   "nothing any more");
+  }
+  if (stored.state == tier::State::kDeleted) return refusal("the store has the topic as deleted");
+  if (stored.leader_epoch > epoch) {
+    return refusal("the manifest was written in the later leader epoch " +
+                   std::to_string(stored.leader_epoch.value()));
+  }
+  return {};
+}
+
+rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
+  next.leader_epoch = visit->facts.epoch;
+  next.topic = visit->facts.topic;
+  next.partitions = visit->facts.partitions;
+  next.settings = visit->facts.settings;
+  CO_TRY(co_await visit->store().seal_pages(&next, visit->facts.epoch));
+  // What it has read from the log may be of another time than its leadership.
+  if (visit->stop->stop_requested()) co_return stopped();
+  Stored stored = CO_TRY(
+      co_await visit->store().commit({.manifest = std::move(next), .version = leading_.version}));
+  leading_.manifest = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
+  leading_.version = std::move(stored.version);
+  view_->publish(leading_.manifest);
+  co_return Done();
+}
+
+// The manifest as it has to be for this leader's log.
+rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manifest stored) {
+  CO_TRY(of_log(co_await access_.load()));
+  const base::Offset local_start = log_->local_log_start_offset();
+  const bool needs_store = access_.relies_on_store() && log_->log_start_offset() < local_start;
+  if (!leading_.version && needs_store) {
+    co_return lacks("the store has no manifest of the partition", local_start);
+  }
+  if (!leading_.version || stored.state == tier::State::kOff) {
+    stored.state = tier::State::kLive;
+    tier::discard_all(stored, local_start, garbage_due(*visit));
+    co_return stored;
+  }
+  const base::Offset common =
+      tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
+  if (common < stored.end) {
+    LOG_WARN(tier_->loop().log(), "tier",
+             "the leader of {topic}-{partition} lacks the offsets from {offset} to {end} that the "
+             "store has, as after an unclean election; their objects are deleted in 7 days",
+             visit->facts.topic, id_.partition, common, stored.end);
+    tier_->loop().mark("manifest cut by a new leader");
+    const CutTerms terms{.end = common,
+                         .writer = visit->facts.epoch,
+                         .garbage_due = tier_->loop().wall_now() + kCutKeptMs};
+    stored = CO_TRY(co_await visit->store().cut(std::move(stored), terms));
+  }
+  if (stored.end >= local_start || log_->log_start_offset() >= local_start) co_return stored;
+  if (needs_store && !stored.was_cut) {
+    co_return lacks("the manifest ends at offset " + text(stored.end), local_start);
+  }
+  LOG_ERROR(tier_->loop().log(), "tier",
+            "neither the store nor the leader of {topic}-{partition} has the offsets from {offset} "
+            "to {end}: readers pass over them",
+            visit->facts.topic, id_.partition, stored.end, local_start);
+  stored.end = local_start;
+  co_return stored;
+}
+
+// The commit fences all earlier leaders, and all writes of this one whose outcome is unknown.
+rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
+  if (leading_.claimed) co_return Done();
+  tier::Manifest next = CO_TRY(co_await reconcile(visit, manifest()));
+  CO_TRY(co_await commit(visit, std::move(next)));
+  const base::Offset local_start = log_->local_log_start_offset();
+  if (manifest().start < local_start && log_->log_start_offset() < local_start &&
+      !access_.relies_on_store()) {
+    CO_TRY(of_log(co_await access_.offload(local_start)));
+  }
+  leading_.claimed = true;
+  leading_.confirmed = true;
+  // An earlier leader's uploads may still be under way.
+  leading_.sweep_at = tier_->loop().now() + 2 * tier_->settings().sync_time;
+  co_return Done();
+}
+
+rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
+  const config::TopicConfig& config = visit->config();
+  // Else the log's own retention moves the log start, and the manifest follows.
+  const bool retains = log_->options().cleanup_delete &&
+                       (log_->log_start_offset() < log_->local_log_start_offset() ||
+                        (!config.cleanup_compact && !config.remote_copy_disabled));
+  const auto terms = [&] {
+    if (access_.is_loaded()) uncopied_ = access_.size_from(manifest().end);
+    return tier::Expiry::Terms{
+        .log_start = log_->log_start_offset(),
+        .high_watermark = log_->high_watermark(),
+        .retention_ms = retains ? config.retention_time.count() : -1,
+        .retention_bytes = retains ? config.retention_bytes : -1,
+        .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
+        .now = tier_->loop().wall_now(),
+        .garbage_due = garbage_due(*visit)};
+  };
+  if (tier::Expiry(manifest(), terms()).is_due(manifest())) {
+    CO_TRY(co_await claim(visit));
+    tier::Manifest next = manifest();
+    tier::Expiry expiry(next, terms());
+    for (std::size_t pages = 0; pages < kExpiredPagesAtOnce && expiry.needs_page(next); ++pages) {
+      const tier::Page page = CO_TRY(co_await visit->store().read_page(next.pages.front()));
+      expiry.drop_from_page(next, page);
+    }
+    expiry.finish(next);
+    visit->more = visit->more || expiry.needs_page(next);
+    CO_TRY(co_await commit(visit, std::move(next)));
+  }
+  if (std::min(manifest().start, log_->high_watermark()) <= log_->log_start_offset()) {
+    co_return Done();
+  }
+  CO_TRY(co_await claim(visit));
+  if (visit->stop->stop_requested()) co_return stopped();
+  co_return of_log(co_await access_.raise_start(std::min(manifest().start, log_->high_watermark())));
+}
+
+rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
+  const base::Timestamp now = tier_->loop().wall_now();
+  const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
+  const bool sweeps = tier_->loop().now() >= leading_.sweep_at;
+  if (!sweeps && std::ranges::none_of(manifest().garbage, is_due)) co_return Done();
+  if (visit->facts.tiered) CO_TRY(co_await claim(visit));
+  tier::Manifest next = manifest();
+  std::vector<tier::Garbage> going;
+  std::erase_if(next.garbage, [&](const tier::Garbage& garbage) {
+    if (!is_due(garbage) || going.size() == kGarbageAtOnce) return false;
+    going.push_back(garbage);
+    return true;
+  });
+  visit->more = visit->more || going.size() == kGarbageAtOnce;
+  CO_TRY(co_await visit->store().remove(going));
+  CO_TRY(co_await commit(visit, std::move(next)));
+  tier_->counters().deleted_objects += going.size();
+  if (!sweeps) co_return Done();
+  const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest()));
+  if (orphans > 0) tier_->loop().mark("orphans removed");
+  leading_.sweep_at = base::kNever;
+  co_return Done();
+}
+
+rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
+  if (!visit->config().remote_delete_on_disable) co_return Done();
+  CO_TRY(open_archive(*visit, true));
+  CO_TRY(co_await load(visit));
+  leading_.claimed = false;
+  leading_.confirmed = false;
+  if (!leading_.version) co_return Done();
+  if (manifest().state == tier::State::kLive) {
+    tier::Manifest next = manifest();
+    next.state = tier::State::kOff;
+    tier::discard_all(next, next.end, tier_->loop().wall_now());
+    CO_TRY(co_await commit(visit, std::move(next)));
+    leading_.sweep_at = tier_->loop().now();
+  }
+  co_return co_await clean_up(visit);
+}
+
+}  // namespace moldau::tiering

@@ -1,0 +1,175 @@
+// TieredLog keeps one replica's log and the partition's objects in step. Its owner has it visit the
+// store now and then. A leader's visit claims the manifest, expires, copies, merges and deletes;
+// every replica's visit frees the local segments that the store has. One loop.
+//
+// Invariants: only batches below the last stable offset are copied. A local segment goes only after
+// a fresh manifest has shown the same batches, and their objects were found. An object goes only
+// after a commit has made it garbage. The log start is never raised for want of a manifest.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/topic_config.h"
+#include "rt/stop.h"
+#include "rt/sync.h"
+#include "storage/tier_access.h"
+#include "tier/policy.h"
+#include "tiering/remote_view.h"
+#include "tiering/status.h"
+#include "tiering/tier.h"
+
+namespace moldau::tiering {
+
+// What the partition is at the time of a call. The owner calls interrupt() when it changes.
+struct Facts {
+  bool tiered = true;  // false: it was, and its objects are to be deleted
+  bool leads = false;
+  bool sole = false;       // it has no other replica
+  bool caught_up = false;  // as a follower: with the leader's high watermark
+  base::LeaderEpoch epoch{-1};
+  std::shared_ptr<const config::TopicConfig> config;
+  base::TopicName topic;
+  std::int32_t partitions = 0;
+  std::vector<std::pair<std::string, std::string>> settings;
+};
+
+// Whether a replica has to compare its log with the store before it leads.
+enum class Look : std::uint8_t { kNone, kTry, kMust };
+struct Election {
+  bool first = false;    // the partition's first leader, and it is no fork or restore
+  bool unclean = false;  // the replica may lack committed records
+  bool sole = false;
+  bool forked = false;
+};
+
+class TieredLog {
+ public:
+  struct Hooks {
+    std::function<void()> download_ended;
+    std::function<void()> wants_visit;
+  };
+  TieredLog(Tier& tier, base::TopicIdPartition id, storage::Log& log, Hooks hooks);
+
+  [[nodiscard]] Status status() const;
+  // Soon copies all that is below the last stable offset now.
+  void copy_now();
+
+  // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
+  enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
+  [[nodiscard]] rt::Task<Outcome> visit(Facts facts);
+  void interrupt();
+  void close();
+  void stop_leading() { leading_.reset(); }
+
+  [[nodiscard]] Look look_for(const Election& election) const;
+  // Makes the log go on where the store ends, if that is later. It must take no appends meanwhile.
+  // False: the replica may not lead yet.
+  [[nodiscard]] rt::Task<bool> catch_up(Facts facts, Look look);
+  // Where an empty follower can begin, at or above the leader's local start.
+  [[nodiscard]] rt::Task<Result<storage::Seed>> seed_from(base::Offset leader_local_start,
+                                                          base::LeaderEpoch epoch);
+  // Before a leader truncates committed records. Below the local start it truncates the log too.
+  [[nodiscard]] rt::Task<bool> cut_back(Facts facts, base::Offset end);
+
+ private:
+  // One call that uses the store.
+  struct Visit {
+    Facts facts;
+    std::shared_ptr<rt::StopSource> stop;
+    std::optional<Archive> archive;
+    bool more = false;
+
+    [[nodiscard]] rt::StopToken token() const { return rt::StopToken(*stop); }
+    [[nodiscard]] const Archive& store() const { return archive.value(); }
+    [[nodiscard]] const config::TopicConfig& config() const { return *facts.config; }
+  };
+  // What a leader remembers.
+  struct Leading {
+    base::LeaderEpoch epoch{-1};
+    base::Timestamp since{0};
+    std::shared_ptr<const tier::Manifest> manifest;  // null: to be loaded
+    std::optional<objects::Version> version;
+    bool claimed = false;    // it has written the manifest, which agrees with its log
+    bool confirmed = false;  // or the log is not loaded, and ends where the manifest does
+    bool copying_disabled = false;
+    std::int64_t lag_allowed_ms = 0;
+    base::Timestamp caught_up{0};
+    base::Instant sweep_at = base::kNever;
+    base::Instant rewrite_at;
+  };
+  using Done = Result<void>;
+
+  // tiered_log.cc
+  [[nodiscard]] Done open_archive(Visit& visit, bool writes) const;
+  [[nodiscard]] Outcome conclude(const Visit& visit, const Done& done);
+  [[nodiscard]] base::Offset stable_end() const;
+  [[nodiscard]] base::Timestamp garbage_due(const Visit& visit) const;
+  [[nodiscard]] std::size_t segment_bytes(const Visit& visit) const;
+  [[nodiscard]] const tier::Manifest& manifest() const { return *leading_->manifest; }
+  rt::Task<Done> run(Visit* visit);
+  rt::Task<Done> lead(Visit* visit);
+  rt::Task<Done> load(Visit* visit);
+  rt::Task<Done> commit(Visit* visit, tier::Manifest next);
+  rt::Task<Done> claim(Visit* visit);
+  rt::Task<Result<tier::Manifest>> reconcile(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> expire(Visit* visit);
+  rt::Task<Done> clean_up(Visit* visit);
+  rt::Task<Done> wind_down(Visit* visit);
+
+  // tiered_log_copy.cc
+  rt::Task<Done> copy(Visit* visit, base::Offset expired);
+  rt::Task<Done> copy_held(Visit* visit, base::Offset expired);
+  [[nodiscard]] tier::CopyPlan plan(const Visit& visit, base::Offset expired) const;
+  rt::Task<Done> append_segments(Visit* visit, tier::Manifest* next, tier::CopyPlan plan,
+                                 std::size_t segments_max);
+  rt::Task<Result<bool>> copy_segment(Visit* visit, tier::Manifest* next,
+                                      logstate::ProducerState* producers, base::Offset upto);
+  rt::Task<Done> merge(Visit* visit);
+  rt::Task<Done> offload(Visit* visit, base::Offset upto, bool whole_segments);
+  rt::Task<Done> check_objects(Visit* visit, const tier::Manifest* stored,
+                               storage::OffsetRange range);
+  rt::Task<Done> check_segment(Visit* visit, tier::Segment segment);
+  rt::Task<Done> cover_loss(Visit* visit);
+
+  // tiered_log_begin.cc
+  rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
+  rt::Task<Result<storage::Seed>> seed_at(Visit* visit, tier::Manifest stored, base::Offset least);
+  rt::Task<Done> download(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> abort_inherited(Visit* visit);
+
+  Tier* tier_;
+  base::TopicIdPartition id_;
+  storage::Log* log_;
+  storage::TierAccess access_;
+  std::function<void()> wants_visit_;
+  std::shared_ptr<RemoteView> view_;
+  std::shared_ptr<rt::StopSource> stop_;
+  bool closed_ = false;
+  bool has_led_ = false;
+  rt::Mutex mutex_;  // of the calls that use the store
+  std::unique_ptr<Leading> leading_;
+  std::uint64_t past_changes_;
+  base::Offset wanted_{0};
+  // For a log that is not loaded: the last stable offset at a high watermark, and what was left.
+  mutable std::pair<base::Offset, base::Offset> stable_at_{base::kNoOffset, base::kNoOffset};
+  mutable storage::TierAccess::Size uncopied_;
+  std::string error_;
+};
+
+// A failure of the log as one of the visit.
+[[nodiscard]] objects::Error local_error(const storage::Error& error);
+template <class T>
+[[nodiscard]] Result<T> of_log(storage::Result<T> result) {
+  if (!result) return std::unexpected(local_error(result.error()));
+  if constexpr (!std::is_void_v<T>) return std::move(*result);
+  if constexpr (std::is_void_v<T>) return {};
+}
+[[nodiscard]] std::unexpected<objects::Error> stopped();
+
+}  // namespace moldau::tiering

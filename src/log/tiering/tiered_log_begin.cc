@@ -1,0 +1,213 @@
+// A log that begins from the store: a new follower, a restored or forked partition, a leader that
+// has less than the store, and one that a link rewinds.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "logstate/producer_snapshot.h"
+#include "record/control.h"
+#include "tiering/tiered_log.h"
+
+namespace moldau::tiering {
+namespace {
+
+// A sole replica that has no reason to doubt its log waits so long for the store at its start.
+constexpr base::Duration kTryFor = std::chrono::seconds(2);
+constexpr std::size_t kDownloadReadBytes = std::size_t{2} << 20;
+
+Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& bytes) {
+  std::vector<record::StoredBatch> batches;
+  record::BatchIterator iterator(bytes.flatten());
+  while (iterator.remaining() > 0) {
+    const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt);
+    if (!batch || batch->magic() != record::kMagic2) {
+      return refusal("the store has a batch in a format older than Kafka 0.11's");
+    }
+    batches.push_back(batch->stored());
+  }
+  return batches;
+}
+
+}  // namespace
+
+Look TieredLog::look_for(const Election& election) const {
+  const storage::Standing standing = access_.standing();
+  const bool empty = log_->end_offset() == log_->local_log_start_offset();
+  if (standing == storage::Standing::kPartial || standing == storage::Standing::kBehind) {
+    return Look::kMust;
+  }
+  if (election.first && log_->end_offset() == base::Offset(0)) return Look::kNone;
+  if (election.unclean || (standing == storage::Standing::kUnknown &&
+                           (empty || election.forked || log_->lost_from()))) {
+    return Look::kMust;
+  }
+  // Its disk may be an old copy, or have lost what was not synced.
+  return election.sole && !has_led_ ? Look::kTry : Look::kNone;
+}
+
+rt::Task<bool> TieredLog::catch_up(Facts facts, Look look) {
+  Visit visit{.facts = std::move(facts), .stop = stop_};
+  const auto guard = co_await mutex_.lock();
+  leading_ = {};
+  const Done done = co_await compare_and_begin(&visit, &look);
+  static_cast<void>(conclude(visit, done));
+  co_return done || (look == Look::kTry && !visit.stop->stop_requested());
+}
+
+rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look) {
+  const base::Instant deadline = tier_->loop().now() + kTryFor;
+  co_await tier_->wait_judged(deadline, visit->token());
+  CO_TRY(open_archive(*visit, false));
+  const base::Duration left = std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
+  const Archive hasty = tier_->archive(id_, {.token = visit->token(), .timeout = left});
+  const Stored stored = CO_TRY(co_await (*look == Look::kTry ? hasty : visit->store()).load());
+  const tier::Manifest& found = stored.manifest;
+  if (found.leader_epoch > visit->facts.epoch) CO_TRY(check_is_ours(found, visit->facts.epoch));
+  const bool partial = access_.standing() == storage::Standing::kPartial;
+  const bool usable = stored.version && (found.state == tier::State::kLive ||
+                                         found.state == tier::State::kTakenOver);
+  if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
+  if (usable && (partial || log_->end_offset() < found.end)) {
+    *look = Look::kMust;
+    LOG_INFO(tier_->loop().log(), "tier",
+             "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
+             visit->facts.topic, id_.partition, log_->end_offset(), found.end);
+    tier_->loop().mark("leader begins from the store");
+    if (visit->config().cleanup_compact) {
+      CO_TRY(co_await download(visit, found));
+    } else {
+      storage::Seed seed = CO_TRY(co_await seed_at(visit, found, found.end));
+      CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
+    }
+  } else if (partial) {
+    CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(log_->log_start_offset())));
+  } else if (usable && found.state == tier::State::kLive) {
+    CO_TRY(co_await cover_loss(visit));
+  }
+  if (usable) {
+    CO_TRY(of_log(co_await access_.raise_start(std::min(found.start, log_->high_watermark()))));
+  }
+  if (access_.standing() == storage::Standing::kKnown) co_return Done();
+  CO_TRY(co_await abort_inherited(visit));
+  co_return of_log(co_await access_.save(storage::Standing::kKnown));
+}
+
+// At the end of the first segment that reaches `least`: only there are the producers known.
+rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest stored,
+                                                   base::Offset least) {
+  const auto page = std::ranges::lower_bound(stored.pages, least, {}, &tier::PageRef::end);
+  if (page != stored.pages.end()) {
+    stored.segments = CO_TRY(co_await visit->store().read_page(*page)).segments;
+  }
+  const auto last = std::ranges::lower_bound(stored.segments, least, {}, &tier::Segment::end);
+  base::Offset offset = stored.end;
+  if (last != stored.segments.end()) {
+    offset = last->end();
+    stored.segments.erase(last + 1, stored.segments.end());
+  }
+  const logstate::ProducerState producers = CO_TRY(co_await visit->store().last_producers(&stored));
+  // A log start that this replica has acknowledged holds, although the manifest may not have it yet.
+  co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),
+                          .offset = offset,
+                          .epochs = std::move(stored.epochs),
+                          .producers = logstate::encode_producer_snapshot(producers)};
+}
+
+rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_start,
+                                                     base::LeaderEpoch epoch) {
+  Visit visit{.stop = stop_};
+  const auto fetch = [](TieredLog* self, Visit* with, base::Offset least,
+                        base::LeaderEpoch leader) -> rt::Task<Result<storage::Seed>> {
+    CO_TRY(self->open_archive(*with, false));
+    Stored stored = CO_TRY(co_await with->store().load());
+    // Only the manifest of the present leader is known to agree with its log.
+    const bool frozen = stored.manifest.state == tier::State::kTakenOver;
+    if (!stored.version || (stored.manifest.leader_epoch != leader && !frozen) ||
+        stored.manifest.end < least) {
+      co_return refusal("the store has no manifest of the present leader yet");
+    }
+    self->view_->publish(std::make_shared<const tier::Manifest>(stored.manifest));
+    co_return co_await self->seed_at(with, std::move(stored.manifest), least);
+  };
+  auto seed = co_await fetch(this, &visit, leader_local_start, epoch);
+  seed_error_ = seed ? "" : seed.error().message;
+  co_return seed;
+}
+
+rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored) {
+  const storage::CompactionMarks marks{.compacted_upto = stored.compacted_upto,
+                                       .purged_upto = stored.purged_upto};
+  CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(stored.start)));
+  for (base::Offset from = stored.start; from < stored.end;) {
+    if (visit->stop->stop_requested()) co_return stopped();
+    const storage::ReadResult part = CO_TRY(of_log(co_await view_->read(
+        {.from = from, .upto = stored.end, .bytes_max = kDownloadReadBytes}, stored.end, false)));
+    if (part.batches.empty()) break;
+    std::vector<record::StoredBatch> batches = CO_TRY(stored_batches(part.batches));
+    // The log start lies inside the first batch.
+    if (const base::Offset first = batches.front().header.base_offset; first < from) {
+      if (from != stored.start) co_return refusal("the objects have changed during the download");
+      CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(first)));
+    }
+    std::ignore = log_->follow_compaction(marks, visit->facts.epoch);
+    CO_TRY(of_log(log_->append_as_follower(std::move(batches))));
+    CO_TRY(of_log(co_await log_->wait_durable(log_->end_offset(), visit->token())));
+    from = part.next_offset;
+  }
+  log_->set_high_watermark(log_->end_offset());
+  co_return Done();
+}
+
+// Their coordinator is in another cluster, or knows another topic. Every replica that gets here
+// writes the same bytes, in the last epoch of the source.
+rt::Task<TieredLog::Done> TieredLog::abort_inherited(Visit* visit) {
+  const base::LeaderEpoch first_own(visit->config().fork_epoch);
+  if (first_own <= base::LeaderEpoch(0)) co_return Done();
+  CO_TRY(of_log(co_await log_->prepare()));
+  const std::optional<base::LeaderEpoch> last = log_->epoch_for_offset(log_->end_offset() - 1);
+  if (!last || *last >= first_own) co_return Done();
+  std::vector<record::StoredBatch> markers;
+  for (const auto& [first, id] : log_->producers().open_transactions()) {
+    const logstate::ProducerEntry* producer = log_->producers().find(id);
+    markers.push_back(
+        record::end_txn_batch({.committed = false,
+                               .coordinator_epoch = std::max(producer->coordinator_epoch, 0),
+                               .producer_id = id,
+                               .producer_epoch = producer->epoch,
+                               .timestamp = producer->last_timestamp}));
+    markers.back().assign(log_->end_offset() + (std::ssize(markers) - 1), *last);
+  }
+  if (markers.empty()) co_return Done();
+  tier_->loop().mark("inherited transaction aborted");
+  CO_TRY(of_log(log_->append_as_follower(std::move(markers))));
+  co_return of_log(co_await log_->wait_durable(log_->end_offset(), visit->token()));
+}
+
+rt::Task<bool> TieredLog::cut_back(Facts facts, base::Offset end) {
+  Visit visit{.facts = std::move(facts), .stop = stop_};
+  const auto guard = co_await mutex_.lock();
+  const Done done = co_await cut_and_begin(&visit, end);
+  leading_.stale = true;
+  static_cast<void>(conclude(visit, done));
+  co_return done.has_value();
+}
+
+rt::Task<TieredLog::Done> TieredLog::cut_and_begin(Visit* visit, base::Offset end) {
+  CO_TRY(open_archive(*visit, true));
+  leading_.stale = true;
+  CO_TRY(co_await load(visit));
+  if (!leading_.version || manifest().state != tier::State::kLive) co_return Done();
+  tier::Manifest next = CO_TRY(co_await reconcile(visit, manifest()));
+  const CutTerms terms{.end = end, .writer = visit->facts.epoch, .garbage_due = garbage_due(*visit)};
+  next = CO_TRY(co_await visit->store().cut(std::move(next), terms));
+  CO_TRY(co_await commit(visit, std::move(next)));
+  wanted_ = base::Offset(0);
+  tier_->loop().mark("manifest cut for a rewind");
+  if (end >= log_->local_log_start_offset() || end <= log_->log_start_offset()) co_return Done();
+  storage::Seed seed = CO_TRY(co_await seed_at(visit, manifest(), manifest().end));
+  CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
+  co_return of_log(co_await access_.save(storage::Standing::kKnown));
+}
+
+}  // namespace moldau::tiering
