@@ -9,10 +9,12 @@
 #include "node/broker.h"
 #include "registry_host/registry_host.h"
 #include "share_leader/share_leader.h"
+#include "tier_host/tier_host.h"
 
 namespace moldau::broker {
 
 void Broker::add_built_in_features() {
+  add_feature(make_tier_host(*this));
   add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));

@@ -26,6 +26,9 @@ enum class HealthKind : std::uint8_t {
   kGroupMisplaced,
   kRegistryFailed,
   kDeadLettersWaiting,
+  kTierStore,
+  kTierLag,
+  kTierBackup,
   kCleanupSuspended,
   kSettingUnreadable,
   kUnderReplicated,
@@ -42,7 +45,7 @@ struct HealthKindInfo {
   std::string_view many;  // follows any other count
 };
 
-inline constexpr std::array<HealthKindInfo, 20> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -71,6 +74,12 @@ inline constexpr std::array<HealthKindInfo, 20> kHealthKinds = {{
     {HealthKind::kDeadLettersWaiting, "dead-letters-waiting",
      "share partition cannot write its dead letters",
      "share partitions cannot write their dead letters"},
+    {HealthKind::kTierStore, "tier-store", "use of tiered storage fails",
+     "uses of tiered storage fail"},
+    {HealthKind::kTierLag, "tier-lag", "partition is behind with its copy in tiered storage",
+     "partitions are behind with their copies in tiered storage"},
+    {HealthKind::kTierBackup, "tier-backup", "backup of the metadata is missing or old",
+     "backups of the metadata are missing or old"},
     {HealthKind::kCleanupSuspended, "cleanup-suspended",
      "topic has retention and compaction suspended",
      "topics have retention and compaction suspended"},

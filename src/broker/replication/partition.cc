@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/tier_settings.h"
 #include "replication/record_rules.h"
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
@@ -60,6 +61,7 @@ void take(storage::Result<storage::ReadResult> result, ReadOutcome& outcome) {
   outcome.records = std::move(result->batches);
   outcome.next_offset = result->next_offset;
   outcome.withheld_bytes = result->withheld_bytes;
+  outcome.awaits_tier = result->awaits_tier;
   if (outcome.aborted) outcome.aborted = std::move(result->aborted);
 }
 
@@ -136,11 +138,13 @@ void Partition::opened(storage::Log& log) {
                               .min_insync_replicas = config_->min_insync_replicas,
                               .replica_lag_time_max = replicas_->replica_lag_time_max()},
       log_offsets());
+  attach_tier();
   notify(&PartitionObserver::setup_changed);
 }
 
 storage::LogOptions Partition::log_options() const {
   storage::LogOptions options = replicas_->log_options(*config_);
+  options.tiered = config::is_tiered(topic_.view(), *config_, replicas_->tier_enabled());
   for (const auto& feature : replicas_->features()) feature->adjust_log_options(*this, options);
   return options;
 }
@@ -175,8 +179,10 @@ void Partition::set_registration(const metadata::Partition& registration) {
   if (withdraws_for_loss(registration)) return;
   if (state_.truncating()) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
+    end_outdated_look(registration);
     return;
   }
+  if (looks_at_store_first(registration)) return;
   const bool led = is_leader();
   apply(
       replica_->step(replica::Registration{.leader = registration.leader,
@@ -200,7 +206,10 @@ void Partition::set_registration(const metadata::Partition& registration) {
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   config_ = std::move(config);
   for (const auto& feature : replicas_->features()) feature->configure(*this);
-  if (log_ != nullptr) log_->set_options(log_options());
+  if (log_ != nullptr) {
+    log_->set_options(log_options());
+    attach_tier();
+  }
   notify(&PartitionObserver::setup_changed);
   if (!replica_) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
@@ -636,6 +645,11 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
                                            log_->producers().first_unstable_offset());
   outcome.error = outcome.decision.error;
   if (outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging) return std::nullopt;
+  if (terms.position.replica >= base::BrokerId(0) &&
+      terms.position.fetch_offset < log_->local_log_start_offset() && tier() != nullptr) {
+    outcome.error = wire::ErrorCode::kOffsetMovedToTieredStorage;
+    return std::nullopt;
+  }
   if (terms.position.isolation == replica::Isolation::kCommitted) outcome.aborted.emplace();
   if (outcome.decision.upto <= terms.position.fetch_offset) return std::nullopt;
   if (terms.bytes_max == 0 && !terms.at_least_one_batch) return std::nullopt;  // No need to look.
@@ -644,7 +658,8 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
                               .bytes_max = terms.bytes_max,
                               .at_least_one_batch = terms.at_least_one_batch,
                               .mapped_upto = outcome.decision.high_watermark,
-                              .first_bytes_max = terms.first_bytes_max};
+                              .first_bytes_max = terms.first_bytes_max,
+                              .waits_for_tier = terms.waits_for_tier};
 }
 
 void Partition::count_refused_append() {
@@ -652,7 +667,7 @@ void Partition::count_refused_append() {
 }
 
 void Partition::count(const ReadTerms& terms, const ReadOutcome& outcome) {
-  if (outcome.withheld_bytes > 0) return;  // It is read again.
+  if (outcome.withheld_bytes > 0 || outcome.awaits_tier) return;  // It is read again.
   if (terms.position.replica != base::kNoBroker) {
     replicas_->traffic().replicated_out_bytes += outcome.records.size();
     return;

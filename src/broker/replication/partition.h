@@ -32,12 +32,20 @@
 #include "wire/error_code.h"
 #include "wire/fetch_response.h"
 
+namespace moldau::storage {
+struct Seed;
+}
+namespace moldau::tiering {
+class TieredLog;
+}
+
 namespace moldau::broker {
 
 class BatchCheck;
 class Partition;
 class RecordRules;
 class ReplicaFetcher;
+class TieredPartition;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
 struct ProduceWait {
@@ -142,7 +150,8 @@ class FollowerWatch {
 
 struct Truncation {
   base::Offset end;
-  bool everything = false;  // the log starts anew at `end`
+  bool everything = false;                    // the log starts anew at `end`
+  std::shared_ptr<const storage::Seed> seed;  // with that, behind what the store has
 };
 
 struct ReadTerms {
@@ -150,6 +159,7 @@ struct ReadTerms {
   std::size_t bytes_max = 0;
   bool at_least_one_batch = false;
   std::size_t first_bytes_max = SIZE_MAX;  // as in storage::ReadRequest
+  bool waits_for_tier = true;              // likewise
 };
 
 struct ReadOutcome {
@@ -161,6 +171,7 @@ struct ReadOutcome {
   base::BrokerId leader{-1};
   base::LeaderEpoch leader_epoch{-1};
   std::size_t withheld_bytes = 0;
+  bool awaits_tier = false;  // a download is under way, whose end wakes the partition's watches
 };
 
 // An error in place of a partition's data.
@@ -274,6 +285,11 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] PartitionObserver* observer() const { return observer_; }
   void set_observer(PartitionObserver* observer) { observer_ = observer; }
 
+  // Null unless the topic is tiered, and the log is open.
+  [[nodiscard]] tiering::TieredLog* tier() const;
+  // Changes with the end of each download that a read has asked for.
+  [[nodiscard]] std::uint32_t tier_arrivals() const;
+
   // --- For a PartitionFeature
   // The partition owns the observer from now on.
   void attach(std::unique_ptr<PartitionObserver> observer) {
@@ -369,6 +385,7 @@ class Partition final : public storage::LogListener {
  private:
   friend class FetchWatch;
   friend class FollowerWatch;
+  friend class TieredPartition;
   using Event = replica::PartitionState::Event;
   struct Ticker;
   struct Transactions {
@@ -390,6 +407,19 @@ class Partition final : public storage::LogListener {
   void change_fetcher();
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
+
+  // After a truncation without a role: the replica takes the one that the metadata gives it.
+  void resume_after_change();
+
+  // tiered_partitions.cc
+  void attach_tier();
+  [[nodiscard]] bool looks_at_store_first(const metadata::Partition& registration);
+  rt::Task<> look_at_store(std::unique_ptr<Use> use, bool must);
+  void end_outdated_look(const metadata::Partition& registration);
+  void tell_tier_of_leader(base::Offset high_watermark);
+  void visit_tier();
+  // False when the store keeps records from that offset on.
+  rt::Task<bool> cut_tier(base::Offset end);
 
   // partition_transactions.cc
   [[nodiscard]] Transactions& transactions();
@@ -479,6 +509,7 @@ class Partition final : public storage::LogListener {
   FetchWatch* watches_ = nullptr;
   PartitionObserver* observer_ = nullptr;
   std::vector<std::unique_ptr<PartitionObserver>> attached_;
+  TieredPartition* tier_ = nullptr;  // among those; null for most topics
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
   std::unique_ptr<Transactions> transactions_;  // null until a transaction comes

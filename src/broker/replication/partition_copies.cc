@@ -41,7 +41,11 @@ rt::Task<> Partition::rewind(base::Offset end) {
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
   state_.step(Event::kTruncate);
   // After a failure the log is as long as before, and the caller tries again.
-  static_cast<void>(co_await truncate_log({.end = end}));
+  if (co_await cut_tier(end)) static_cast<void>(co_await truncate_log({.end = end}));
+  resume_after_change();
+}
+
+void Partition::resume_after_change() {
   state_.step(Event::kTruncated);
   deferred_.reset();
   apply(core().step(replica::LogChanged{log_offsets()}, now()));

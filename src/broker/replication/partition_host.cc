@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "metadata/schemas_topic.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
@@ -33,8 +34,10 @@ base::DirectoryId failed_directory(const storage::Storage& storage,
   return base::kDirectoryLost;
 }
 
+// Files of a fork may wait for it, or the store may have its records.
 bool may_be_staged(const ReplicaManager& replicas, const config::TopicConfig& config) {
-  return std::ranges::any_of(replicas.features(),
+  return config.remote_storage ||
+         std::ranges::any_of(replicas.features(),
                              [&](const auto& feature) { return feature->may_stage_logs(config); });
 }
 
@@ -110,6 +113,7 @@ bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex 
   const ReplicationServices& broker = replicas_->node();
   if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
   if (is_internal_topic(topic.name.view())) return false;
+  if (replicas_->tier_enabled() && topic.name.view() == metadata::kSchemasTopic) return false;
   const storage::DataDirectory* directory =
       broker.storage().find_directory(registration.directory_of(replicas_->node_id()));
   return directory != nullptr &&
@@ -218,6 +222,14 @@ void PartitionHost::set_configs(const Configs& configs) {
     const auto found = configs.find(partition.id().topic_id);
     if (found != configs.end()) partition.set_config(found->second);
   });
+  const auto is_tiered = [](const auto& resting) { return resting.second.config->remote_storage; };
+  if (std::ranges::none_of(resting_, is_tiered)) return;
+  std::vector<base::TopicIdPartition> all = ids();
+  std::ranges::sort(all);
+  for (const base::TopicIdPartition& id : all) {
+    const config::TopicConfig* config = config_at_rest(id.topic_id);
+    if (config != nullptr && config->remote_storage) static_cast<void>(find(id));
+  }
 }
 
 rt::Task<> PartitionHost::stop() {
@@ -269,9 +281,11 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new, std::uint64_t 
     partition->failed_to_open(opened.error().message);
     co_return;
   }
-  partition->opened(**opened);
   // They may have changed while the log was opened, which takes as long as its recovery.
+  (*opened)->set_listener(nullptr);
   (*opened)->set_options(partition->log_options());
+  (*opened)->set_listener(partition);
+  partition->opened(**opened);
   co_await load_if_replicated(partition);
   const auto image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition->id());

@@ -8,6 +8,7 @@
 #include "replication/partition.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
+#include "storage/tier_access.h"
 
 namespace moldau::broker {
 namespace {
@@ -126,6 +127,10 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   const Use use(*this);
   const ReplicaFetcher* fetcher = fetcher_;
   CO_TRY(co_await log_->prepare());
+  if (tier() != nullptr && fetcher_ == fetcher && !state_.held() &&
+      storage::TierAccess(*log_).standing() == storage::Standing::kPartial) {
+    CO_TRY(co_await truncate({.end = log_->log_start_offset(), .everything = true}));
+  }
   records_lost(*log_);
   CO_TRY(co_await log_->wait_durable(log_->end_offset()));
   // This replica led an epoch without records. The leader may send more of the epoch before it.
@@ -151,6 +156,7 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
 
 void Partition::set_leader_high_watermark(base::Offset offset) {
   apply(core().step(replica::LeaderHighWatermark{offset}, now()));
+  if (tier_ != nullptr) tell_tier_of_leader(offset);
 }
 
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
@@ -160,6 +166,10 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
     LOG_INFO(replicas_->loop().log(), "replication",
              "{topic}-{partition} ends at offset {end} and starts anew at {offset}", topic_,
              id_.partition, end, truncation.end);
+    if (truncation.seed != nullptr) {
+      const storage::TierAccess access(*log_);
+      co_return co_await access.begin_at(*truncation.seed);
+    }
     co_return co_await log_->truncate_fully_and_start_at(truncation.end);
   }
   LOG_INFO(replicas_->loop().log(), "replication",

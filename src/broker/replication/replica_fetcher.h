@@ -80,6 +80,7 @@ class ReplicaFetcher {
   rt::Task<> truncate(Ticket ticket, Truncation truncation,
                       std::vector<record::StoredBatch> then_append);
   rt::Task<> return_into_range(Ticket ticket);
+  rt::Task<> begin_from_store(Ticket ticket);
   rt::Task<> check_last_epoch(Ticket ticket);
   rt::Task<std::optional<base::Offset>> ask_offset(Ticket ticket, base::Timestamp which);
   rt::Task<> follow_log_start(Ticket ticket);

@@ -10,6 +10,7 @@
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
+#include "tiering/tiered_log.h"
 #include "wire/compaction_tag.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -21,6 +22,7 @@ namespace {
 constexpr base::Duration kPartitionBackoffMin = std::chrono::milliseconds(5);
 constexpr base::Timestamp kLatestOffset{-1};
 constexpr base::Timestamp kEarliestOffset{-2};
+constexpr base::Timestamp kEarliestLocalOffset{-4};
 
 bool is_metadata_lag(wire::ErrorCode error) {
   using enum wire::ErrorCode;
@@ -179,6 +181,11 @@ void ReplicaFetcher::take_error(Followed& followed, wire::ErrorCode error) {
     scope_.spawn(return_into_range(ticket_of(followed)));
     return;
   }
+  if (error == wire::ErrorCode::kOffsetMovedToTieredStorage) {
+    leave_session(followed);
+    scope_.spawn(begin_from_store(ticket_of(followed)));
+    return;
+  }
   retry_later(followed, is_metadata_lag(error) ? "" : wire::to_string(error));
 }
 
@@ -274,6 +281,32 @@ rt::Task<> ReplicaFetcher::return_into_range(Ticket ticket) {
   } else {
     retry_later(*followed, "");
   }
+}
+
+// The leader has the offsets that this replica needs next only in the store.
+rt::Task<> ReplicaFetcher::begin_from_store(Ticket ticket) {
+  const std::optional<base::Offset> local_start = co_await ask_offset(ticket, kEarliestLocalOffset);
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  Partition& partition = *followed->partition;
+  if (!local_start || partition.tier() == nullptr ||
+      *local_start <= partition.log()->end_offset()) {
+    co_return retry_later(*followed, "");
+  }
+  const Partition::Use use(partition);
+  auto seed =
+      co_await partition.tier()->seed_from(*local_start, partition.replica()->leader_epoch());
+  followed = find(ticket);
+  if (followed == nullptr) co_return;
+  if (!seed) co_return retry_later(*followed, seed.error().message);
+  if (partition.tier() == nullptr) co_return retry_later(*followed, "");
+  replicas_->loop().mark("follower begins from the store");
+  const base::Offset end = seed->offset;
+  co_await truncate(ticket,
+                    {.end = end,
+                     .everything = true,
+                     .seed = std::make_shared<const storage::Seed>(std::move(*seed))},
+                    {});
 }
 
 // A leader also responds with OFFSET_OUT_OF_RANGE to a last fetched epoch above its own. The batch

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/memory_budget.h"
+#include "replication/tiered_partitions.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -37,6 +38,7 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       loop_(&loop),
       traffic_(&traffic),
       serves_from_followers_(node.config().replication.rack_aware_reads),
+      tier_enabled_(config::resolve_tier(node.config().layers).enabled),
       held_bytes_max_(held_bytes_of(node.config())),
       fetch_sessions_(
           static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),
@@ -57,6 +59,20 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       fetchers_(*this),
       alter_partitions_(*this, loop),
       background_(loop) {}
+
+ReplicaManager::~ReplicaManager() = default;
+
+tiering::Tier* ReplicaManager::tier() const {
+  return tier_enabled_ && tiered_ != nullptr ? &tiered_->tier() : nullptr;
+}
+
+TieredPartitions& ReplicaManager::tiered_partitions() {
+  if (tiered_ == nullptr) {
+    tiered_ =
+        std::make_unique<TieredPartitions>(*this, config::resolve_tier(node_->config().layers));
+  }
+  return *tiered_;
+}
 
 record::CodecContexts ReplicaManager::take_work_contexts() {
   if (work_contexts_.empty()) return {};
@@ -203,6 +219,7 @@ rt::Task<> ReplicaManager::stop() {
   co_await fetchers_.stop();
   co_await alter_partitions_.stop();
   co_await background_.stop_and_join();
+  if (tiered_ != nullptr) co_await tiered_->stop();
 }
 
 }  // namespace moldau::broker

@@ -27,7 +27,13 @@
 #include "server/request_stats.h"
 #include "storage/log_store.h"
 
+namespace moldau::tiering {
+class Tier;
+}
+
 namespace moldau::broker {
+
+class TieredPartitions;
 
 // The registered brokers whose fetches have reached a loop since FollowerMonitor's last round.
 struct FetchContacts {
@@ -38,6 +44,7 @@ struct FetchContacts {
 class ReplicaManager {
  public:
   ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffic& traffic);
+  ~ReplicaManager();
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] ReplicationServices& node() const { return *node_; }
@@ -77,6 +84,12 @@ class ReplicaManager {
     return features_;
   }
   [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
+
+  [[nodiscard]] bool tier_enabled() const { return tier_enabled_; }
+  // Null while this broker's tier is off, and before the features have started.
+  [[nodiscard]] tiering::Tier* tier() const;
+  // Made at the first call, when storage is open.
+  [[nodiscard]] TieredPartitions& tiered_partitions();
 
   // The loop's logs. Valid once storage is open.
   [[nodiscard]] storage::LogStore& log_store() const;
@@ -120,6 +133,7 @@ class ReplicaManager {
   Traffic* traffic_;
   mutable std::optional<rt::PublishedToLoops<metadata::Image>::Copy> image_;
   bool serves_from_followers_;
+  bool tier_enabled_;
   std::size_t held_bytes_max_;
   FetchSessionCache fetch_sessions_;
   FollowerSessions follower_sessions_;
@@ -130,6 +144,7 @@ class ReplicaManager {
   BrokerChannels brokers_;
   AppendPolicy default_append_policy_;
   std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
+  std::unique_ptr<TieredPartitions> tiered_;                 // likewise
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;

@@ -56,6 +56,8 @@ class ReplicationThrottle {
 struct ReplicationThrottles {
   ReplicationThrottle leader;
   ReplicationThrottle follower;
+  ReplicationThrottle tier_copy;
+  ReplicationThrottle tier_fetch;
 };
 
 }  // namespace moldau::broker

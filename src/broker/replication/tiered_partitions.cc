@@ -65,7 +65,7 @@ void TieredPartition::visit_if_due(base::Instant now) {
 
 rt::Task<> TieredPartition::visit(std::unique_ptr<Partition::Use> use) {
   using Outcome = tiering::TieredLog::Outcome;
-  const rt::Loop& loop = all_->replicas().loop();
+  rt::Loop& loop = all_->replicas().loop();
   while (std::exchange(again_, false) && !closed_ && !partition_->state_.held()) {
     const base::Instant began = loop.now();
     const Outcome outcome = co_await log_.visit(facts(partition_->replica()->leader_epoch()));
@@ -100,7 +100,8 @@ void TieredPartition::setup_changed() {
   if (all_->replicas().image()->topic(id.topic_id) == nullptr) all_->deleted_.insert(id.topic_id);
   closed_ = true;
   log_.close();
-  if (const auto at = all_->partitions_.find(id); at != all_->partitions_.end() && at->second == this) {
+  if (const auto at = all_->partitions_.find(id);
+      at != all_->partitions_.end() && at->second == this) {
     all_->partitions_.erase(at);
   }
 }
@@ -134,8 +135,8 @@ TieredPartitions::TieredPartitions(ReplicaManager& replicas, const config::TierS
       copy_pace_(replicas.loop(), replicas.node().throttles().tier_copy),
       fetch_pace_(replicas.loop(), replicas.node().throttles().tier_fetch),
       tier_(replicas.loop(),
-            {.store = settings.enabled ? &replicas.node().object_stores().of(replicas.loop())
-                                       : nullptr,
+            {.store =
+                 settings.enabled ? &replicas.node().object_stores().of(replicas.loop()) : nullptr,
              .cluster_id = replicas.node().storage().cluster_id(),
              .settings = settings,
              .memory = tiering::memory_for(config::memory_limit(replicas.node().config().layers),
@@ -200,8 +201,8 @@ bool Partition::looks_at_store_first(const metadata::Partition& registration) {
   const tiering::Look look = tier_->log().look_for(
       {.first = !forked && registration.leader_epoch == base::LeaderEpoch(0) &&
                 registration.partition_epoch == base::PartitionEpoch(0),
-       .unclean = leads_with_loss_ || registration.leader_recovery_state ==
-                                          metadata::LeaderRecoveryState::kRecovering,
+       .unclean = leads_with_loss_ ||
+                  registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering,
        .sole = !replicated_,
        .forked = forked});
   if (look == tiering::Look::kNone) return false;

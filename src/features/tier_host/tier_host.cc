@@ -164,7 +164,8 @@ class TierHost final : public Feature {
     broker_->throttles().tier_fetch.set_rate(settings_.fetch_bytes_a_second);
     for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
-      co_await rt::call(loop(), shard.loop(), update_on_loop(&shard.replicas(), settings_, trouble));
+      co_await rt::call(loop(), shard.loop(),
+                        update_on_loop(&shard.replicas(), settings_, trouble));
     }
   }
 
@@ -254,7 +255,8 @@ class TierHost final : public Feature {
     while (co_await rt::sleep_for(loop(), kStoreLookMin, scope_.token())) {
       co_await collect_deleted();
       const bool urgent = !deleted_.empty() && !failed;
-      if (!trouble_.judged || !trouble_.writing.empty() || (!urgent && loop().now() < due)) continue;
+      if (!trouble_.judged || !trouble_.writing.empty() || (!urgent && loop().now() < due))
+        continue;
       auto done = co_await note_deleted(objects::Limit().timeout);
       if (done) done = co_await erase_noted();
       if (!done && !failed && !scope_.stop_requested()) {

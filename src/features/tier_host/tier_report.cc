@@ -55,19 +55,20 @@ MetricFamilies TierReport::metrics(bool usable) const {
   };
   one("moldau_tier_usable", "1 while this broker can read and write the cluster's store.",
       usable ? 1 : 0);
-  by_topic("moldau_tier_stored_bytes", "Bytes in the store, of the partitions that this broker leads.",
+  by_topic("moldau_tier_stored_bytes",
+           "Bytes in the store, of the partitions that this broker leads.",
            [](const Topic& topic) { return topic.stored_bytes; });
   by_topic("moldau_tier_stored_segments", "Segments in the store, of the same partitions.",
            [](const Topic& topic) { return topic.stored_segments; });
   by_topic("moldau_tier_lag_bytes", "Bytes that are not in the store yet, of the same partitions.",
            [](const Topic& topic) { return topic.uncopied_bytes; });
-  by_topic("moldau_tier_lag_seconds", "How long a committed record has waited for its copy, at most.",
-           [](const Topic& topic) {
-             return std::chrono::duration<double>(topic.uncopied_for).count();
-           });
+  by_topic(
+      "moldau_tier_lag_seconds", "How long a committed record has waited for its copy, at most.",
+      [](const Topic& topic) { return std::chrono::duration<double>(topic.uncopied_for).count(); });
   one("moldau_tier_copied_bytes_total", "Bytes of batches copied into the store.", copied_bytes);
   one("moldau_tier_copied_segments_total", "Segments copied into the store.", copied_segments);
-  one("moldau_tier_deleted_total", "Segments and pages deleted from the store after their expiry or replacement.",
+  one("moldau_tier_deleted_total",
+      "Segments and pages deleted from the store after their expiry or replacement.",
       deleted_objects);
   one("moldau_tier_downloaded_bytes_total", "Bytes of batches downloaded for readers.",
       downloaded_bytes);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "metadata/kafka_tier.h"
+#include "metadata/moldau_version.h"
 #include "quorum/record_of_type.h"
 
 namespace moldau::broker {
@@ -16,6 +17,9 @@ void TieredTopics::replay(std::span<const base::SharedBytes> records) {
       tiered_.erase(topic->name.value());
     } else if (const auto removal = record_of_type<wire::RemoveTopicRecord>(value)) {
       if (const auto gone = names_.extract(removal->topic_id)) tiered_.erase(gone.mapped());
+    } else if (const auto level = record_of_type<wire::FeatureLevelRecord>(value)) {
+      if (level->name != metadata::kMoldauVersionFeature) continue;
+      own_tier_ = level->feature_level >= metadata::kTiersLevel;
     } else if (const auto config = record_of_type<wire::ConfigRecord>(value);
                config && config->name == metadata::kRemoteStorageKey &&
                config->resource_type == std::to_underlying(metadata::ResourceType::kTopic)) {
@@ -29,6 +33,7 @@ void TieredTopics::replay(std::span<const base::SharedBytes> records) {
 }
 
 std::optional<std::string> TieredTopics::problem(const storage::Storage& storage) const {
+  if (own_tier_) return std::nullopt;
   for (const auto& directory : storage.directories()) {
     for (const auto& [partition, found] : directory->partitions()) {
       if (!found.missing && tiered_.contains(partition.topic.value())) {

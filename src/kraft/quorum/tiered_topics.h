@@ -23,6 +23,7 @@ class TieredTopics {
  private:
   std::map<base::TopicId, std::string> names_;  // of all topics: a removal has only the id
   std::set<std::string> tiered_;
+  bool own_tier_ = false;
 };
 
 }  // namespace moldau::broker

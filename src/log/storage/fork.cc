@@ -19,6 +19,7 @@
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/segment_scan.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/random_id.h"
@@ -116,6 +117,10 @@ Result<void> ForkStaging::check() const {
       log.truncations != truncations_) {
     return error(ErrorCode::kKafkaStorageError,
                  "the log of " + name + " is being moved, truncated or closed; try again");
+  }
+  if (internal::has_remote_part(log) && terms_.start < log.log_start) {
+    return error(ErrorCode::kInvalidRequest,
+                 "this replica of " + name + " has its older records only in tiered storage");
   }
   const bool same_history =
       terms_.end <= log.log_start ||
@@ -273,9 +278,10 @@ rt::Task<Result<bool>> ForkStaging::copy_chunk(base::SharedBytes chunk, internal
     const base::Timestamp horizon =
         terms_.abort_time +
         std::min(log_->options->delete_retention.count(), INT64_MAX - terms_.abort_time.value());
-    auto part = co_await rt::run_work(
-        *log_->store->loop,
-        [view = *batch, end = terms_.end, horizon] { return record::cut_batch(view, end, horizon); });
+    auto part =
+        co_await rt::run_work(*log_->store->loop, [view = *batch, end = terms_.end, horizon] {
+          return record::cut_batch(view, end, horizon);
+        });
     if (!part) co_return error(part.error());
     CO_TRY(co_await write(std::move(*part), into));
     co_return false;

@@ -5,10 +5,10 @@
 
 #include "base/planted.h"
 #include "base/result.h"
-#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_loader.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/result.h"
-#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"

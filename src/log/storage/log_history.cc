@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_reader.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"

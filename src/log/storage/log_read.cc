@@ -5,11 +5,11 @@
 #include "base/result.h"
 #include "record/reader.h"
 #include "rt/work.h"
-#include "storage/internal/log/tier_state.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/log/segment_scan.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"
@@ -50,9 +50,9 @@ bool is_remote(const internal::LogState& log, base::Offset offset) {
 
 Result<std::shared_ptr<RemotePart>> remote_of(const internal::LogState& log) {
   if (log.tier != nullptr && log.tier->remote != nullptr) return log.tier->remote;
-  return error(ErrorCode::kKafkaStorageError,
-               "the records of " + log.path + " below offset " +
-                   std::to_string(log.log_start.value()) + " are in tiered storage");
+  return error(ErrorCode::kKafkaStorageError, "the records of " + log.path + " below offset " +
+                                                  std::to_string(log.log_start.value()) +
+                                                  " are in tiered storage");
 }
 
 // A restore or a fork aborts a transaction anew, so the store may know of another marker for it.
@@ -61,7 +61,9 @@ void add_aborted(std::vector<logstate::AbortedTxn>& aborted,
   for (const logstate::AbortedTxn& txn : local) {
     if (txn.first_offset < upto) aborted.push_back(txn);
   }
-  const auto begin_of = [](const auto& txn) { return std::pair(txn.first_offset, txn.producer_id); };
+  const auto begin_of = [](const auto& txn) {
+    return std::pair(txn.first_offset, txn.producer_id);
+  };
   std::ranges::sort(aborted, {},
                     [&](const auto& txn) { return std::pair(begin_of(txn), txn.last_offset); });
   aborted.erase(std::ranges::unique(aborted, {}, begin_of).begin(), aborted.end());
@@ -321,7 +323,8 @@ rt::Task<Result<base::Offset>> Log::first_record_from(base::Offset offset) {
     if (!header) co_return std::max(offset, state_->end);
     if (header->record_count > 0 && !header->attributes.control()) {
       if (!header->attributes.transactional()) break;
-      const auto aborted = CO_TRY(co_await aborted_between(header->base_offset, header->next_offset()));
+      const auto aborted =
+          CO_TRY(co_await aborted_between(header->base_offset, header->next_offset()));
       if (std::ranges::count(aborted, header->producer_id, &logstate::AbortedTxn::producer_id) ==
           0) {
         break;

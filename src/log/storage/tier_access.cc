@@ -99,8 +99,8 @@ TierAccess::Size TierAccess::size_from(base::Offset offset) const {
       size.at_least += segment.size;
       size.about += segment.size;
     } else {
-      const auto part = static_cast<double>(end - offset) /
-                        static_cast<double>(end - segment.base_offset);
+      const auto part =
+          static_cast<double>(end - offset) / static_cast<double>(end - segment.base_offset);
       size.about += static_cast<std::uint64_t>(part * static_cast<double>(segment.size));
     }
     end = segment.base_offset;

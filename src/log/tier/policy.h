@@ -22,9 +22,9 @@ inline constexpr std::size_t kGarbageMax = 1024;
                                       base::Offset log_end);
 
 struct CopyRules {
-  std::int64_t sync_ms = 0;      // moldau.tier.sync.ms, less the time between two looks
-  std::int64_t lag_ms = 0;       // remote.copy.lag.ms, with -1 resolved; 0: at once
-  std::int64_t lag_bytes = 0;    // remote.copy.lag.bytes, likewise
+  std::int64_t sync_ms = 0;       // moldau.tier.sync.ms, less the time between two looks
+  std::int64_t lag_ms = 0;        // remote.copy.lag.ms, with -1 resolved; 0: at once
+  std::int64_t lag_bytes = 0;     // remote.copy.lag.bytes, likewise
   std::size_t segment_bytes = 0;  // of a full segment in the store
 };
 struct CopyFacts {

@@ -171,18 +171,18 @@ rt::Task<Result<base::SharedBytes>> Archive::read_chunk(tier::Segment segment,
 rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {
   const tier::ObjectId& id = built.segment.id;
   base::SharedBytes batches = co_await rt::run_work(
-      *loop_, [chain = std::move(built.batches)]() mutable {
-        return std::exchange(chain, {}).flatten();
-      });
+      *loop_,
+      [chain = std::move(built.batches)]() mutable { return std::exchange(chain, {}).flatten(); });
   Result<void> outcome;
   rt::Scope beside(*loop_);
-  beside.spawn(keep_error(
-      objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kIndexSuffix), built.index,
-                         limit_),
-      &outcome));
-  co_await keep_error(objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kBatchesSuffix),
-                                         std::move(batches), limit_),
-                      &outcome);
+  beside.spawn(
+      keep_error(objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kIndexSuffix),
+                                    built.index, limit_),
+                 &outcome));
+  co_await keep_error(
+      objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kBatchesSuffix),
+                         std::move(batches), limit_),
+      &outcome);
   co_await beside.join();
   co_return outcome;
 }

@@ -81,9 +81,9 @@ Download* Downloads::chunk(const Asker& asker, const tier::Segment& segment, std
 }
 
 Download* Downloads::page(const Asker& asker, const tier::PageRef& page, bool ahead) {
-  const auto [entry, is_new] = find_or_add(lists_, {asker->id(), page.id.nonce, kPagePart},
-                                           page.segments * kSegmentInPageBytes,
-                                           ahead ? nullptr : &asker);
+  const auto [entry, is_new] =
+      find_or_add(lists_, {asker->id(), page.id.nonce, kPagePart},
+                  page.segments * kSegmentInPageBytes, ahead ? nullptr : &asker);
   if (is_new) scope_.spawn(get_page(entry, asker->archive(scope_.token()), page));
   return entry;
 }

@@ -134,7 +134,7 @@ std::unexpected<std::string> RemoteView::reload(std::string or_fail) {
     return std::unexpected(load_error_.empty() ? std::move(or_fail) : load_error_);
   }
   rt::Scope& scope = tier_->downloads().scope();
-  if (scope.stop_requested()) return std::unexpected("the broker stops");
+  if (scope.stop_requested()) return std::unexpected<std::string>("the broker stops");
   loading_ = true;
   scope.spawn(load(shared_from_this(), scope.token()));
   return awaited();
@@ -146,8 +146,9 @@ RemoteView::Step<void> RemoteView::cover(storage::OffsetRange range) {
   if (manifest_ == nullptr) return reload("the store has no manifest of the partition");
   if (manifest_->start <= range.from && range.upto <= manifest_->end) return {};
   return reload("the store has the offsets from " + std::to_string(manifest_->start.value()) +
-                " to " + std::to_string(manifest_->end.value()) + ", and a reader needs those from " +
-                std::to_string(range.from.value()) + " to " + std::to_string(range.upto.value()));
+                " to " + std::to_string(manifest_->end.value()) +
+                ", and a reader needs those from " + std::to_string(range.from.value()) + " to " +
+                std::to_string(range.upto.value()));
 }
 
 RemoteView::Step<Download*> RemoteView::arrived(Download* download) {
@@ -335,8 +336,8 @@ rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::latest
     }
     return best;
   };
-  co_return co_await complete<std::optional<storage::TimedRange>>(
-      attempt, tier_->settings().search_timeout);
+  co_return co_await complete<std::optional<storage::TimedRange>>(attempt,
+                                                                  tier_->settings().search_timeout);
 }
 
 }  // namespace moldau::tiering

@@ -31,7 +31,7 @@ struct Memory {
 struct Counters {
   std::uint64_t copied_bytes = 0;
   std::uint64_t copied_segments = 0;
-  std::uint64_t deleted_segments = 0;
+  std::uint64_t deleted_objects = 0;
   std::map<objects::Error::Kind, std::uint64_t> failures;  // of visits
 };
 

@@ -80,14 +80,14 @@ Status TieredLog::status() const {
                 .local_start = log_->local_log_start_offset(),
                 .stable_end = stable_end(),
                 .high_watermark = log_->high_watermark(),
-                .error = error_,
+                .error = error_.empty() ? seed_error_ : error_,
                 .read_error = view_->last_error()};
   if (!leads_) return status;
   const Leading& leading = leading_;
   status.copying_disabled = leading.copying_disabled;
   base::Timestamp whole_at = leading.since;
   if (const auto& stored = leading.manifest; stored != nullptr && leading.version) {
-    status.confirmed = leading.confirmed && stored->start >= status.log_start;
+    status.confirmed = leading.confirmed && !leading.stale && stored->start >= status.log_start;
     status.copied_upto = stored->end;
     status.stored_bytes = stored->bytes();
     status.stored_segments = stored->segment_count();
@@ -157,7 +157,8 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
   Visit visit{.facts = std::move(facts), .stop = stop_};
   const auto guard = co_await mutex_.lock();
   if (visit.stop->stop_requested()) co_return Outcome::kDone;
-  if (std::exchange(past_changes_, log_->past_changes()) != past_changes_) {
+  if (past_changes_ != log_->past_changes()) {
+    past_changes_ = log_->past_changes();
     view_->forget();
     leading_.stale = true;
   }
@@ -165,6 +166,7 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
     leading_ = {.epoch = visit.facts.epoch, .since = tier_->loop().wall_now()};
   }
   leads_ = visit.facts.leads;
+  if (leads_ || visit.facts.caught_up) seed_error_.clear();
   has_led_ = has_led_ || leads_;
   const std::int64_t sync_ms = tier_->settings().sync_time.count();
   const std::int64_t lag_ms = config::copy_lag_time_of(visit.config()).count();
@@ -198,8 +200,8 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
   const config::Residency rule = config::Residency::of_topic(settings);
   const std::string& region = tier_->settings().region;
   if (rule.restricts() && (region.empty() || !rule.allows(region))) {
-    co_return refusal(rule.rule_of(facts.topic.view()) + " does not allow moldau.tier.region=" +
-                      region + ", so nothing is copied");
+    co_return refusal(rule.rule_of(facts.topic.view()) +
+                      " does not allow moldau.tier.region=" + region + ", so nothing is copied");
   }
   CO_TRY(open_archive(*visit, true));
   CO_TRY(co_await load(visit));
@@ -353,7 +355,8 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
   }
   CO_TRY(co_await claim(visit));
   if (visit->stop->stop_requested()) co_return stopped();
-  co_return of_log(co_await access_.raise_start(std::min(manifest().start, log_->high_watermark())));
+  co_return of_log(
+      co_await access_.raise_start(std::min(manifest().start, log_->high_watermark())));
 }
 
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {

@@ -65,7 +65,7 @@ class TieredLog {
   [[nodiscard]] rt::Task<Outcome> visit(Facts facts);
   void interrupt();
   void close();
-  void stop_leading() { leading_.reset(); }
+  void stop_leading() { leads_ = false; }
 
   [[nodiscard]] Look look_for(const Election& election) const;
   // Makes the log go on where the store ends, if that is later. It must take no appends meanwhile.
@@ -93,7 +93,8 @@ class TieredLog {
   struct Leading {
     base::LeaderEpoch epoch{-1};
     base::Timestamp since{0};
-    std::shared_ptr<const tier::Manifest> manifest;  // null: to be loaded
+    std::shared_ptr<const tier::Manifest> manifest;
+    bool stale = true;  // the manifest is to be loaded
     std::optional<objects::Version> version;
     bool claimed = false;    // it has written the manifest, which agrees with its log
     bool confirmed = false;  // or the log is not loaded, and ends where the manifest does
@@ -111,7 +112,8 @@ class TieredLog {
   [[nodiscard]] base::Offset stable_end() const;
   [[nodiscard]] base::Timestamp garbage_due(const Visit& visit) const;
   [[nodiscard]] std::size_t segment_bytes(const Visit& visit) const;
-  [[nodiscard]] const tier::Manifest& manifest() const { return *leading_->manifest; }
+  [[nodiscard]] const tier::Manifest& manifest() const { return *leading_.manifest; }
+  [[nodiscard]] static Done check_is_ours(const tier::Manifest& stored, base::LeaderEpoch epoch);
   rt::Task<Done> run(Visit* visit);
   rt::Task<Done> lead(Visit* visit);
   rt::Task<Done> load(Visit* visit);
@@ -140,6 +142,8 @@ class TieredLog {
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
   rt::Task<Result<storage::Seed>> seed_at(Visit* visit, tier::Manifest stored, base::Offset least);
+  rt::Task<Result<storage::Seed>> seed_of_leader(Visit* visit, base::Offset least);
+  rt::Task<Done> cut_and_begin(Visit* visit, base::Offset end);
   rt::Task<Done> download(Visit* visit, tier::Manifest stored);
   rt::Task<Done> abort_inherited(Visit* visit);
 
@@ -153,13 +157,16 @@ class TieredLog {
   bool closed_ = false;
   bool has_led_ = false;
   rt::Mutex mutex_;  // of the calls that use the store
-  std::unique_ptr<Leading> leading_;
+  bool leads_ = false;
+  Leading leading_;
   std::uint64_t past_changes_;
   base::Offset wanted_{0};
   // For a log that is not loaded: the last stable offset at a high watermark, and what was left.
   mutable std::pair<base::Offset, base::Offset> stable_at_{base::kNoOffset, base::kNoOffset};
   mutable storage::TierAccess::Size uncopied_;
   std::string error_;
+  std::string seed_error_;
+  bool logged_error_ = false;
 };
 
 // A failure of the log as one of the visit.

@@ -59,14 +59,15 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const base::Instant deadline = tier_->loop().now() + kTryFor;
   co_await tier_->wait_judged(deadline, visit->token());
   CO_TRY(open_archive(*visit, false));
-  const base::Duration left = std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
+  const base::Duration left =
+      std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
   const Archive hasty = tier_->archive(id_, {.token = visit->token(), .timeout = left});
   const Stored stored = CO_TRY(co_await (*look == Look::kTry ? hasty : visit->store()).load());
   const tier::Manifest& found = stored.manifest;
   if (found.leader_epoch > visit->facts.epoch) CO_TRY(check_is_ours(found, visit->facts.epoch));
   const bool partial = access_.standing() == storage::Standing::kPartial;
-  const bool usable = stored.version && (found.state == tier::State::kLive ||
-                                         found.state == tier::State::kTakenOver);
+  const bool usable = stored.version &&
+                      (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
   if (usable && (partial || log_->end_offset() < found.end)) {
     *look = Look::kMust;
@@ -107,30 +108,31 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest 
     stored.segments.erase(last + 1, stored.segments.end());
   }
   const logstate::ProducerState producers = CO_TRY(co_await visit->store().last_producers(&stored));
-  // A log start that this replica has acknowledged holds, although the manifest may not have it yet.
+  // A log start that this replica has acknowledged holds, although the manifest may not have it
+  // yet.
   co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),
                           .offset = offset,
                           .epochs = std::move(stored.epochs),
                           .producers = logstate::encode_producer_snapshot(producers)};
 }
 
+rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Offset least) {
+  CO_TRY(open_archive(*visit, false));
+  Stored stored = CO_TRY(co_await visit->store().load());
+  // Only the manifest of the present leader is known to agree with its log.
+  const bool agrees = stored.manifest.leader_epoch == visit->facts.epoch ||
+                      stored.manifest.state == tier::State::kTakenOver;
+  if (!stored.version || !agrees || stored.manifest.end < least) {
+    co_return refusal("the store has no manifest of the present leader yet");
+  }
+  view_->publish(std::make_shared<const tier::Manifest>(stored.manifest));
+  co_return co_await seed_at(visit, std::move(stored.manifest), least);
+}
+
 rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_start,
                                                      base::LeaderEpoch epoch) {
-  Visit visit{.stop = stop_};
-  const auto fetch = [](TieredLog* self, Visit* with, base::Offset least,
-                        base::LeaderEpoch leader) -> rt::Task<Result<storage::Seed>> {
-    CO_TRY(self->open_archive(*with, false));
-    Stored stored = CO_TRY(co_await with->store().load());
-    // Only the manifest of the present leader is known to agree with its log.
-    const bool frozen = stored.manifest.state == tier::State::kTakenOver;
-    if (!stored.version || (stored.manifest.leader_epoch != leader && !frozen) ||
-        stored.manifest.end < least) {
-      co_return refusal("the store has no manifest of the present leader yet");
-    }
-    self->view_->publish(std::make_shared<const tier::Manifest>(stored.manifest));
-    co_return co_await self->seed_at(with, std::move(stored.manifest), least);
-  };
-  auto seed = co_await fetch(this, &visit, leader_local_start, epoch);
+  Visit visit{.facts = {.epoch = epoch}, .stop = stop_};
+  auto seed = co_await seed_of_leader(&visit, leader_local_start);
   seed_error_ = seed ? "" : seed.error().message;
   co_return seed;
 }
@@ -199,7 +201,8 @@ rt::Task<TieredLog::Done> TieredLog::cut_and_begin(Visit* visit, base::Offset en
   CO_TRY(co_await load(visit));
   if (!leading_.version || manifest().state != tier::State::kLive) co_return Done();
   tier::Manifest next = CO_TRY(co_await reconcile(visit, manifest()));
-  const CutTerms terms{.end = end, .writer = visit->facts.epoch, .garbage_due = garbage_due(*visit)};
+  const CutTerms terms{
+      .end = end, .writer = visit->facts.epoch, .garbage_due = garbage_due(*visit)};
   next = CO_TRY(co_await visit->store().cut(std::move(next), terms));
   CO_TRY(co_await commit(visit, std::move(next)));
   wanted_ = base::Offset(0);

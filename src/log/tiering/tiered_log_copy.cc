@@ -116,10 +116,10 @@ rt::Task<TieredLog::Done> TieredLog::append_segments(Visit* visit, tier::Manifes
                                                      std::size_t segments_max) {
   auto producers = co_await visit->store().last_producers(next);
   if (!producers) {
-    using Kind = objects::Error::Kind;
-    const Kind kind = producers.error().kind;
+    const objects::Error::Kind kind = producers.error().kind;
     // Without open transactions, a new replica only fails to recognize the oldest repeats.
-    const bool dispensable = next->open.empty() && (kind == Kind::kAbsent || kind == Kind::kRefused);
+    const bool dispensable = next->open.empty() && (kind == objects::Error::Kind::kAbsent ||
+                                                    kind == objects::Error::Kind::kRefused);
     if (!dispensable) co_return std::unexpected(producers.error());
     producers = logstate::ProducerState();
   }
@@ -202,7 +202,8 @@ rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit) {
 rt::Task<TieredLog::Done> TieredLog::check_segment(Visit* visit, tier::Segment segment) {
   objects::Store& store = tier_->store();
   const objects::Limit limit{.token = visit->token()};
-  const std::string key = tier::object_key(visit->store().prefix(), segment.id, tier::kBatchesSuffix);
+  const std::string key =
+      tier::object_key(visit->store().prefix(), segment.id, tier::kBatchesSuffix);
   if (segment.has_aborted) CO_TRY(co_await visit->store().read_index(segment));
   const auto size = co_await store.size(key, limit);
   if (size == segment.bytes()) co_return Done();
@@ -263,7 +264,8 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   if (!stored.version) co_return Done();
   CO_TRY(check_is_ours(stored.manifest, base::LeaderEpoch(INT32_MAX)));
   const auto fresh = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
-  if (fresh->state != tier::State::kLive || fresh->start > log_->log_start_offset()) co_return Done();
+  if (fresh->state != tier::State::kLive || fresh->start > log_->log_start_offset())
+    co_return Done();
   CO_TRY(of_log(co_await access_.load()));
   upto = std::min({upto, log_->high_watermark(), log_->durable_end(),
                    tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset())});

@@ -51,8 +51,9 @@ TEST(StoredChecks, WhatDiffersBetweenBrokersIsNotForAll) {
 TEST(StoredChecks, ANodeTakesWhatKafkaTakesAndSaysWhatHasNoEffect) {
   EXPECT_EQ(running({{"log.retention.ms", "5"}}), "ok");
   EXPECT_EQ(no_stored_effect("log.retention.ms"), std::nullopt);
-  EXPECT_EQ(running({{"remote.fetch.max.wait.ms", "5"}}), "ok");
-  EXPECT_EQ(no_stored_effect("remote.fetch.max.wait.ms"), "tiered storage is not served yet");
+  EXPECT_EQ(running({{"remote.log.index.file.cache.total.size.bytes", "5"}}), "ok");
+  EXPECT_EQ(no_stored_effect("remote.log.index.file.cache.total.size.bytes"),
+            "tiered storage is built in: it has no plug-ins, thread pools or index files");
   EXPECT_EQ(running({{"listener.name.x.ssl.keystore.location", "/x"}}), "ok");
   EXPECT_EQ(no_stored_effect("listener.name.x.ssl.keystore.location"), std::nullopt);
   EXPECT_EQ(running({{"listener.name.x.max.connections", "5"}}), "ok");

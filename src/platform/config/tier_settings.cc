@@ -30,7 +30,7 @@ struct TierLimits {
   std::int64_t lag;
 };
 
-std::expected<void, std::string> check_limits(const TierLimits& limits, bool copy_disabled) {
+std::expected<void, std::string> check_tier_limits(const TierLimits& limits, bool copy_disabled) {
   const std::string whole = "retention." + limits.unit;
   const std::string local = "local." + whole;
   const auto invalid = [](const std::string& key, std::int64_t value, const std::string& why) {
@@ -38,14 +38,14 @@ std::expected<void, std::string> check_limits(const TierLimits& limits, bool cop
                            ": " + why);
   };
   if (limits.whole >= 0 && limits.local == -1) {
-    return invalid(
-        local, limits.local,
-        "Value must not be -1 as " + whole + " value is set as " + std::to_string(limits.whole) + ".");
+    return invalid(local, limits.local,
+                   "Value must not be -1 as " + whole + " value is set as " +
+                       std::to_string(limits.whole) + ".");
   }
   if (limits.whole >= 0 && limits.local > limits.whole) {
-    return invalid(
-        local, limits.local,
-        "Value must not be more than " + whole + " property value: " + std::to_string(limits.whole));
+    return invalid(local, limits.local,
+                   "Value must not be more than " + whole +
+                       " property value: " + std::to_string(limits.whole));
   }
   if (copy_disabled && limits.local != kAsWholeLog && limits.local != limits.whole) {
     return std::unexpected("With remote.log.copy.disable=true nothing more goes to the store, so " +
@@ -53,9 +53,9 @@ std::expected<void, std::string> check_limits(const TierLimits& limits, bool cop
   }
   const std::int64_t effective = local_limit(limits.local, limits.whole);
   if (effective >= 0 && limits.lag > effective) {
-    return invalid("remote.copy.lag." + limits.unit, limits.lag,
-                   "Value must not exceed " + local +
-                       " (effective value: " + std::to_string(effective) + ")");
+    return invalid(
+        "remote.copy.lag." + limits.unit, limits.lag,
+        "Value must not exceed " + local + " (effective value: " + std::to_string(effective) + ")");
   }
   return {};
 }
@@ -83,13 +83,16 @@ TierSettings resolve_tier(const Layers& layers) {
   const auto number = [&](std::string_view name) {
     return internal::broker_number(layers, name).value_or(1);
   };
-  const auto has_text = [&](std::string_view name) { return !layers.get(name).value_or("").empty(); };
+  const auto has_text = [&](std::string_view name) {
+    return !layers.get(name).value_or("").empty();
+  };
   constexpr std::string_view kEnableKey = "remote.log.storage.system.enable";
   const auto enable =
       internal::known_value(Scope::kBroker, kEnableKey, layers.get(kEnableKey).value_or("false"));
   TierSettings tier;
-  tier.enabled = enable && *enable == Value(true) &&
-                 (has_text("moldau.tier.url") || !has_text("remote.log.storage.manager.class.name"));
+  tier.enabled =
+      enable && *enable == Value(true) &&
+      (has_text("moldau.tier.url") || !has_text("remote.log.storage.manager.class.name"));
   tier.region = layers.get("moldau.tier.region").value_or("");
   tier.sync_time = base::Milliseconds64(number("moldau.tier.sync.ms"));
   tier.look_interval = std::min(base::Milliseconds64(number("remote.log.manager.task.interval.ms")),
@@ -109,12 +112,14 @@ bool is_tiered(std::string_view name, const TopicConfig& topic, bool tier_enable
 }
 
 std::int64_t local_bytes_of(const TopicConfig& topic) {
-  return local_limit(topic.local_retention_bytes, topic.cleanup_delete ? topic.retention_bytes : -1);
+  return local_limit(topic.local_retention_bytes,
+                     topic.cleanup_delete ? topic.retention_bytes : -1);
 }
 
 base::Milliseconds64 local_time_of(const TopicConfig& topic) {
-  return base::Milliseconds64(local_limit(topic.local_retention_time.count(),
-                                          topic.cleanup_delete ? topic.retention_time.count() : -1));
+  return base::Milliseconds64(
+      local_limit(topic.local_retention_time.count(),
+                  topic.cleanup_delete ? topic.retention_time.count() : -1));
 }
 
 std::int64_t copy_lag_bytes_of(const TopicConfig& topic) {
@@ -143,12 +148,12 @@ std::expected<void, std::string> check_tiering(const Layers& broker, const Value
         "remote log storage.");
   }
   if (topic.cleanup_compact) return check_compacted(topic, was, overrides);
-  TRY(check_limits({"bytes", topic.retention_bytes, topic.local_retention_bytes,
-                    topic.remote_copy_lag_bytes},
-                   topic.remote_copy_disabled));
-  return check_limits({"ms", topic.retention_time.count(), topic.local_retention_time.count(),
-                       topic.remote_copy_lag_time.count()},
-                      topic.remote_copy_disabled);
+  TRY(check_tier_limits(
+      {"bytes", topic.retention_bytes, topic.local_retention_bytes, topic.remote_copy_lag_bytes},
+      topic.remote_copy_disabled));
+  return check_tier_limits({"ms", topic.retention_time.count(), topic.local_retention_time.count(),
+                            topic.remote_copy_lag_time.count()},
+                           topic.remote_copy_disabled);
 }
 
 }  // namespace moldau::config

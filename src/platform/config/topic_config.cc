@@ -10,6 +10,7 @@
 #include "config/layers.h"
 #include "config/residency.h"
 #include "config/table.h"
+#include "config/tier_settings.h"
 
 namespace moldau::config {
 namespace {
@@ -154,6 +155,8 @@ void read_replicas(const TopicReader& values, TopicConfig& topic) {
   values.read("remote.log.delete.on.disable", topic.remote_delete_on_disable);
   values.read("local.retention.ms", topic.local_retention_time);
   values.read("local.retention.bytes", topic.local_retention_bytes);
+  values.read("remote.copy.lag.ms", topic.remote_copy_lag_time);
+  values.read("remote.copy.lag.bytes", topic.remote_copy_lag_bytes);
   values.read_of_broker("producer.id.expiration.ms", topic.producer_id_expiration);
 }
 
@@ -187,21 +190,6 @@ void read_schemas(const TopicReader& values, TopicConfig& topic) {
   values.read("moldau.schema.subject", naming);
   if (naming == "record") topic.subject_naming = SubjectNaming::kRecord;
   if (naming == "topic-record") topic.subject_naming = SubjectNaming::kTopicRecord;
-}
-
-std::expected<void, std::string> check_remote(const TopicConfig& topic, const Values& before) {
-  if (topic.remote_storage) {
-    return std::unexpected(
-        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
-        "remote log storage.");
-  }
-  const auto was = before.find("remote.storage.enable");
-  if (was != before.end() && was->second == "true" && !topic.remote_delete_on_disable) {
-    return std::unexpected(
-        "It is invalid to disable remote storage without deleting remote data: set "
-        "remote.log.delete.on.disable=true with it.");
-  }
-  return {};
 }
 
 }  // namespace
@@ -246,7 +234,7 @@ std::expected<void, std::string> check_topic(const Layers& broker, const Values&
                            ") > max.compaction.lag.ms (" +
                            std::to_string(topic.max_compaction_lag.count()) + ")");
   }
-  return check_remote(topic, before);
+  return check_tiering(broker, overrides, before);
 }
 
 }  // namespace moldau::config

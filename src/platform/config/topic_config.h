@@ -71,6 +71,8 @@ struct TopicConfig {
   bool remote_delete_on_disable = false;
   base::Milliseconds64 local_retention_time{-2};  // -2: as retention_time
   std::int64_t local_retention_bytes = -2;        // -2: as retention_bytes
+  base::Milliseconds64 remote_copy_lag_time{0};   // -1: as local_retention_time
+  std::int64_t remote_copy_lag_bytes = -1;        // -1: as local_retention_bytes
   bool lookup = false;
   SchemaDemand value_schema = SchemaDemand::kNone;
   SchemaDemand key_schema = SchemaDemand::kNone;

@@ -1,5 +1,7 @@
 #include "metadata/kafka_tier.h"
 
+#include "metadata/moldau_version.h"
+
 namespace moldau::metadata {
 namespace {
 
@@ -33,15 +35,34 @@ std::string tiered_topic_error(std::string_view topic) {
          "tiered topics to other brokers, or copy those topics with moldau link and delete them";
 }
 
-std::optional<std::string> tiered_replica_error(const Image& image, base::BrokerId broker) {
+bool has_own_tier(const Image& image) {
+  return image.feature_level(kMoldauVersionFeature) >= kTiersLevel;
+}
+
+std::optional<std::string> any_tiered_topic(const Image& image) {
   for (const auto& [resource, values] : image.configs()) {
-    if (has_tiered_replica(image, broker, resource)) return tiered_topic_error(resource.name);
+    if (resource.type == ResourceType::kTopic && is_tiered(image, resource.name)) {
+      return resource.name;
+    }
   }
   return std::nullopt;
 }
 
+std::optional<std::string> tiered_replica(const Image& image, base::BrokerId broker) {
+  for (const auto& [resource, values] : image.configs()) {
+    if (has_tiered_replica(image, broker, resource)) return resource.name;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> tiered_replica_error(const Image& image, base::BrokerId broker) {
+  const auto topic = has_own_tier(image) ? std::nullopt : tiered_replica(image, broker);
+  return topic ? std::optional(tiered_topic_error(*topic)) : std::nullopt;
+}
+
 std::optional<std::string> tiered_replica_error(const Image& image, base::BrokerId broker,
                                                 const Changes& changes) {
+  if (has_own_tier(image)) return std::nullopt;
   for (const ConfigResource& resource : changes.configs) {
     if (has_tiered_replica(image, broker, resource)) return tiered_topic_error(resource.name);
   }

@@ -15,5 +15,8 @@ inline constexpr std::int16_t kEncryptedLinksLevel = 2;
 inline constexpr std::int16_t kLineageLevel = 3;
 // From this level on, topics may demand schemas. Release 0.4.0 serves up to 3.
 inline constexpr std::int16_t kSchemaChecksLevel = 4;
+// From this level on, tiered topics are in Moldau's tier; below it, in Apache Kafka's. Release
+// 0.5.0 serves up to 4.
+inline constexpr std::int16_t kTiersLevel = 5;
 
 }  // namespace moldau::metadata

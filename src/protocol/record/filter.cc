@@ -246,7 +246,7 @@ class RecordsBelow final : public RecordChoice {
 }  // namespace
 
 Result<base::SharedBytes> cut_batch(const BatchView& batch, base::Offset end,
-                                            base::Timestamp horizon) {
+                                    base::Timestamp horizon) {
   TRY(batch.check_crc());
   RecordsBelow choice(end);
   CodecContexts contexts;

@@ -91,6 +91,7 @@ class FetchOperation {
     for (const auto& [loop, partitions] : plan_.quiet) group_of(loop);
     const auto wait = std::max(request.max_wait_ms, base::Milliseconds32(0));
     const bool waits = !failed && !shard.parks_too_many();
+    may_wait_ = waits;
     deadline_ = waits ? began + wait : shard.loop().now();
     if (!failed && !waits) wait_refused_ = wait;
   }
@@ -216,6 +217,7 @@ class FetchOperation {
       bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_max_) * part);
     }
     FetchTerms terms{.deadline = deadline_,
+                     .may_wait = may_wait_ && !granted_,
                      .bytes_max = bytes_max,
                      .hold = &holds_.emplace_front(shard_.answer_budget()),
                      .committed = committed_,
@@ -297,6 +299,7 @@ class FetchOperation {
   std::size_t bytes_max_ = 0;
   std::size_t bytes_min_ = 0;
   std::size_t bytes_asked_ = 0;
+  bool may_wait_ = false;
   bool committed_ = false;
   bool from_followers_ = false;
   bool debugging_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -46,6 +47,7 @@ class LoopReads {
         terms.at_least_one_batch = false;
         starved_ = urgent_ = true;
       }
+      const std::uint32_t arrivals = partition->tier_arrivals();
       auto outcome = partition->try_read(terms);
       if (!outcome) {
         const std::size_t batch = terms.at_least_one_batch ? AnswerBudget::kBatchBytesUsual : 0;
@@ -55,6 +57,7 @@ class LoopReads {
       if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
       }
+      item.awaits_tier = outcome->awaits_tier ? std::optional(arrivals) : std::nullopt;
       found += take(item, terms, *outcome);
     }
     first_ = false;
@@ -65,6 +68,11 @@ class LoopReads {
   // take room from other fetches while they wait for more.
   [[nodiscard]] bool urgent() const {
     return urgent_ || (bytes_read_ > 0 && !hold_.budget().is_ample());
+  }
+  // Nothing was read, and a download may bring something.
+  [[nodiscard]] bool awaits_only_tier() const {
+    const auto awaits = [](const FetchItem& item) { return item.awaits_tier.has_value(); };
+    return bytes_read_ == 0 && std::ranges::any_of(items_, awaits);
   }
   [[nodiscard]] bool starved() const { return starved_; }
 
@@ -153,7 +161,8 @@ class LoopReads {
                                                        : replica::Isolation::kHighWatermark},
             .bytes_max = std::min(item.bytes_left, bytes_left_),
             .at_least_one_batch = nothing_read_,
-            .first_bytes_max = std::max(terms_.granted_bytes, AnswerBudget::kBatchBytesUsual)};
+            .first_bytes_max = std::max(terms_.granted_bytes, AnswerBudget::kBatchBytesUsual),
+            .waits_for_tier = false};
   }
 
   [[nodiscard]] static bool has_records(const FetchItem& item) {
@@ -169,6 +178,10 @@ class LoopReads {
     urgent_ = urgent_ || refused;
     fill_partition_data(item.data, outcome);
     if (refused) return 0;
+    if (outcome.awaits_tier) {
+      item.full = true;
+      return 0;
+    }
     if (outcome.withheld_bytes > 0) {
       item.withheld_bytes = outcome.withheld_bytes;
       item.full = withheld_ = urgent_ = true;
@@ -197,6 +210,7 @@ class LoopReads {
         wire::ErrorCode::kNone) {
       return true;
     }
+    if (item.awaits_tier) return item.awaits_tier != partition->tier_arrivals();
     return !item.full &&
            partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
   }
@@ -224,12 +238,19 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
   FetchPoll::Place& place = poll->place(shard.loop().index());
   QuietSlice* quiet = reads.watch_quiet();
   shard.log_store().reader_came();
+  const base::Instant began = shard.loop().now();
   for (;;) {
     const std::size_t found = co_await reads.read();
     place.complete = poll->add(found) || reads.urgent();
     if (place.complete || place.ended || (quiet != nullptr && quiet->has_changed())) break;
-    if (shard.loop().now() >= terms.deadline) break;
-    rt::TimedEvent event(shard.loop(), terms.deadline);
+    base::Instant deadline = terms.deadline;
+    // Else a client that waits for nothing would ask again and again during a download.
+    if (const tiering::Tier* tier = shard.replicas().tier();
+        tier != nullptr && terms.may_wait && reads.awaits_only_tier()) {
+      deadline = std::max(deadline, began + tier->settings().fetch_wait);
+    }
+    if (shard.loop().now() >= deadline) break;
+    rt::TimedEvent event(shard.loop(), deadline);
     std::deque<FetchWatch> watches;
     if (!reads.watch(event, watches)) continue;
     place.parked = &event;

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,11 +37,14 @@ struct FetchItem {
   base::Offset seen_end{-1};       // up to here there was something to read, when last looked at
   bool full = false;               // there is more, but a limit holds it back
   std::size_t withheld_bytes = 0;  // of its next batch, for which there was no memory
+  // While it waits for a download: Partition::tier_arrivals() before it was read.
+  std::optional<std::uint32_t> awaits_tier;
   wire::FetchResponse::PartitionData data;
 };
 
 struct FetchTerms {
   base::Instant deadline;
+  bool may_wait = false;  // beyond that for tiered storage, up to remote.fetch.max.wait.ms
   // Of this loop's items together. One batch may go over it, and over the partition's own limit,
   // when it would be the only one (KIP-74).
   std::size_t bytes_max = 0;

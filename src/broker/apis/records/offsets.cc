@@ -10,6 +10,7 @@
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
 #include "replication/topic_lookup.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::broker {
 namespace {
@@ -55,6 +56,19 @@ void set(ListedOffset& listed, const storage::FoundOffset& found) {
   listed.leader_epoch = found.leader_epoch;
 }
 
+// The last offset in the store, or the first one that is not; -1 when there is none, or it is not
+// known yet.
+base::Offset tiered_offset(const Partition& partition, base::Timestamp which) {
+  if (partition.tier() == nullptr) return base::kNoOffset;
+  const tiering::Status status = partition.tier()->status();
+  if (which == kLatestTiered) {
+    return status.copied_upto > status.log_start ? status.copied_upto - 1 : base::kNoOffset;
+  }
+  const bool known =
+      status.copied_upto != base::kNoOffset || status.local_start == status.log_start;
+  return known ? std::max(status.copied_upto, status.log_start) : base::kNoOffset;
+}
+
 rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& listed) {
   storage::Log& log = *partition.log();
   const base::Offset end = visible_end(partition, terms);
@@ -75,8 +89,13 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
                  .leader_epoch = log.epoch_for_offset(start).value_or(base::kNoLeaderEpoch)});
     co_return;
   }
-  // Nothing is tiered here: there is no such offset.
-  if (terms.timestamp < kMaxTimestamp) co_return;
+  if (terms.timestamp < kMaxTimestamp) {
+    const base::Offset offset = tiered_offset(partition, terms.timestamp);
+    if (offset == base::kNoOffset) co_return;
+    set(listed, {.offset = offset,
+                 .leader_epoch = log.epoch_for_offset(offset).value_or(base::kNoLeaderEpoch)});
+    co_return;
+  }
   const auto found = terms.timestamp == kMaxTimestamp
                          ? co_await log.offset_for_max_timestamp()
                          : co_await log.offset_for_timestamp(terms.timestamp, end);

@@ -199,6 +199,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (auto error = check_values(view, resource, changed, next, before); error.failed())
     return error;
   if (auto error = check_existence(view, resource); error.failed()) return error;
+  if (resource.type == ResourceType::kBroker && resource.name.empty()) {
+    if (auto error = check_tier_id(view, next, before); error.failed()) return error;
+  }
   if (resource.type == ResourceType::kBroker) return check_default_rule(view, next, before);
   if (resource.type != ResourceType::kTopic) return {};
   if (auto error = check_link_keys(context, next, before); error.failed()) return error;

@@ -8,7 +8,9 @@
 #include <variant>
 
 #include "config/lineage_settings.h"
+#include "config/tier_settings.h"
 #include "metadata/delta.h"
+#include "metadata/kafka_tier.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
 #include "wire/link_commands.h"
@@ -183,6 +185,32 @@ bool sets_schema_key(const metadata::Record& record) {
          is_schema_key(static_cast<metadata::ResourceType>(set->resource_type), set->name);
 }
 
+bool begins_tier(const metadata::Record& record) {
+  const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
+  if (set == nullptr || !set->value) return false;
+  const auto type = static_cast<metadata::ResourceType>(set->resource_type);
+  if (type == metadata::ResourceType::kBroker) {
+    return set->name == config::kTierIdKey && set->resource_name.empty() && !set->value->empty();
+  }
+  return type == metadata::ResourceType::kTopic && set->name == metadata::kRemoteStorageKey &&
+         metadata::enables_tier(*set->value);
+}
+
+// Why the cluster cannot begin to use Moldau's tier.
+std::optional<std::string> why_no_tier(const View& view) {
+  if (metadata::has_own_tier(view.image())) return std::nullopt;
+  if (const auto topic = metadata::any_tiered_topic(view.image())) {
+    return "The topic " + *topic +
+           " is in Apache Kafka's tiered storage, which Moldau cannot read. Copy such topics with "
+           "moldau link and delete them first.";
+  }
+  auto why = reason_not_supported(view, kMoldauVersionFeature, metadata::kTiersLevel);
+  if (!why) return std::nullopt;
+  if (why->ends_with('.')) why->pop_back();
+  return "Tiered storage needs moldau.version 5. " + *why +
+         ". Upgrade every node to release 0.6.0 or later first.";
+}
+
 bool removes_own_state(const metadata::Image& image, const metadata::Record& record) {
   if (const auto* set = std::get_if<wire::ConfigRecord>(&record.record)) {
     return !set->value &&
@@ -230,7 +258,50 @@ ApiError check_no_schema_keys(const View& view) {
                      named + ". Delete those settings first."};
 }
 
+ApiError check_tier_id(const View& view, const config::Values& next, const config::Values& before) {
+  const std::string_view id = config::text_at(next, config::kTierIdKey);
+  const std::string_view former = config::text_at(before, config::kTierIdKey);
+  if (id.empty() || id == former) return {};
+  if (!former.empty()) {
+    return {.code = wire::ErrorCode::kInvalidConfig,
+            .message = "The cluster has a store already: moldau.tier.id is " + std::string(former) +
+                       ". Give all brokers the same moldau.tier.url."};
+  }
+  const auto why = why_no_tier(view);
+  return why ? ApiError{.code = wire::ErrorCode::kInvalidConfig, .message = *why} : ApiError();
+}
+
+ApiError check_level_for_tiers(const View& view, std::int16_t level) {
+  const metadata::Image& image = view.image();
+  const auto refuse = [](std::string why) {
+    return ApiError{.code = wire::ErrorCode::kInvalidUpdateVersion, .message = std::move(why)};
+  };
+  if (level >= metadata::kTiersLevel) {
+    const auto why = why_no_tier(view);
+    return why ? refuse(*why) : ApiError();
+  }
+  if (!metadata::has_own_tier(image)) return {};
+  if (const auto topic = metadata::any_tiered_topic(image)) {
+    return refuse("The topic " + *topic +
+                  " is tiered, which needs moldau.version 5. Delete such topics, or turn their "
+                  "remote.storage.enable off, first.");
+  }
+  if (config::text_at(image.configs(metadata::ResourceType::kBroker, ""), config::kTierIdKey)
+          .empty()) {
+    return {};
+  }
+  return refuse(
+      "The cluster has a store for tiered topics, which needs moldau.version 5. Restart the "
+      "brokers without remote.log.storage.system.enable, and delete the cluster's setting "
+      "moldau.tier.id, first.");
+}
+
 ApiError check_own_keys(const View& view, const config::Values& topic_settings) {
+  if (metadata::enables_tier(config::text_at(topic_settings, metadata::kRemoteStorageKey))) {
+    if (const auto why = why_no_tier(view)) {
+      return {.code = wire::ErrorCode::kInvalidConfig, .message = *why};
+    }
+  }
   if (has_schema_key(metadata::ResourceType::kTopic, topic_settings) &&
       view.image().feature_level(kMoldauVersionFeature) < metadata::kSchemaChecksLevel) {
     if (auto why =
@@ -271,6 +342,15 @@ void mark_if_upgraded(const View& view, wire::RegisterControllerRecord& record) 
 
 void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
+  // Only a command lowers this level.
+  if (now >= metadata::kTiersLevel) return;
+  if (std::ranges::any_of(records, begins_tier) && !why_no_tier(view)) {
+    wire::FeatureLevelRecord level;
+    level.name = kMoldauVersionFeature;
+    level.feature_level = metadata::kTiersLevel;
+    records.insert(records.begin(), view.record(std::move(level)));
+    return;
+  }
   const auto matters = [&](const metadata::Record& record) {
     return is_encryption_mark(record, true) ||
            (now < metadata::kLineageLevel && sets_link_state(record)) ||

@@ -17,6 +17,11 @@ namespace moldau::controller {
 [[nodiscard]] ApiError check_no_encrypted_link(const View& view);
 // An error when some topic has a setting moldau.schema.*.
 [[nodiscard]] ApiError check_no_schema_keys(const View& view);
+// An error when moldau.tier.id cannot change so, among the settings of all brokers.
+[[nodiscard]] ApiError check_tier_id(const View& view, const config::Values& next,
+                                     const config::Values& before);
+// An error when moldau.version cannot go to this level because of tiered topics.
+[[nodiscard]] ApiError check_level_for_tiers(const View& view, std::int16_t level);
 
 // Whether a node that lists these features may register.
 [[nodiscard]] bool admits_node(const View& view, const metadata::Features& features);

@@ -218,6 +218,15 @@ constexpr Key kNodeRows[] = {
      "node has an authorizer, a listener with TLS or SASL, or moldau.audit.file."},
     {"moldau.audit.file", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured, "A file that gets this node's audit entries too, as lines of JSON."},
+    {"moldau.tier.id", Type::kString, "", any(), Importance::kLow, Update::kClusterWide, kHonoured,
+     "The id in the marker of the cluster's store, set by the first broker that uses the store. "
+     "Delete it only to begin a new store."},
+    {"moldau.tier.region", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
+     kHonoured,
+     "The region of the store. A topic with a moldau.residency is copied only if that allows it."},
+    {"moldau.tier.sync.ms", Type::kLong, "300000", between(100, 2592000000), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "How old a committed record of a tiered topic may get before it is in the store."},
     {"moldau.tier.url", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly, kHonoured,
      "The object store of tiered topics, the same for all nodes: s3://BUCKET/PREFIX, file:///PATH "
      "or none. Empty: the first of log.dirs with -tier appended."},

@@ -20,7 +20,8 @@ inline constexpr std::string_view kOneShareAssignor = "share groups always use t
 inline constexpr std::string_view kNoWarmups = "no warm-up tasks are assigned, as in Kafka 4.4";
 inline constexpr std::string_view kOnlySticky =
     "the sticky assignor is built in, and others are Java classes";
-inline constexpr std::string_view kNoTiers = "tiered storage is not served yet";
+inline constexpr std::string_view kNoTiers =
+    "tiered storage is built in: it has no plug-ins, thread pools or index files";
 inline constexpr std::string_view kNoKerberos = "Kerberos is not served";
 inline constexpr std::string_view kNoAssertions = "a node gets its tokens without assertions";
 inline constexpr std::string_view kLoginRetry = "a node logs in again with its next connection";

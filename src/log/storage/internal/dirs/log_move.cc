@@ -7,11 +7,11 @@
 
 #include "base/result.h"
 #include "logstate/leader_epoch_cache.h"
-#include "storage/internal/log/tier_state.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/pace.h"
