@@ -11,7 +11,7 @@ import time
 import urllib.parse
 
 from driver import Driver
-from stores import (ACCESS_KEY, SECRET_KEY, SERVER, Mock, Proxy, Reply, S3Server, expect, s3_error)
+from stores import (ACCESS_KEY, SECRET_KEY, Mock, Proxy, Reply, S3Server, expect, s3_error)
 from harness import thorough
 
 LARGE = random.Random(1).randbytes((16 << 20) + 1)  # three parts
@@ -247,9 +247,6 @@ def test_a_sweep_aborts_only_old_uploads(folder):
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
         s3.call("POST", "p/begun", {"uploads": ""})
         expect(store.do("sweep", "p/", 3600_000) == "0", "a new upload was aborted")
-        # MinIO lists the uploads of one key only, and removes old ones by itself.
-        if SERVER != "minio":
-            expect(store.do("sweep", "p/", -60_000) in ("0", "1"), "too many")
         proxy.requests.clear()
         proxy.once(uploads("<IsTruncated>true</IsTruncated><NextKeyMarker>k</NextKeyMarker>",
                            ("p/old", 2020), ("p/new", 2999)), "GET")

@@ -20,13 +20,13 @@ namespace moldau::objects {
 namespace {
 
 using internal::failure;
+using internal::kCrcField;
 using internal::Part;
 using internal::S3Request;
 
 constexpr std::uint64_t kS3PartsMax = 10'000;
 // An upload is aborted after a stop, too. sweep() finds it if this fails.
 constexpr base::Duration kAbortTimeout = std::chrono::seconds(1);
-constexpr const char* kCrcField = "x-amz-checksum-crc32c";
 
 std::string crc32c_text(base::Bytes bytes) {
   const std::uint32_t crc = base::crc32c(bytes);

@@ -10,6 +10,22 @@ namespace {
 
 using HttpState = HttpResponseReader::State;
 
+TEST(HttpText, AConnectionIsKeptOnlyAtTheExactEndOfAResponse) {
+  for (const auto& [text, kept] :
+       {std::pair{"HTTP/1.1 204 No\r\nETag: \"A\"\r\n\r\n", true},
+        {"HTTP/1.1 204 No\r\nETag: \"A\"\r\n\r\nmore", false},
+        {"HTTP/1.0 204 No\r\nETag: \"A\"\r\n\r\n", false},
+        {"HTTP/1.1 204 No\r\nETag: \"A\"\r\nConnection: Close\r\n\r\n", false},
+        {"HTTP/1.1 200 OK\r\nETag: \"A\"\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", true},
+        {"HTTP/1.1 200 OK\r\nETag: \"A\"\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n", false}}) {
+    HttpResponseReader reader;
+    ASSERT_EQ(reader.read(text), HttpState::kComplete) << text;
+    const HttpResponse response = reader.take();
+    EXPECT_EQ(response.keeps_alive, kept) << text;
+    EXPECT_EQ(response.field("etag"), "\"A\"");
+  }
+}
+
 TEST(HttpText, AResponseIsCompleteOnlyAtItsEnd) {
   for (const auto& [rest, body] :
        {std::pair{"content-length: 2\r\n\r\n{}", "{}"},

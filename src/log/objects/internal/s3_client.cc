@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/base64.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
+#include "security/md5.h"
 
 namespace moldau::objects::internal {
 
@@ -29,7 +31,7 @@ constexpr base::Duration kS3QuietTimeout = std::chrono::seconds(10);
 constexpr base::Duration kS3FirstPause = std::chrono::milliseconds(25);
 constexpr base::Duration kS3PauseMax = std::chrono::seconds(2);
 constexpr std::size_t kS3HeadBytesMax = std::size_t{64} << 10;
-constexpr std::size_t kHashedOnLoopBytesMax = std::size_t{32} << 10;
+constexpr std::size_t kHashedBytesMax = std::size_t{32} << 10;
 // S3 allows 15 minutes.
 constexpr std::int64_t kSkewMsIgnored = 60'000;
 
@@ -108,14 +110,14 @@ rt::Task<RequestHead> S3Client::head_of(const S3Request* request) {
   if (request->method == "PUT" || request->method == "POST") {
     head.fields["content-length"] = std::to_string(request->body.size());
   }
-  std::string& hash = head.fields["x-amz-content-sha256"];
-  if (request->body.size() <= kHashedOnLoopBytesMax) {
-    hash = sha256_hex(request->body.text());
-  } else if (settings_.server.tls && head.fields.contains("x-amz-checksum-crc32c")) {
-    hash = "UNSIGNED-PAYLOAD";  // TLS and the signed checksum protect it, for much less CPU
-  } else {
-    hash =
-        co_await rt::run_work(*loop_, [body = request->body] { return sha256_hex(body.text()); });
+  // A large body is covered by its signed checksum, which takes far less CPU than SHA-256.
+  const bool is_large = request->body.size() > kHashedBytesMax;
+  head.fields["x-amz-content-sha256"] = is_large && head.fields.contains(kCrcField)
+                                            ? "UNSIGNED-PAYLOAD"
+                                            : sha256_hex(request->body.text());
+  if (head.fields.contains(kCrcField) && !checks_crc_) {
+    head.fields["content-md5"] = co_await rt::run_work(
+        *loop_, [body = request->body] { return base::to_base64(security::md5_of(body.text())); });
   }
   co_return head;
 }
@@ -160,8 +162,11 @@ rt::Task<std::expected<client::HttpReply, S3Client::Setback>> S3Client::attempt(
     const std::int64_t skew = time->value() - loop_->wall_now().value();
     skew_ms_ = std::abs(skew) > kSkewMsIgnored ? skew : 0;
   }
-  if (is_success(*request, *reply)) co_return std::move(*reply);
-  co_return std::unexpected(judge(*reply));
+  if (!is_success(*request, *reply)) co_return std::unexpected(judge(*reply));
+  if (const auto crc = request->fields.find(kCrcField); crc != request->fields.end()) {
+    checks_crc_ = reply->head.field(kCrcField) == crc->second;
+  }
+  co_return std::move(*reply);
 }
 
 rt::Task<S3Outcome> S3Client::send(S3Request request, Limit limit) {

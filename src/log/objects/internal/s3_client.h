@@ -13,6 +13,7 @@
 namespace moldau::objects::internal {
 
 inline constexpr std::size_t kXmlBytesMax = std::size_t{4} << 20;
+inline constexpr const char* kCrcField = "x-amz-checksum-crc32c";
 
 struct S3Request {
   std::string method;
@@ -65,6 +66,9 @@ class S3Client {
   Credentials credentials_;
   rt::TlsContextRef tls_;
   std::int64_t skew_ms_ = 0;
+  // The server has repeated our CRC-32C. One that does not, as SeaweedFS 4.18, ignores it and the
+  // SHA-256 too, and checks only an MD5.
+  bool checks_crc_ = false;
   client::HttpPool pool_;
 };
 
