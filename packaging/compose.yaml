@@ -38,7 +38,7 @@ services:
       KAFKA_NODE_ID: "1"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-1:9092,CONTROLLER://moldau-1:9093,HOST://localhost:19092
     ports: ["127.0.0.1:19092:9094", "127.0.0.1:19644:9644", "127.0.0.1:18081:8081"]
-    volumes: ["data-1:/var/lib/moldau"]
+    volumes: ["data-1:/var/lib/moldau", "tier:/var/lib/moldau-tier"]
 
   moldau-2:
     <<: *node
@@ -48,7 +48,7 @@ services:
       KAFKA_NODE_ID: "2"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-2:9092,CONTROLLER://moldau-2:9093,HOST://localhost:29092
     ports: ["127.0.0.1:29092:9094", "127.0.0.1:29644:9644", "127.0.0.1:28081:8081"]
-    volumes: ["data-2:/var/lib/moldau"]
+    volumes: ["data-2:/var/lib/moldau", "tier:/var/lib/moldau-tier"]
 
   moldau-3:
     <<: *node
@@ -58,9 +58,10 @@ services:
       KAFKA_NODE_ID: "3"
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://moldau-3:9092,CONTROLLER://moldau-3:9093,HOST://localhost:39092
     ports: ["127.0.0.1:39092:9094", "127.0.0.1:39644:9644", "127.0.0.1:38081:8081"]
-    volumes: ["data-3:/var/lib/moldau"]
+    volumes: ["data-3:/var/lib/moldau", "tier:/var/lib/moldau-tier"]
 
 volumes:
   data-1:
   data-2:
   data-3:
+  tier:  # The object store of all three, once tiered storage is on.

@@ -29,6 +29,7 @@ USER = 10001
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 SETTINGS = "/etc/moldau/server.properties"
 DATA = "/var/lib/moldau"
+TIER = "/var/lib/moldau-tier"
 # Where compose files for other images of Kafka mount volumes. A new one takes its owner from here.
 FOREIGN_DATA = ["/var/lib/kafka", "/var/lib/kafka/data", "/bitnami", "/bitnami/kafka",
                 "/bitnami/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs"]
@@ -98,6 +99,7 @@ def layer_of(binary):
     layer.file("/etc/group", f"moldau:x:{USER}:\n".encode())
     layer.folder("/tmp", 0o1777)
     layer.folder(DATA, 0o750, USER, USER)
+    layer.folder(TIER, 0o770, USER)
     # A container that runs as the owner of an old volume has the group 0.
     for name in FOREIGN_DATA:
         layer.folder(name, 0o775, USER)

@@ -76,4 +76,17 @@ void choose_data_directories(const std::string& image_dirs, config::Properties& 
       " and keeps using that; to move it, stop the node and move the files");
 }
 
+void choose_object_store(config::Properties& properties) {
+  const std::string folder = "/var/lib/moldau-tier";
+  if (!properties.contains("moldau.image.volumes") ||
+      !properties.contains("remote.log.storage.system.enable") ||
+      properties.contains("remote.log.storage.manager.class.name") ||
+      !properties.get("moldau.tier.url").value_or("").empty()) {
+    return;
+  }
+  std::error_code ignored;
+  const bool lasts = std::filesystem::exists(folder, ignored) && is_on_a_volume(folder);
+  properties.set("moldau.tier.url", lasts ? "file://" + folder : "none");
+}
+
 }  // namespace moldau::cmd

@@ -21,4 +21,8 @@ namespace moldau::cmd {
 void choose_data_directories(const std::string& image_dirs, config::Properties& properties,
                              config::AppliedEnvironment& environment);
 
+// For a node of the image that may tier and names no store: /var/lib/moldau-tier if a volume is
+// mounted there, else none. A container's own files would go with it, and the records with them.
+void choose_object_store(config::Properties& properties);
+
 }  // namespace moldau::cmd

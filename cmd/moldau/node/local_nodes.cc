@@ -130,8 +130,6 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   std::error_code ignored;
   properties.set("log.dirs",
                  std::filesystem::absolute(node_folder(options, id) + "/data", ignored).string());
-  properties.set("moldau.tier.url",
-                 "file://" + std::filesystem::absolute(options.folder + "/tier", ignored).string());
   properties.set("default.replication.factor", replicas);
   properties.set("offsets.topic.replication.factor", replicas);
   properties.set("min.insync.replicas",
@@ -191,8 +189,16 @@ OrExitCode<LocalNode> load_local_node(const LocalClusterOptions& options, int id
   settings.data_dir = node.folder + "/data";  // The user may have moved the folder.
   settings.overrides = options.overrides;
   node.config = TRY(settings.load()).config;
+  // All nodes must see one store, and the default lies beside each node's own data.
+  if (!node.config.layers.is_set("moldau.tier.url")) {
+    std::error_code ignored;
+    const auto store = std::filesystem::absolute(options.folder + "/tier", ignored);
+    const std::string url = "file://" + store.string();
+    node.config.layers.file["moldau.tier.url"] = url;
+    settings.overrides.push_back("moldau.tier.url=" + url);
+  }
   node.settings_arguments = {"--config", settings.config_file, "--data-dir", settings.data_dir};
-  for (const std::string& pair : options.overrides) {
+  for (const std::string& pair : settings.overrides) {
     node.settings_arguments.insert(node.settings_arguments.end(), {"--override", pair});
   }
   return node;

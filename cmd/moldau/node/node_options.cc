@@ -46,6 +46,7 @@ std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
     }
     set(pair.substr(0, equals), pair.substr(equals + 1));
   }
+  choose_object_store(properties);
   config::apply_aws_variables(sources.environment, properties);
   return gathered;
 }

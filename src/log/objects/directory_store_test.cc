@@ -106,7 +106,7 @@ TEST(DirectoryStore, ListsEachKeyOnceAndInOrder) {
 
 TEST(DirectoryStore, AFullDiskLeavesNoPartOfAnObject) {
   DirectoryWorld at(1);
-  at.node.disk_faults().capacity_bytes = 100'000;
+  at.node.disk_options().capacity_bytes = 100'000;
   const auto put = at.run(put_bytes(at.store.get(), "a", content(std::string(200'000, 'x')), {}));
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().kind, Error::Kind::kFull);
