@@ -144,6 +144,14 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"}));
 
 INSTANTIATE_TEST_SUITE_P(
+    OfTheTier, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kUncopiedDeleted, "tier", "has deleted its records"},
+                      Plant{PlantedBug::kFailedPutCommitted, "tier", "which is absent"},
+                      Plant{PlantedBug::kAbortsNotCopied, "tier", "an aborted read"},
+                      Plant{PlantedBug::kChunkNotChecked, "tier"},
+                      Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
+
+INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,
     ::testing::Values(Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
                       Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version"}));

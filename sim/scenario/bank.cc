@@ -109,11 +109,12 @@ void Bank::verify() { run_task(servers_->world(), loop(), audit(), kPatience); }
 
 rt::Task<> Bank::create_accounts() {
   client::Admin admin(detour_->cluster());
-  const std::string segment_bytes = one_of<const char*>(rng_, {"1500", "30000"});
+  auto configs = habits_.topic_configs;
+  configs.emplace_back("internal.segment.bytes", one_of<const char*>(rng_, {"1500", "30000"}));
   const auto outcomes =
       co_await admin.create_topics({{.name = base::TopicName(std::string(kAccountsTopic)),
                                      .partitions = kAccounts,
-                                     .configs = {{"internal.segment.bytes", segment_bytes}}}});
+                                     .configs = configs}});
   if (!outcomes || !is_created(outcomes->front())) problems_->add("the accounts cannot be created");
 }
 

@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
@@ -30,6 +32,7 @@ struct BankHabits {
   std::uint64_t deaths = 2;      // it starts anew, with its transaction left open
   // Logs lose committed records, so nothing is promised but that transactions go on and end.
   bool unclean = false;
+  std::vector<std::pair<std::string, std::string>> topic_configs{};  // of the accounts
 };
 
 class Bank {

@@ -26,6 +26,7 @@ void BrokerProcess::start() {
   failure_.reset();
   broker_ = std::make_unique<broker::Broker>(node_->loops(), config_, guards_, store_options_,
                                              large_decisions_);
+  if (stores_) broker_->object_stores().replace(stores_);
   scope_ = std::make_unique<rt::Scope>(node_->loop(0));
   watching_ = std::make_unique<rt::Scope>(node_->loop(0));
   scope_->spawn(run());

@@ -29,6 +29,8 @@ class BrokerProcess {
 
   // From now on an empty directory is formatted so, as an operator does for a node of a cluster.
   void format_as(broker::FormatRequest request) { format_ = std::move(request); }
+  // From its next start on, in place of the store of its settings.
+  void use_stores(objects::Stores::Opener opener) { stores_ = std::move(opener); }
   // Begins to start it; serving() or failure() tells how that went.
   void start();
   [[nodiscard]] bool serving() const { return serving_; }
@@ -60,6 +62,7 @@ class BrokerProcess {
   storage::LogStoreOptions store_options_;
   broker::LargeDecisions large_decisions_;
   std::optional<broker::FormatRequest> format_;
+  objects::Stores::Opener stores_;
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<rt::Scope> scope_;
   std::unique_ptr<rt::Scope> watching_;

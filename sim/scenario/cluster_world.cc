@@ -77,6 +77,7 @@ ClusterWorld::ClusterWorld(const WorldOptions& options, const ClusterShape& shap
       operator_(trial_.world().add_node({.name = "operator", .loops = 1})) {
   WorkloadOptions workload = cluster_workload(rng_);
   if (shape.light_load) workload.pause_max *= 3;
+  if (shape.change_workload != nullptr) shape.change_workload(workload, rng_);
   workload_ = std::make_unique<Workload>(servers(), clients_, std::move(workload), rng_.fork(),
                                          trial_.problems());
   if (shape.bank) {
@@ -85,7 +86,12 @@ ClusterWorld::ClusterWorld(const WorldOptions& options, const ClusterShape& shap
 }
 
 WorldReport ClusterWorld::run(Script script) {
-  if (begin() && script(*this) && heal()) end();
+  return run_then([&] { return script(*this); }, [] {});
+}
+
+WorldReport ClusterWorld::run_then(const std::function<bool()>& script,
+                                   const std::function<void()>& epilogue) {
+  if (begin() && script() && heal() && end()) epilogue();
   const std::uint64_t batches = workload_->batches();
   workload_.reset();
   bank_.reset();
@@ -103,17 +109,18 @@ bool ClusterWorld::begin() {
   return progress();
 }
 
-void ClusterWorld::end() {
+bool ClusterWorld::end() {
   workload_->wind_down();
   if (bank_ != nullptr) bank_->wind_down();
   const auto finished = [this] {
     return workload_->finished() && (bank_ == nullptr || bank_->finished());
   };
-  if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end")) return;
-  if (!verify()) return;
+  if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end"))
+    return false;
+  if (!verify()) return false;
   for (std::size_t i = 0; i < servers().size(); ++i) crash(i, CrashKind::kPower);
   trial_.start();
-  if (trial_.wait_until_serving()) static_cast<void>(verify());
+  return trial_.wait_until_serving() && verify();
 }
 
 bool ClusterWorld::verify() {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,7 @@ struct ClusterShape {
   std::optional<BankHabits> bank;  // with transactions beside the other load
   bool table = false;  // the script brings transactions and a compacted topic of its own
   std::vector<std::pair<std::string, std::string>> more = {};  // settings of all servers
+  void (*change_workload)(WorkloadOptions&, base::Rng&) = nullptr;
 };
 
 class ClusterWorld {
@@ -46,6 +48,9 @@ class ClusterWorld {
   // With fewer nodes in the options than a cluster has, the seed draws their number.
   explicit ClusterWorld(const WorldOptions& options, const ClusterShape& shape = {});
   [[nodiscard]] WorldReport run(Script script);
+  // The epilogue runs when the clients have ended, and the cluster has kept its promises.
+  [[nodiscard]] WorldReport run_then(const std::function<bool()>& script,
+                                     const std::function<void()>& epilogue);
 
   [[nodiscard]] base::Rng& rng() { return rng_; }
   [[nodiscard]] Trial& trial() { return trial_; }
@@ -82,11 +87,13 @@ class ClusterWorld {
   [[nodiscard]] bool run_up_to(base::Duration longest);
   // Until the producers have got some more batches acknowledged, and the tellers commits.
   [[nodiscard]] bool progress();
+  // For an epilogue: a few more batches to each topic; all records against the ledgers.
+  void write_to_all() { workload_->write_to_all(); }
+  [[nodiscard]] bool verify();
 
  private:
   [[nodiscard]] bool begin();
-  [[nodiscard]] bool verify();
-  void end();
+  [[nodiscard]] bool end();
 
   base::Rng rng_;
   Trial trial_;

@@ -84,6 +84,8 @@ ReplicaLedger& ReplicaWatch::ledger(const base::TopicIdPartition& id, std::strin
       .first->second;
 }
 
+void ReplicaWatch::forget() { *this = ReplicaWatch(*servers_, *problems_); }
+
 void ReplicaWatch::mark(std::size_t server, std::string_view name) const {
   servers_->machine(server).loop(0).mark(name);
 }

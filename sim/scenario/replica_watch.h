@@ -42,13 +42,16 @@ class ReplicaWatch {
   void spare(std::size_t server) { spared_.insert(server); }
   // An unclean election may take committed records of this topic.
   void spare(const base::TopicName& topic) { spared_topics_.insert(topic); }
+  // Another cluster has taken the place of the one that it has watched.
+  void forget();
 
- private:
   // By server, in order; of logs that are open and work.
   using Copies = std::map<std::size_t, const broker::Partition*>;
 
   [[nodiscard]] std::map<base::TopicIdPartition, Copies> all_copies() const;
   ReplicaLedger& ledger(const base::TopicIdPartition& id, std::string_view topic);
+
+ private:
   void look_at_image(std::size_t server);
   void look_at_leader(const broker::Partition& leader, const Copies& copies);
   void look_at_former(const FormerServer& former);

@@ -19,6 +19,7 @@
 #include "sim/scenario/queue.h"
 #include "sim/scenario/returning_replica.h"
 #include "sim/scenario/swarm.h"
+#include "sim/scenario/tiered.h"
 #include "sim/scenario/topics.h"
 #include "sim/scenario/transfers.h"
 
@@ -151,7 +152,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
-constexpr std::array<Scenario, 42> kScenarios = {{
+constexpr std::array<Scenario, 43> kScenarios = {{
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -237,6 +238,7 @@ constexpr std::array<Scenario, 42> kScenarios = {{
      .needs_cluster = true},
     of_cluster("lookups", run_lookups, kLookupMarks, 20),
     of_cluster("queue", run_queue, kQueueMarks, 8),
+    of_cluster("tier", run_tier, kTierMarks, 40),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

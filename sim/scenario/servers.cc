@@ -101,7 +101,7 @@ std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
 }
 
 Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rng)
-    : world_(&world), setup_(draw_setup(options, rng)) {
+    : world_(&world), setup_(draw_setup(options, rng)), cluster_id_(kSimulatedClusterId) {
   for (std::size_t i = 0; i < setup_.servers.size(); ++i) {
     Node& machine = world.add_node({.name = setup_.servers[i].host, .loops = options.loops});
     machines_.push_back(&machine);
@@ -127,7 +127,7 @@ void Servers::log_setup() const {
 }
 
 void Servers::format_as_member(std::size_t server, bool founds) {
-  process(server).format_as({.cluster_id = std::string(kSimulatedClusterId),
+  process(server).format_as({.cluster_id = cluster_id_,
                              .ignore_formatted = true,
                              .standalone = setup_.dynamic_quorum && founds,
                              .no_initial_controllers = setup_.dynamic_quorum && !founds});
@@ -156,6 +156,19 @@ void Servers::stop(std::size_t server) {
 void Servers::empty_disk(std::size_t server) {
   for (const std::string& disk : setup_.servers[server].disks) machine(server).wipe(disk);
   format_as_member(server, false);
+}
+
+void Servers::found_anew(std::string cluster_id) {
+  cluster_id_ = std::move(cluster_id);
+  committed_before_ = base::Offset(0);
+  for (std::size_t i = 0; i < size(); ++i) {
+    empty_disk(i);
+    format_as_member(i, i == setup_.first_voter);
+  }
+}
+
+void Servers::use_stores(const objects::Stores::Opener& opener) {
+  for (const auto& one : processes_) one->use_stores(opener);
 }
 
 void Servers::replace_machine(std::size_t server, bool same_host) {

@@ -58,6 +58,11 @@ class Servers {
   void stop(std::size_t server);
   // Of one that does not run: it gets new disks.
   void empty_disk(std::size_t server);
+  // While none runs: all get new disks, and will found a cluster with this id.
+  void found_anew(std::string cluster_id);
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  // Before they start.
+  void use_stores(const objects::Stores::Opener& opener);
   // Of a broker that serves: a new machine with empty disks takes its place, under the same host
   // name or a new one, and is not started yet. The old process goes on as a former server.
   void replace_machine(std::size_t server, bool same_host);
@@ -92,6 +97,7 @@ class Servers {
 
   Simulation* world_;
   ClusterSetup setup_;
+  std::string cluster_id_;
   std::vector<Node*> machines_;
   std::vector<std::unique_ptr<BrokerProcess>> processes_;
   std::vector<FormerServer> former_;

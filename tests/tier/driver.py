@@ -16,7 +16,8 @@ class Driver:
     def __init__(self, folder, settings, environment=None):
         self.process = subprocess.Popen(
             [DRIVER, *(f"{key}={value}" for key, value in settings.items())], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={**os.environ, **(environment or {})})
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            env={**os.environ, **(environment or {})})
         self.file = pathlib.Path(folder) / f"content-{self.process.pid}"
 
     def __enter__(self):

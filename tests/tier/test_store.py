@@ -179,7 +179,8 @@ def test_each_failure_has_its_kind(folder):
                            ({"moldau.tier.s3.access.key": "nobody"}, "access key and its secret"),
                            ({"moldau.tier.url": "s3://missing"}, "create the bucket")]:
         with Driver(folder, {**s3.settings(), **change}) as store:
-            expect(SECRET_KEY not in store.fails("refused", "get", "a", b"", saying=saying), "shown")
+            text = store.fails("refused", "get", "a", b"", saying=saying)
+            expect(SECRET_KEY not in text, "the secret is shown")
             store.fails("refused", "size", "a", saying=saying)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
         proxy.rule = Reply(404, b"<html>no such page</html>")
@@ -190,12 +191,14 @@ def test_each_failure_has_its_kind(folder):
         store.fails("unavailable", "get_range", "a", b"", 0, 100)
         proxy.rule = Reply(206, b"23", {"content-range": "bytes 2-3/10"})
         store.fails("unavailable", "get_range", "a", b"", 4, 2, saying="other bytes")
-        for proxy.rule in [s3_error(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>"),
-                           s3_error(301, "PermanentRedirect", **{"x-amz-bucket-region": "eu-west-1"})]:
+        for rule in [s3_error(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>"),
+                     s3_error(301, "PermanentRedirect", **{"x-amz-bucket-region": "eu-west-1"})]:
+            proxy.rule = rule
             store.fails("refused", "put", "a", b"x", saying="moldau.tier.s3.region=eu-west-1")
         proxy.rule = proxy.full
         store.fails("full", "put", "a", b"x")
-        for proxy.rule in [proxy.fail, proxy.stall]:
+        for rule in [proxy.fail, proxy.stall]:
+            proxy.rule = rule
             store.fails("unavailable", "get", "a", b"", timeout=0.2)
             store.fails("unknown", "put_if", "a", b"x", None, timeout=0.2)
         proxy.heal()
@@ -203,7 +206,7 @@ def test_each_failure_has_its_kind(folder):
         store.fails("refused", "put", "large", LARGE)
         expect(count_of(proxy, "DELETE", "uploadId") == 1 and not s3.objects(), "no abort")
     with Driver(folder, s3.settings(proxy)) as store:
-        store.fails("unavailable", "put_if", "a", b"x", None, saying="cannot be reached", timeout=0.2)
+        store.fails("unavailable", "put_if", "a", b"x", None, saying="be reached", timeout=0.2)
 
 
 def test_a_wrong_clock_is_corrected(folder):
@@ -276,8 +279,9 @@ def test_tls_verifies_the_server(folder):
             store.do("put", "large", LARGE)
             expect(store.get("large") == LARGE, "the object differs")
             store.do("remove", "large")
+    trust = {"moldau.tier.s3.ca.file": folder / "other.crt"}
     with Proxy(s3, certificate=certificate("other", "127.0.0.2")) as proxy, Driver(
-            folder, {**s3.settings(proxy), "moldau.tier.s3.ca.file": folder / "other.crt"}) as store:
+            folder, {**s3.settings(proxy), **trust}) as store:
         store.fails("unavailable", "put", "a", b"x", saying="failed in TLS")
         expect(not proxy.requests, "a request has gone to a server with another name")
 
@@ -291,7 +295,8 @@ def test_keys_come_from_variables(folder):
     variables = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY}
     with Driver(folder, without_keys(s3.settings()), variables) as store:
         store.do("put", "a", b"x")
-    with Driver(folder, s3.settings(), dict.fromkeys([*variables, "AWS_SESSION_TOKEN"], "x")) as store:
+    wrong = dict.fromkeys([*variables, "AWS_SESSION_TOKEN"], "x")
+    with Driver(folder, s3.settings(), wrong) as store:
         store.do("put", "a", b"x")
 
 
@@ -319,8 +324,8 @@ def test_a_web_identity_is_exchanged_and_renewed(folder):
     def assume_role(request):
         form = dict(urllib.parse.parse_qsl(request.body.decode()))
         if (form["WebIdentityToken"], form["RoleArn"]) != (f"jwt+{leases.count}", "arn:a/b"):
-            return Reply(400, b"<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>"
-                         + form["WebIdentityToken"].encode() + b"</Message></Error></ErrorResponse>")
+            return Reply(400, b"<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>%b"
+                         b"</Message></Error></ErrorResponse>" % form["WebIdentityToken"].encode())
         name, session, expires = leases.lease()
         return Reply(200, (
             "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"

@@ -47,6 +47,7 @@ start operator worlds operator 100
 start cluster worlds cluster 50
 start swarm worlds swarm 40
 start transfers worlds transfers 20
+start tier worlds tier 8
 start lookups worlds lookups 20
 start queue worlds queue 8
 for scenario in late-produce late-end late-commit moved-coordinator aborted-read aborted-codecs \

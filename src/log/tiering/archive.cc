@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/planted.h"
 #include "base/result.h"
 #include "record/filter.h"
 #include "rt/scope.h"
@@ -162,7 +163,8 @@ rt::Task<Result<base::SharedBytes>> Archive::read_chunk(tier::Segment segment,
     parts.append(part);
   }
   base::SharedBytes bytes = parts.flatten();
-  if (base::crc32c(bytes.span()) != wanted.crc) {
+  if (base::crc32c(bytes.span()) != wanted.crc &&
+      !base::planted(base::PlantedBug::kChunkNotChecked)) {
     co_return damaged(key, "the checksum is wrong from byte " + std::to_string(position) + " on");
   }
   co_return bytes;
@@ -184,6 +186,7 @@ rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {
                          std::move(batches), limit_),
       &outcome);
   co_await beside.join();
+  if (base::planted(base::PlantedBug::kFailedPutCommitted)) co_return Result<void>();
   co_return outcome;
 }
 
@@ -384,6 +387,7 @@ rt::Task<Result<std::size_t>> Archive::remove_orphans(tier::Manifest manifest) c
     }
     request.from = std::move(page.next);
   } while (!request.from.empty());
+  if (base::planted(base::PlantedBug::kOrphansKept)) orphans.clear();
   const std::size_t count = orphans.size();
   CO_TRY(co_await remove_all(std::move(orphans)));
   CO_TRY(co_await store_->sweep(prefix_, std::chrono::hours(1), limit_));

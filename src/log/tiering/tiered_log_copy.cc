@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/planted.h"
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "tier/names.h"
@@ -171,6 +172,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
     co_return true;
   }
   auto aborted = CO_TRY(of_log(co_await access_.aborted({from, builder.end()})));
+  if (base::planted(base::PlantedBug::kAbortsNotCopied)) aborted.clear();
   // The log start may have taken the index entries of these batches.
   if (from < log_->local_log_start_offset()) co_return false;
   producers->remove_expired(loop.wall_now(), log_->options().producer_id_expiration.count());
@@ -267,8 +269,10 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   if (fresh->state != tier::State::kLive || fresh->start > log_->log_start_offset())
     co_return Done();
   CO_TRY(of_log(co_await access_.load()));
-  upto = std::min({upto, log_->high_watermark(), log_->durable_end(),
-                   tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset())});
+  upto = std::min({upto, log_->high_watermark(), log_->durable_end()});
+  if (!base::planted(base::PlantedBug::kUncopiedDeleted)) {
+    upto = std::min(upto, tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset()));
+  }
   if (whole_segments && upto < log_->end_offset()) {
     const std::vector<base::Offset> bases = access_.segment_bases();
     const auto above = std::ranges::upper_bound(bases, upto);

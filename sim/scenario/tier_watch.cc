@@ -1,0 +1,231 @@
+#include "sim/scenario/tier_watch.h"
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "record/batch.h"
+#include "tier/names.h"
+#include "tiering/tiered_log.h"
+
+namespace moldau::sim {
+namespace {
+
+constexpr base::Duration kTierLookEvery = std::chrono::milliseconds(20);
+// What the local retention of the scenario leaves at most.
+constexpr std::ptrdiff_t kLocalSegmentsMax = 6;
+
+std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
+
+bool is_keyed(std::string_view topic) { return topic.starts_with(kCompactedTopic); }
+
+// The scenario tiers all topics but Kafka's own.
+bool is_tiered_here(const broker::Partition& copy) { return !copy.topic().view().starts_with('_'); }
+
+std::string name_of_copy(const broker::Partition& copy) {
+  return fmt::format("{}-{}", copy.topic().view(), copy.id().partition.value());
+}
+
+}  // namespace
+
+TierWatch::TierWatch(Trial& trial, Bucket& bucket) : trial_(&trial), bucket_(&bucket) {
+  bucket.changed = [this](const std::string& key) { changed(key); };
+  next_look_ = trial.world().after(kTierLookEvery, [this] { look(); });
+}
+
+TierWatch::~TierWatch() {
+  bucket_->changed = nullptr;
+  trial_->world().cancel(next_look_);
+}
+
+std::string TierWatch::prefix_of(const base::TopicIdPartition& id) const {
+  return tier::partition_prefix(trial_->servers().cluster_id(), id);
+}
+
+base::Offset TierWatch::copied(const base::TopicIdPartition& id) const {
+  const auto known = manifests_.find(prefix_of(id));
+  return known == manifests_.end() ? base::Offset(-1) : known->second.manifest.end;
+}
+
+// --- The store ----------------------------------------------------------------------------------
+
+void TierWatch::changed(const std::string& key) {
+  const std::string prefix = folder_of_key(key);
+  if (!tier::is_partition_prefix(prefix)) return;
+  const auto object = bucket_->objects().find(key);
+  const bool exists = object != bucket_->objects().end();
+  if (key == tier::manifest_key(prefix)) {
+    if (exists) return take_manifest(prefix, object->second.bytes.span());
+    return trial_->problems().add(key + " is deleted, so an old leader could write it again");
+  }
+  if (exists) {
+    const auto [first, fresh] = versions_.emplace(key, object->second.version);
+    if (first->second != object->second.version) trial_->problems().add(key + " is overwritten");
+    return;
+  }
+  for (const auto& [owner, known] : manifests_) {
+    if (!known.needs.contains(key)) continue;
+    trial_->problems().add(key + " is deleted, and the manifest in " + owner + " names it");
+  }
+}
+
+std::vector<tier::Segment> TierWatch::segments_of(const std::string& prefix, Known& known) {
+  std::vector<tier::Segment> segments;
+  for (const tier::PageRef& ref : known.manifest.pages) {
+    const std::string key = tier::object_key(prefix, ref.id, tier::kPageSuffix);
+    known.needs.insert(key);
+    const auto object = bucket_->objects().find(key);
+    if (object == bucket_->objects().end()) continue;
+    auto page = tier::decode<tier::Page>(object->second.bytes.span());
+    if (!page || page->segments.size() <= ref.dropped) {
+      trial_->problems().add(key + " is not the page that its manifest names");
+      continue;
+    }
+    tier::set_homes(*page, folder_of_key(key));
+    segments.insert(segments.end(), page->segments.begin() + ref.dropped, page->segments.end());
+  }
+  segments.insert(segments.end(), known.manifest.segments.begin(), known.manifest.segments.end());
+  return segments;
+}
+
+void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
+  auto manifest = tier::decode<tier::Manifest>(bytes);
+  if (!manifest)
+    return trial_->problems().add("the manifest in " + prefix + ": " + manifest.error());
+  Known& known = manifests_[prefix];
+  const auto problem = [&](const std::string& text) {
+    trial_->problems().add(
+        fmt::format("the manifest of {} in {} {}", known.manifest.topic.view(), prefix, text));
+  };
+  const tier::Manifest before = std::exchange(known, {.manifest = std::move(*manifest)}).manifest;
+  const tier::Manifest& now = known.manifest;
+  if (now.state != tier::State::kLive) return;
+  if (before.state == tier::State::kDeleted) problem("lives again after its deletion");
+  if (now.leader_epoch < before.leader_epoch) problem("was written by a deposed leader");
+  // No election of the scenario is unclean.
+  if (now.end < before.end && !is_keyed(now.topic.view())) problem("ends lower than before");
+  base::Offset reached = now.start;
+  bool first = true;
+  for (const tier::Segment& segment : segments_of(prefix, known)) {
+    const std::string key = tier::object_key(prefix, segment.id, tier::kBatchesSuffix);
+    known.needs.insert({key, tier::object_key(prefix, segment.id, tier::kIndexSuffix)});
+    const bool has_gap = segment.id.base > reached && !is_keyed(now.topic.view());
+    if (has_gap || (!first && segment.id.base < reached)) {
+      problem(fmt::format("has offset {} where {} comes next", segment.id.base.value(),
+                          reached.value()));
+    }
+    reached = segment.end();
+    first = false;
+    check_batches(key, known, segment);
+  }
+  if (reached != now.end && !is_keyed(now.topic.view())) problem("ends behind its segments");
+  for (const std::string& key : known.needs) {
+    if (!bucket_->objects().contains(key)) problem("names " + key + ", which is absent");
+  }
+}
+
+void TierWatch::check_batches(const std::string& key, const Known& known,
+                              const tier::Segment& segment) {
+  const auto object = bucket_->objects().find(key);
+  const auto id = partitions_.find(folder_of_key(key));
+  if (object == bucket_->objects().end() || id == partitions_.end()) return;
+  if (!checked_.insert(key).second) return;
+  const bool dense = !is_keyed(known.manifest.topic.view());
+  std::vector<HeldBatch> held;
+  for (base::Bytes rest = object->second.bytes.span(); !rest.empty();) {
+    const auto header = record::parse_header(rest);
+    if (!header || header->size() > rest.size()) return trial_->problems().add(key + " is cut off");
+    held.push_back({.base = header->base_offset,
+                    .next = header->next_offset(),
+                    .epoch = header->partition_leader_epoch,
+                    .crc = dense ? header->crc : 0});
+    rest = rest.subspan(header->size());
+  }
+  if (dense &&
+      (held.empty() || held.front().base != segment.id.base || held.back().next != segment.end())) {
+    trial_->problems().add(key + " has other offsets than its manifest says");
+  }
+  // The store counts as one more replica, with the id -1.
+  trial_->watch()
+      .ledger(id->second, known.manifest.topic.view())
+      .holds(base::kNoBroker, held, dense);
+}
+
+// --- The replicas -------------------------------------------------------------------------------
+
+void TierWatch::look() {
+  next_look_ = trial_->world().after(kTierLookEvery, [this] { look(); });
+  const auto image = trial_->servers().newest_image();
+  for (const auto& [id, copies] : trial_->watch().all_copies()) {
+    if (!is_tiered_here(*copies.begin()->second) || image->partition(id) == nullptr) continue;
+    if (!starts_.contains(id)) partitions_.emplace(prefix_of(id), id);
+    base::Offset& start = starts_.try_emplace(id, 0).first->second;
+    for (const auto& [server, copy] : copies) {
+      start = std::max(start, copy->log()->log_start_offset());
+    }
+    const base::Offset stored = copied(id);
+    if (stored >= base::Offset(0) && start > stored) trial_->mark("log start passed the manifest");
+    for (const auto& [server, copy] : copies) {
+      const base::Offset local = copy->log()->local_log_start_offset();
+      if (local <= start) continue;
+      if (local <= stored && !is_keyed(copy->topic().view())) continue;
+      trial_->problems().add(fmt::format(
+          "{}: broker {} has deleted its records below {}, and the store holds them up to {}",
+          name_of_copy(*copy), server + 1, local.value(), stored.value()));
+    }
+  }
+}
+
+std::string TierWatch::behind() const {
+  for (const auto& [id, copies] : trial_->watch().all_copies()) {
+    for (const auto& [server, copy] : copies) {
+      if (!is_tiered_here(*copy)) continue;
+      const storage::Log& log = *copy->log();
+      if (copied(id) < log.high_watermark()) {
+        return fmt::format("{} is committed up to {}, and copied up to {}", name_of_copy(*copy),
+                           log.high_watermark().value(), copied(id).value());
+      }
+      const auto files = trial_->servers().machine(server).files(log.path());
+      const auto segments = std::ranges::count_if(
+          files, [](const std::string& path) { return path.ends_with(".log"); });
+      if (segments <= kLocalSegmentsMax || is_keyed(copy->topic().view())) continue;
+      return fmt::format("broker {} keeps {} segments of {}", server + 1, segments,
+                         name_of_copy(*copy));
+    }
+  }
+  return {};
+}
+
+std::string TierWatch::orphan() const {
+  const auto image = trial_->servers().newest_image();
+  const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
+  for (const auto& [key, object] : bucket_->objects()) {
+    const std::string prefix = folder_of_key(key);
+    if (!prefix.starts_with(cluster) || !tier::is_partition_prefix(prefix)) continue;
+    if (key == tier::manifest_key(prefix)) continue;
+    const auto id = partitions_.find(prefix);
+    if (id == partitions_.end() || image->partition(id->second) == nullptr) {
+      return key + " belongs to a deleted topic";
+    }
+    const auto known = manifests_.find(prefix);
+    if (known == manifests_.end() || !known->second.needs.contains(key)) return key;
+  }
+  return {};
+}
+
+std::string TierWatch::hidden_lag() const {
+  for (const auto& [id, copies] : trial_->watch().all_copies()) {
+    for (const auto& [server, copy] : copies) {
+      if (!copy->is_leader() || copy->tier() == nullptr) continue;
+      const tiering::Status status = copy->tier()->status();
+      if (copied(id) >= status.stable_end || status.log_start >= status.stable_end) continue;
+      if (status.copied_upto < status.stable_end && status.uncopied_bytes > 0) continue;
+      return fmt::format("{} is copied up to {} of {}, and broker {} says {} with {} bytes left",
+                         name_of_copy(*copy), copied(id).value(), status.stable_end.value(),
+                         server + 1, status.copied_upto.value(), status.uncopied_bytes);
+    }
+  }
+  return {};
+}
+
+}  // namespace moldau::sim
