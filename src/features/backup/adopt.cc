@@ -1,0 +1,183 @@
+#include "backup/adopt.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "tier/names.h"
+
+namespace moldau::backup {
+namespace {
+
+// A cluster that is alive replaces its manifest, and deletes objects, while they are adopted.
+constexpr int kAdoptionAttemptsMax = 10;
+
+struct ObjectCopy {
+  std::string from;
+  std::string to;
+  std::uint64_t bytes = 0;
+};
+
+class Adopter {
+ public:
+  Adopter(Job* job, Adoption terms)
+      : job_(job),
+        terms_(std::move(terms)),
+        from_(job->archive(terms_.from)),
+        to_(job->archive(terms_.to)) {}
+
+  rt::Task<objects::Result<tier::Manifest>> attempt();
+
+ private:
+  rt::Task<objects::Result<tier::Manifest>> take_over(tiering::Stored old);
+  rt::Task<objects::Result<void>> check_present(tier::Manifest manifest);
+  rt::Task<objects::Result<tier::Manifest>> copy(tier::Manifest manifest);
+  rt::Task<> copy_nth(std::size_t index);
+  rt::Task<objects::Result<std::map<std::string, std::uint64_t>>> sizes_under(std::string prefix);
+
+  Job* job_;
+  Adoption terms_;
+  tiering::Archive from_;
+  tiering::Archive to_;
+  std::vector<ObjectCopy> copies_;
+  std::optional<objects::Error> failure_;  // of a copy
+};
+
+rt::Task<objects::Result<std::map<std::string, std::uint64_t>>> Adopter::sizes_under(
+    std::string prefix) {
+  auto page = co_await list_all(job_->store(), std::move(prefix), true, job_->limit());
+  if (!page) co_return std::unexpected(objects::Error{.message = std::move(page.error())});
+  std::map<std::string, std::uint64_t> sizes;
+  for (const objects::Entry& entry : page->entries) sizes[entry.key] = entry.size;
+  co_return sizes;
+}
+
+rt::Task<objects::Result<void>> Adopter::check_present(tier::Manifest manifest) {
+  std::map<std::string, std::map<std::string, std::uint64_t>> homes;
+  for (const tier::Segment& segment : CO_TRY(co_await from_.all_segments(std::move(manifest)))) {
+    const std::string& home = segment.id.home;
+    if (!homes.contains(home)) {
+      auto sizes = CO_TRY(co_await sizes_under(home));
+      homes[home] = std::move(sizes);
+    }
+    const std::string key = tier::object_key(home, segment.id, tier::kBatchesSuffix);
+    if (homes[home].contains(key)) continue;
+    co_return tiering::refusal(key + " is gone: an earlier restore had taken it over");
+  }
+  co_return objects::Result<void>();
+}
+
+rt::Task<objects::Result<tier::Manifest>> Adopter::take_over(tiering::Stored old) {
+  const std::string& own = job_->node()->cluster_id();
+  const bool taken = old.manifest.state == tier::State::kTakenOver;
+  if (taken && old.manifest.heir != own) {
+    co_return tiering::refusal("cluster " + old.manifest.heir +
+                               " has taken it over: restore from that cluster");
+  }
+  if (!taken) {
+    old.manifest.state = tier::State::kTakenOver;
+    old.manifest.heir = own;
+    old = CO_TRY(co_await from_.commit(std::move(old)));
+  }
+  tier::set_homes(old.manifest, terms_.from);
+  // An earlier topic of this cluster has owned them, and may have deleted some.
+  if (taken) CO_TRY(co_await check_present(old.manifest));
+  job_->step(old.manifest.bytes());
+  co_return std::move(old.manifest);
+}
+
+rt::Task<> Adopter::copy_nth(std::size_t index) {
+  if (failure_ || !co_await job_->transfers().acquire(1, job_->limit().token)) co_return;
+  const ObjectCopy& one = copies_[index];
+  auto copied = co_await job_->store()->copy(one.from, one.to, job_->limit());
+  job_->transfers().release(1);
+  if (!copied) {
+    failure_ = std::move(copied.error());
+  } else if (one.to.ends_with(tier::kBatchesSuffix)) {
+    job_->step(one.bytes);
+  }
+}
+
+rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest) {
+  tier::set_homes(manifest, terms_.from);
+  manifest.garbage.clear();
+  const base::LeaderEpoch writer = std::max(manifest.highest_epoch(), base::LeaderEpoch(0));
+  if (terms_.end) {
+    const base::Offset end = *terms_.end;
+    if (manifest.start > end || manifest.end < end) {
+      co_return tiering::refusal("the store does not have its records up to offset " +
+                                 std::to_string(end.value()) + " any more");
+    }
+    manifest = CO_TRY(co_await to_.cut(std::move(manifest),
+                                       {.end = end, .writer = writer, .inside_batch = true}));
+    manifest.start = std::max(manifest.start, terms_.start);
+  }
+  manifest.segments = CO_TRY(co_await to_.all_segments(manifest));
+  manifest.pages.clear();
+  const auto present = CO_TRY(co_await sizes_under(terms_.to));
+  copies_.clear();
+  for (tier::Segment& segment : manifest.segments) {
+    const tier::ObjectId old = segment.id;
+    segment.id.home.clear();
+    for (const auto suffix : {tier::kBatchesSuffix, tier::kIndexSuffix}) {
+      ObjectCopy one{.from = tier::object_key(terms_.to, old, suffix),
+                     .to = tier::object_key(terms_.to, segment.id, suffix),
+                     .bytes = suffix == tier::kIndexSuffix ? segment.index_bytes : segment.bytes()};
+      const auto there = present.find(one.to);
+      if (there == present.end() || there->second != one.bytes) {
+        copies_.push_back(std::move(one));
+      } else if (suffix == tier::kBatchesSuffix) {
+        job_->step(one.bytes);
+      }
+    }
+  }
+  failure_.reset();
+  co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce,
+                          std::bind_front(&Adopter::copy_nth, this));
+  if (failure_) co_return std::unexpected(*failure_);
+  if (job_->stopped()) co_return tiering::refusal("the job was stopped");
+  CO_TRY(co_await to_.seal_pages(&manifest, writer));
+  co_return manifest;
+}
+
+rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
+  tiering::Stored made = CO_TRY(co_await to_.load());
+  if (made.version) {
+    if (made.manifest.state != tier::State::kLive) {
+      co_return tiering::refusal("the new topic was deleted meanwhile");
+    }
+    job_->step(made.manifest.bytes());
+    co_return std::move(made.manifest);
+  }
+  tiering::Stored old = CO_TRY(co_await from_.load());
+  if (old.manifest.state == tier::State::kDeleted || old.manifest.state == tier::State::kOff) {
+    co_return tiering::refusal("its records were deleted from the store meanwhile");
+  }
+  if (old.version && terms_.take_over) {
+    made.manifest = CO_TRY(co_await take_over(std::move(old)));
+  } else if (old.version || terms_.end) {
+    made.manifest = CO_TRY(co_await copy(std::move(old.manifest)));
+  }
+  made.manifest.state = tier::State::kLive;
+  made.manifest.heir.clear();
+  made.manifest.leader_epoch = base::kNoLeaderEpoch;
+  made.manifest.topic = terms_.topic;
+  made.manifest.partitions = terms_.partitions;
+  co_return CO_TRY(co_await to_.commit(std::move(made))).manifest;
+}
+
+}  // namespace
+
+rt::Task<Outcome<tier::Manifest>> adopt(Job* job, Adoption terms) {
+  Adopter adopter(job, std::move(terms));
+  for (int attempts = 1;; ++attempts) {
+    auto manifest = co_await adopter.attempt();
+    const bool raced = !manifest && (manifest.error().kind == objects::Error::Kind::kAbsent ||
+                                     manifest.error().kind == objects::Error::Kind::kConditionFailed);
+    if (!raced || attempts == kAdoptionAttemptsMax) co_return outcome_of(std::move(manifest));
+  }
+}
+
+}  // namespace moldau::backup

@@ -1,0 +1,30 @@
+// Gives a partition that does not exist yet the records of another, inside the store: the first step
+// of a restore and of a fork. The new manifest is written last, so the step can be repeated. Loop 0.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "backup/job.h"
+#include "base/ids.h"
+#include "tier/manifest.h"
+
+namespace moldau::backup {
+
+struct Adoption {
+  std::string from;  // prefixes
+  std::string to;
+  base::TopicName topic;  // the new one
+  std::int32_t partitions = 0;
+  // The old manifest is marked, and the new one names its objects. Else the store copies them.
+  bool take_over = false;
+  // Of a fork.
+  base::Offset start{0};
+  std::optional<base::Offset> end = std::nullopt;
+};
+
+// Yields the new manifest, which is empty where there is no old one. The job's steps are bytes.
+rt::Task<Outcome<tier::Manifest>> adopt(Job* job, Adoption terms);
+
+}  // namespace moldau::backup

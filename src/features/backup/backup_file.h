@@ -1,0 +1,67 @@
+// What a backup holds of a cluster, and the bytes of its object: "MLDB", i16 version, u32 CRC-32C
+// of the rest, and a wire::TierBackup. No clock, no store; any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "config/layers.h"
+#include "metadata/image.h"
+#include "wire/frame.h"
+#include "wire/tier_backup.h"
+
+namespace moldau::backup {
+
+using Settings = std::vector<wire::TierBackup::Setting>;
+
+// A backup remembers so many deleted topics, whose markers may not have reached the store.
+inline constexpr std::size_t kDeletedTopicsMax = 10'000;
+
+// Without the groups, and without what says when and by whom. `layers` are the broker's.
+[[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
+                                         const wire::TierBackup* previous);
+
+// Whether a cluster with this image, at this offset, is the one that wrote the backup. One that was
+// formatted again with the same id is not, nor is one that went back to older metadata.
+[[nodiscard]] bool continues(const wire::TierBackup& backup, const metadata::Image& image,
+                             base::Offset offset);
+
+// The settings that decide which records a topic deletes.
+[[nodiscard]] config::Values retention_in_force(const config::Layers& layers,
+                                                const config::Values& topic);
+[[nodiscard]] config::Values values_of(const Settings& settings);
+
+[[nodiscard]] base::SharedBytes framed(const base::ByteChain& body);
+// The error is a clause.
+[[nodiscard]] std::expected<base::SharedBytes, std::string> unframed(
+    const base::SharedBytes& object);
+
+// Decoded messages take some times the bytes of their encoding.
+inline constexpr std::size_t kDecodedBackupBytesMax = std::size_t{1} << 30;
+
+template <class Message>
+[[nodiscard]] std::expected<Message, std::string> message_in(base::SharedBytes body) {
+  wire::Reader in(std::move(body), kDecodedBackupBytesMax);
+  Message message;
+  if (!decode(message, 0, in) || !in.done()) return std::unexpected("its content is malformed");
+  return message;
+}
+
+template <class Message>
+[[nodiscard]] std::expected<Message, std::string> from_object(const base::SharedBytes& object) {
+  return message_in<Message>(TRY(unframed(object)));
+}
+
+template <class Message>
+[[nodiscard]] std::expected<base::SharedBytes, std::string> to_object(const Message& message) {
+  const auto body = wire::encoded(message, 0);
+  if (!body) return std::unexpected("a name or a value in it is too long");
+  return framed(*body);
+}
+
+}  // namespace moldau::backup

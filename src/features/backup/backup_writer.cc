@@ -1,0 +1,197 @@
+#include "backup/backup_writer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <ranges>
+#include <utility>
+
+#include "apis/forward.h"
+#include "backup/backup_file.h"
+#include "backup/reports.h"
+#include "backup/tiered.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "replication/topic_lookup.h"
+#include "rt/call_all.h"
+#include "rt/work.h"
+
+namespace moldau::backup {
+namespace {
+
+// After a change of topics, settings or access, and after a failure.
+constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
+constexpr int kBackupRacesMax = 5;
+
+bool is_first_broker(const metadata::Image& image, base::BrokerId own) {
+  for (const auto& [id, broker] : image.brokers()) {
+    if (broker.active()) return id == own;
+  }
+  return false;
+}
+
+bool restores_alike(const metadata::Image& a, const metadata::Image& b) {
+  return a.topic_names().same_as(b.topic_names()) && a.partition_count() == b.partition_count() &&
+         a.configs().same_as(b.configs()) && a.acls().same_as(b.acls()) &&
+         a.scram().same_as(b.scram()) && a.quotas().same_as(b.quotas());
+}
+
+// Yields the partitions that did not respond.
+rt::Task<std::vector<std::int32_t>> add_groups(broker::BrokerServices* node, broker::ImagePtr image,
+                                               wire::TierBackup* backup) {
+  std::vector<std::int32_t> silent;
+  const metadata::Topic* topic = image->topic(broker::kOffsetsTopic);
+  backup->coordinators.resize(topic == nullptr ? 0 : topic->partitions.size());
+  if (topic == nullptr) co_return silent;
+  rt::CallAll<wire::ReportTierResponse> calls(node->loop0());
+  for (const auto& [index, partition] : topic->partitions) {
+    calls.add(node->loop0(), ask_broker(node, partition.leader, {.offsets_of = index}));
+  }
+  std::vector<wire::ReportTierResponse> responses = co_await calls;
+  for (std::size_t i = 0; i < responses.size(); ++i) {
+    if (responses[i].error_code == wire::ErrorCode::kNone) {
+      backup->coordinators[i] = {.time = backup->time, .groups = std::move(responses[i].groups)};
+    } else {
+      silent.push_back(static_cast<std::int32_t>(i));
+    }
+  }
+  co_return silent;
+}
+
+}  // namespace
+
+rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* shelf) {
+  if (!co_await broker::catch_up(node)) {
+    co_return std::unexpected("broker " + std::to_string(node->node_id().value()) +
+                              " cannot learn the newest metadata from a controller");
+  }
+  NewestBackup none{.life = shelf->lives().empty() ? 1 : shelf->lives().rbegin()->first + 1};
+  for (const auto& [life, numbers] : shelf->lives() | std::views::reverse) {
+    NewestBackup found = CO_TRY(co_await shelf->newest(life));
+    if (found.backup && continues(*found.backup, *node->image(), node->image_offset())) {
+      co_return found;
+    }
+    if (!found.backup && life + 1 == none.life) none.damaged = std::move(found.damaged);
+  }
+  co_return none;
+}
+
+base::Timestamp offsets_time(const wire::TierBackup& backup) {
+  base::Timestamp time = backup.time;
+  for (const auto& coordinator : backup.coordinators) time = std::min(time, coordinator.time);
+  return std::max(time, base::Timestamp(0));
+}
+
+BackupWriter::BackupWriter(broker::BrokerServices& node)
+    : node_(&node), writing_(node.loop0()), changed_(node.loop0()), scope_(node.loop0()) {}
+
+bool BackupWriter::is_due_here() const {
+  const broker::ImagePtr image = node_->image();
+  return !scope_.stop_requested() && is_first_broker(*image, node_->node_id()) &&
+         has_tiered_topic(*image, node_->publisher().layers());
+}
+
+void BackupWriter::image_applied() {
+  if (!tier_is_on(*node_)) return;
+  const broker::ImagePtr image = node_->image();
+  const bool alike = seen_ != nullptr && restores_alike(*seen_, *image);
+  if (alike && seen_->brokers().same_as(image->brokers())) return;
+  seen_ = image;
+  outdated_ = outdated_ || !alike;
+  changed_.notify_all();
+  if (running_ || !is_due_here()) return;
+  running_ = true;
+  scope_.spawn(keep_writing());
+}
+
+rt::Task<> BackupWriter::keep_writing() {
+  rt::Loop& loop = node_->loop0();
+  written_ = loop.wall_now();
+  std::optional<base::Instant> began;
+  while (is_due_here()) {
+    // The last quarter is for the backup to reach the store.
+    base::Duration pause = sync_time(*node_) / 4 * 3;
+    if (outdated_) pause = std::min(pause, kBackupPauseMin);
+    if (began && loop.now() < *began + pause) {
+      co_await changed_.wait(*began + pause, scope_.token());
+      continue;
+    }
+    began = loop.now();
+    outdated_ = false;
+    const auto silent = co_await write({.token = scope_.token()});
+    outdated_ = outdated_ || !silent || !silent->empty();
+  }
+  running_ = false;
+}
+
+rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_once(
+    objects::Limit limit) {
+  CO_TRY(co_await check_store(node_, limit));
+  Shelf shelf(node_->loop0(), store_of(*node_), node_->cluster_id(), limit);
+  CO_TRY(co_await shelf.list());
+  const base::Timestamp time = node_->loop0().wall_now();
+  NewestBackup last = CO_TRY(co_await own_backup(node_, &shelf));
+  const broker::ImagePtr image = node_->image();
+  const base::Offset offset = node_->image_offset();
+  const std::int32_t life = last.life;
+  wire::TierBackup backup = co_await rt::run_work(
+      node_->loop0(), [image, layers = node_->publisher().layers(), last = std::move(last)] {
+        wire::TierBackup made = backup_of(*image, layers, last.backup ? &*last.backup : nullptr);
+        if (last.backup) made.coordinators = last.backup->coordinators;
+        return made;
+      });
+  backup.cluster_id = node_->cluster_id();
+  backup.time = time;
+  backup.metadata_offset = offset;
+  std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
+  if (!CO_TRY(co_await shelf.append(life, std::move(backup)))) co_return std::nullopt;
+  if (silent.empty()) written_ = time;
+  co_return std::move(silent);
+}
+
+rt::Task<Outcome<std::vector<std::int32_t>>> BackupWriter::write(objects::Limit limit) {
+  const auto turn = co_await writing_.lock();
+  std::string problem = "other brokers have written a backup first, again and again";
+  for (int race = 0; race < kBackupRacesMax; ++race) {
+    auto written = co_await write_once(limit);
+    if (!written) {
+      problem = std::move(written.error());
+      break;
+    }
+    std::optional<std::vector<std::int32_t>> silent = std::move(*written);
+    if (!silent) continue;
+    problem_.clear();
+    co_return std::move(*silent);
+  }
+  if (!limit.token.stop_requested()) {
+    if (problem != problem_) {
+      LOG_WARN(node_->loop0().log(), "tier", "cannot back up the metadata: {problem}", problem);
+    }
+    problem_ = problem;
+    ++failures_;
+  }
+  co_return std::unexpected(std::move(problem));
+}
+
+void BackupWriter::check_health(broker::Health& health) const {
+  if (!running_) return;
+  const base::Milliseconds64 age(node_->loop0().wall_now().value() - written_.value());
+  if (problem_.empty() && age <= overdue_after(*node_)) return;
+  health.add(broker::HealthKind::kTierBackup, store_of(*node_).url(),
+             problem_.empty() ? "the store is slow, or a group coordinator does not respond"
+                              : problem_);
+}
+
+broker::MetricFamilies BackupWriter::metrics() const {
+  if (!running_) return {};
+  broker::MetricFamilies families = {
+      {"moldau_tier_backup_age_seconds",
+       "Age of the last whole backup of the metadata and the groups' offsets, on the broker that "
+       "writes them."},
+      {"moldau_tier_backup_failures_total", "Backups that did not reach the store."}};
+  families[0].add({}, static_cast<double>(node_->loop0().wall_now().value() - written_.value()) /
+                          1000);
+  families[1].add({}, failures_);
+  return families;
+}
+
+}  // namespace moldau::backup

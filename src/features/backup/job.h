@@ -1,0 +1,103 @@
+// Job is one run of a command of `moldau tier` on this broker: who asked for what, how far it is,
+// and what it has found. Loop 0.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "apis/broker_services.h"
+#include "backup/backup_writer.h"
+#include "backup/shelf.h"
+#include "rt/stop.h"
+#include "rt/sync.h"
+#include "server/request_context.h"
+#include "tiering/archive.h"
+#include "wire/manage_tier_request.h"
+#include "wire/manage_tier_response.h"
+#include "wire/tier_commands.h"
+
+namespace moldau::backup {
+
+namespace word = wire::tier_word;
+
+// Of each kind. One more finding counts the others.
+inline constexpr std::size_t kFindingsMax = 1'000;
+// Calls of one job to the store at a time.
+inline constexpr std::size_t kStoreCallsAtOnce = 16;
+
+class Job {
+ public:
+  Job(broker::BrokerServices& node, broker::RequestContext caller, wire::ManageTierRequest request);
+
+  [[nodiscard]] broker::BrokerServices* node() const { return node_; }
+  [[nodiscard]] rt::Loop& loop() const { return node_->loop0(); }
+  [[nodiscard]] objects::Store* store() const;
+  [[nodiscard]] const broker::RequestContext& caller() const { return caller_; }
+  [[nodiscard]] const wire::ManageTierRequest& request() const { return request_; }
+  [[nodiscard]] wire::ManageTierResponse& result() { return result_; }
+  // All topics when the request names none.
+  [[nodiscard]] bool is_about(const base::TopicName& topic) const;
+
+  // How long the job waits without any progress.
+  [[nodiscard]] base::Duration patience() const;
+  [[nodiscard]] objects::Limit limit();
+  [[nodiscard]] Shelf shelf(std::string_view cluster_id);
+  [[nodiscard]] tiering::Archive archive(std::string prefix);
+  // One unit for each object that is being copied or read.
+  [[nodiscard]] rt::Semaphore& transfers() { return transfers_; }
+  void stop() { stop_.request_stop(); }
+  [[nodiscard]] bool stopped() const { return stop_.stop_requested(); }
+  // Between two looks at something. False when the job is stopped, or the deadline is over.
+  rt::Task<bool> pause(base::Instant deadline, base::Duration time = std::chrono::milliseconds(100));
+
+  void begin_phase(std::string name, std::size_t steps = 0);
+  void step(std::size_t count = 1) { result_.steps_done += static_cast<std::int64_t>(count); }
+  void count(std::string_view name, std::size_t more = 1);
+  // Only alarm() makes the command fail.
+  void remark(std::string_view kind, std::string subject, std::string text);
+  void alarm(std::string_view kind, std::string subject, std::string text);
+  void audit(std::string change);
+  void finish(Outcome<void> outcome);
+
+ private:
+  struct Tally {
+    std::size_t count = 0;
+    bool unsafe_left_out = false;
+  };
+
+  void add(wire::ManageTierResponse::Finding finding);
+
+  broker::BrokerServices* node_;
+  broker::ListenerInfo listener_;  // of the caller
+  broker::RequestContext caller_;
+  wire::ManageTierRequest request_;
+  wire::ManageTierResponse result_;
+  std::map<std::string, Tally> tallies_;  // by kind
+  rt::Semaphore transfers_;
+  rt::StopSource stop_;
+};
+
+// "orders-3"
+[[nodiscard]] std::string partition_text(const base::TopicName& topic, std::size_t index);
+[[nodiscard]] wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup,
+                                                          std::int32_t life, base::Timestamp now);
+
+// Runs work(0) to work(count - 1), `at_once` of them at a time, until the job is stopped.
+rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once,
+                          std::function<rt::Task<>(std::size_t)> work);
+
+// The commands. An error ends one without a result.
+rt::Task<Outcome<void>> tell_status(Job* job);
+rt::Task<Outcome<void>> list_clusters(Job* job);
+rt::Task<Outcome<void>> check_objects(Job* job);
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer);
+rt::Task<Outcome<void>> restore_cluster(Job* job);
+rt::Task<Outcome<void>> prepare_fork(Job* job);
+
+}  // namespace moldau::backup

@@ -1,0 +1,249 @@
+#include "backup/old_cluster.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "apis/forward.h"
+#include "backup/backup_file.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+#include "config/link_settings.h"
+#include "tier/names.h"
+
+namespace moldau::backup {
+namespace {
+
+// Beyond what a cluster can hold: a manifest or a folder that says more is damaged.
+constexpr std::int32_t kOldPartitionsMax = 1'000'000;
+
+class OldClusterReader {
+ public:
+  explicit OldClusterReader(Job* job)
+      : job_(job), from_(job->request().from), prefix_(tier::cluster_prefix(from_)) {}
+
+  rt::Task<Outcome<std::optional<OldCluster>>> run();
+
+ private:
+  struct Candidate {
+    StoredTopic stored;
+    bool in_store = false;  // it has a folder
+    bool deleted = false;
+    bool was_led = false;
+    std::string problem = {};
+  };
+
+  // False when there are several, and the request names none of them.
+  rt::Task<Outcome<bool>> choose_backup();
+  rt::Task<Outcome<void>> find_candidates();
+  rt::Task<> read_nth(std::size_t index);
+  rt::Task<Outcome<void>> read_manifests(Candidate* candidate);
+  void take_manifest(Candidate& candidate, const tier::Manifest& manifest) const;
+  [[nodiscard]] std::vector<StoredTopic> settle();
+
+  Job* job_;
+  std::string from_;
+  std::string prefix_;
+  std::optional<NewestBackup> chosen_;
+  wire::TierBackup backup_;
+  std::set<base::TopicId> strangers_;  // of other lives, or deleted before the backup
+  std::vector<Candidate> candidates_;
+};
+
+rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
+  broker::BrokerServices* node = job_->node();
+  Shelf shelf = job_->shelf(from_);
+  CO_TRY(co_await shelf.list());
+  if (!co_await broker::catch_up(node)) {
+    co_return std::unexpected("this broker cannot learn the newest metadata from a controller");
+  }
+  const std::int32_t wanted = job_->request().life;
+  const auto has_records = [](const NewestBackup& found) {
+    return !found.backup ||
+           std::ranges::any_of(found.backup->topics, &wire::TierBackup::Topic::tiered);
+  };
+  std::vector<NewestBackup> lives;
+  for (const auto& [life, numbers] : shelf.lives()) {
+    NewestBackup found = CO_TRY(co_await shelf.newest(life));
+    bool own = false;
+    if (found.backup) {
+      own = from_ == node->cluster_id() &&
+            continues(*found.backup, *node->image(), node->image_offset());
+      for (const auto& topic : found.backup->topics) strangers_.insert(topic.topic_id);
+      strangers_.insert(found.backup->deleted_topics.begin(), found.backup->deleted_topics.end());
+    }
+    if (!own && (wanted < 0 || wanted == life)) lives.push_back(std::move(found));
+  }
+  if (std::ranges::any_of(lives, has_records)) std::erase_if(lives, std::not_fn(has_records));
+  if (lives.size() == 1) chosen_ = std::move(lives.front());
+  co_return lives.size() == 1 || (lives.empty() && wanted < 0);
+}
+
+rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
+  std::map<base::TopicId, Candidate> found;
+  for (const auto& topic : backup_.topics) {
+    if (is_clusters_own(topic.name.view()) || !job_->is_about(topic.name)) continue;
+    found[topic.topic_id].stored.topic = {
+        .id = topic.topic_id,
+        .name = topic.name,
+        .partitions = std::clamp(topic.partitions, 1, kOldPartitionsMax),
+        .replicas = topic.replicas,
+        .settings = values_of(topic.settings),
+        .in_force = values_of(topic.in_force),
+        .tiered = topic.tiered};
+  }
+  const objects::Page all = CO_TRY(co_await list_all(job_->store(), prefix_, true, job_->limit()));
+  for (const std::string& folder : all.folders) {
+    const base::TopicId id(base::Uuid::parse(folder_name(folder)).value_or(base::Uuid()));
+    const bool known = id.is_zero() || strangers_.contains(id) ||
+                       job_->node()->image()->topic(id) != nullptr;
+    if (known && !found.contains(id)) continue;
+    found[id].stored.topic.id = id;
+    found[id].in_store = true;
+  }
+  const std::string deletions = tier::deletions_prefix(from_);
+  for (const objects::Entry& entry :
+       CO_TRY(co_await list_all(job_->store(), deletions, true, job_->limit())).entries) {
+    const auto id = base::Uuid::parse(entry.key.substr(deletions.size()));
+    const auto at = found.find(base::TopicId(id.value_or(base::Uuid())));
+    if (at != found.end()) at->second.deleted = true;
+  }
+  for (auto& [id, candidate] : found) candidates_.push_back(std::move(candidate));
+  co_return Outcome<void>();
+}
+
+void OldClusterReader::take_manifest(Candidate& candidate, const tier::Manifest& manifest) const {
+  StoredTopic& stored = candidate.stored;
+  OldTopic& topic = stored.topic;
+  const bool first = topic.name.empty();
+  if (first) topic.name = manifest.topic;
+  // One that no leader has written has the settings of another topic.
+  const bool led = manifest.leader_epoch != base::kNoLeaderEpoch;
+  const bool newer = manifest.synced > std::max(stored.synced, backup_.time);
+  if (led && (newer || (!topic.in_force && !candidate.was_led))) {
+    topic.settings = {manifest.settings.begin(), manifest.settings.end()};
+  }
+  candidate.was_led = candidate.was_led || led;
+  topic.tiered = true;
+  topic.partitions = std::max(topic.partitions, std::min(manifest.partitions, kOldPartitionsMax));
+  topic.was_compacted = topic.was_compacted || manifest.compacted_upto > base::Offset(0);
+  topic.highest_epoch = std::max(topic.highest_epoch, manifest.highest_epoch());
+  stored.bytes += manifest.bytes();
+  stored.synced = std::max(stored.synced, manifest.synced);
+  stored.highest_producer_id = std::max(stored.highest_producer_id, manifest.highest_producer_id);
+  if (manifest.state == tier::State::kTakenOver) stored.heir = manifest.heir;
+}
+
+rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
+  OldTopic& topic = candidate->stored.topic;
+  if (candidate->in_store) {
+    const std::string folder = prefix_ + topic.id.to_string() + "/";
+    for (const std::string& one :
+         CO_TRY(co_await list_all(job_->store(), folder, true, job_->limit())).folders) {
+      const std::int64_t index = config::whole_number_of(folder_name(one)).value_or(-1);
+      if (index < 0 || index >= kOldPartitionsMax) continue;
+      topic.partitions = std::max(topic.partitions, static_cast<std::int32_t>(index) + 1);
+    }
+  }
+  for (std::int32_t index = 0; index < topic.partitions; ++index) {
+    tiering::Stored stored;
+    if (candidate->in_store) {
+      const tiering::Archive archive =
+          job_->archive(tier::partition_prefix(from_, {topic.id, base::PartitionIndex(index)}));
+      stored = CO_TRY(outcome_of(co_await archive.load()));
+    }
+    if (!stored.version) {
+      candidate->stored.without_manifest.push_back(static_cast<std::size_t>(index));
+    } else if (stored.manifest.state == tier::State::kDeleted) {
+      candidate->deleted = true;
+      break;
+    } else if (stored.manifest.state == tier::State::kOff) {
+      topic.tiered = false;
+      break;
+    } else {
+      take_manifest(*candidate, stored.manifest);
+    }
+  }
+  co_return Outcome<void>();
+}
+
+rt::Task<> OldClusterReader::read_nth(std::size_t index) {
+  Candidate& candidate = candidates_[index];
+  if (!candidate.deleted) {
+    if (auto read = co_await read_manifests(&candidate); !read) candidate.problem = read.error();
+  }
+  job_->step();
+}
+
+std::vector<StoredTopic> OldClusterReader::settle() {
+  std::map<base::TopicName, StoredTopic> by_name;
+  for (Candidate& candidate : candidates_) {
+    const OldTopic& topic = candidate.stored.topic;
+    const bool in_backup = topic.in_force.has_value();
+    if (!topic.name.empty() && !job_->is_about(topic.name)) continue;
+    const std::string name = topic.name.empty() ? topic.id.to_string() : topic.name.value();
+    if (!candidate.problem.empty()) {
+      job_->alarm(word::kNotRestored, "topic " + name, candidate.problem);
+    } else if (candidate.deleted && in_backup) {
+      job_->remark(word::kNote, "topic " + name, "it was deleted after the backup");
+    }
+    // Manifests that no leader has written are of a fork or a restore that did not end.
+    if (!candidate.problem.empty() || candidate.deleted ||
+        (!in_backup && !(candidate.was_led && topic.tiered))) {
+      continue;
+    }
+    const auto [at, added] = by_name.try_emplace(topic.name, candidate.stored);
+    if (added) continue;
+    const auto age = [](const StoredTopic& one) { return std::pair(!one.topic.in_force, one.synced); };
+    if (age(candidate.stored) > age(at->second)) std::swap(candidate.stored, at->second);
+    job_->remark(word::kNote, "topic " + name,
+                 "an older topic of this name, with the id " + topic.id.to_string() +
+                     ", counts as deleted");
+  }
+  std::vector<StoredTopic> topics;
+  for (auto& [name, stored] : by_name) topics.push_back(std::move(stored));
+  return topics;
+}
+
+rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
+  job_->begin_phase("reading the backup");
+  if (!CO_TRY(co_await choose_backup())) {
+    job_->alarm(word::kBackup, "cluster " + from_,
+                job_->request().life < 0
+                    ? "several clusters have had this id; choose one with --life"
+                    : "no other cluster in the store has this id and this life");
+    co_return std::nullopt;
+  }
+  const NewestBackup chosen = std::move(chosen_).value_or(NewestBackup());
+  if (chosen.backup) backup_ = *chosen.backup;
+  CO_TRY(co_await find_candidates());
+  if (chosen.life == 0 && candidates_.empty()) {
+    job_->alarm(word::kBackup, "cluster " + from_,
+                from_ == job_->node()->cluster_id()
+                    ? "that is this cluster, and the store has no earlier one with its id"
+                    : "the store has nothing of it");
+    co_return std::nullopt;
+  }
+  for (const std::string& damage : chosen.damaged) job_->alarm(word::kDamaged, "backup", damage);
+  if (chosen.backup) {
+    job_->result().backups.push_back(summary_of(backup_, chosen.life, job_->loop().wall_now()));
+  } else {
+    job_->alarm(word::kNotRestored, "users, ACLs, quotas and offsets",
+                "the store has no backup of the metadata that can be used");
+  }
+  job_->begin_phase("reading the manifests of topics", candidates_.size());
+  co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce,
+                          std::bind_front(&OldClusterReader::read_nth, this));
+  std::vector<StoredTopic> topics = settle();
+  co_return OldCluster{.backup = std::move(backup_), .topics = std::move(topics)};
+}
+
+}  // namespace
+
+rt::Task<Outcome<std::optional<OldCluster>>> read_old_cluster(Job* job) {
+  OldClusterReader reader(job);
+  co_return co_await reader.run();
+}
+
+}  // namespace moldau::backup

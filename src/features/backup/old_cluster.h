@@ -1,0 +1,32 @@
+// Reads what the store has of a cluster that is to be restored. Loop 0.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backup/job.h"
+#include "backup/restore_plan.h"
+#include "wire/tier_backup.h"
+
+namespace moldau::backup {
+
+struct StoredTopic {
+  OldTopic topic;
+  std::uint64_t bytes = 0;
+  base::Timestamp synced{0};  // of its newest manifest
+  base::ProducerId highest_producer_id{-1};
+  std::vector<std::size_t> without_manifest = {};  // partitions
+  std::string heir = {};                           // a cluster that has taken it over
+};
+
+struct OldCluster {
+  wire::TierBackup backup;  // empty when there is none
+  std::vector<StoredTopic> topics;  // that the job is about, by name
+};
+
+// Nothing when the request does not name exactly one cluster of the store; an alarm says why.
+rt::Task<Outcome<std::optional<OldCluster>>> read_old_cluster(Job* job);
+
+}  // namespace moldau::backup

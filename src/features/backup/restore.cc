@@ -1,0 +1,62 @@
+#include "backup/restore.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apis/forward.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+
+namespace moldau::backup {
+
+rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
+    Job* job, std::vector<wire::ChangeLinksRequest::Change> changes) {
+  const wire::ChangeLinksRequest request{.changes = std::move(changes)};
+  const base::Instant deadline = job->loop().now() + job->patience();
+  for (;;) {
+    auto response =
+        co_await job->node()->controller_channel().call<wire::ChangeLinksResponse>(request);
+    if (response && response->results.size() == request.changes.size()) {
+      co_await broker::catch_up(job->node());
+      for (auto& result : response->results) {
+        if (result.error_message.empty()) result.error_message = wire::to_string(result.error_code);
+      }
+      co_return std::move(response->results);
+    }
+    const wire::ErrorCode error = response ? response->error_code : wire::ErrorCode::kNotController;
+    if (error == wire::ErrorCode::kNotController && co_await job->pause(deadline)) continue;
+    const wire::ChangeLinksResponse::Result failed{
+        .error_code = error == wire::ErrorCode::kNone ? wire::ErrorCode::kUnknownServerError : error,
+        .error_message = "the controller has not confirmed it: " +
+                         (response ? wire::to_string(error) : response.error().message)};
+    co_return std::vector(request.changes.size(), failed);
+  }
+}
+
+rt::Task<Outcome<void>> restore_cluster(Job* job) {
+  CO_TRY(co_await check_store(job->node(), job->limit()));
+  const std::optional<OldCluster> found = CO_TRY(co_await read_old_cluster(job));
+  if (!found) co_return co_await list_clusters(job);
+  const OldCluster* old = &*found;
+  const wire::ManageTierRequest& request = job->request();
+  for (const base::TopicName& name : request.topics) {
+    const auto has_name = [&](const StoredTopic& one) { return one.topic.name == name; };
+    if (std::ranges::any_of(old->topics, has_name)) continue;
+    job->alarm(word::kNotRestored, "topic " + name.value(), "the store has no such topic to give");
+  }
+  if (job->stopped()) co_return Outcome<void>();
+  job->audit("began to restore cluster " + request.from +
+             (request.take_over ? ", taking over its objects" : ", copying its objects"));
+  const bool whole = request.topics.empty();
+  if (whole) co_await restore_settings(job, &old->backup);
+  const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
+  if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
+  if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
+  if (whole && !job->stopped()) co_await restore_access(job, &old->backup);
+  if (job->stopped()) co_return Outcome<void>();
+  job->audit("ended the restore of cluster " + request.from + ", with " +
+             std::to_string(topics.size()) + " topic(s)");
+  co_return Outcome<void>();
+}
+
+}  // namespace moldau::backup

@@ -1,0 +1,135 @@
+#include "backup/restore_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "backup/backup_file.h"
+#include "base/result.h"
+#include "config/link_settings.h"
+#include "config/residency.h"
+#include "metadata/kafka_tier.h"
+
+namespace moldau::backup {
+namespace {
+
+constexpr std::string_view kMinIsrKey = "min.insync.replicas";
+
+std::int16_t brokers_in(const metadata::Image& image, const config::Residency& rule) {
+  std::int16_t count = 0;
+  for (const auto& [id, broker] : image.brokers()) {
+    if (broker.active() && broker.has_uncordoned_dirs() && count < INT16_MAX &&
+        rule.allows(config::region_of_rack(broker.rack))) {
+      ++count;
+    }
+  }
+  return count;
+}
+
+void drop_link_keys(config::Values& settings) {
+  std::erase_if(settings, [](const auto& setting) { return config::is_link_key(setting.first); });
+}
+
+// A topic that clients could not write stays so. One that they could has a new id, and so is no
+// continuation of what other clusters have copied.
+void plan_links(TopicPlan& plan) {
+  const config::TopicLink link = config::topic_link_of(plan.settings);
+  if (config::is_copying(link.state) || link.state == config::LinkState::kFenced) return;
+  if (link.merged) {
+    plan.changes.emplace_back("it was merged with other regions, and is now an ordinary topic");
+  } else if (link.state != config::LinkState::kOpen) {
+    plan.changes.emplace_back("a link was promoting it; it is now an ordinary topic");
+  } else if (!config::link_readers_of(plan.settings).empty()) {
+    plan.changes.emplace_back("its mirrors in other clusters take it for a new topic");
+  }
+  drop_link_keys(plan.settings);
+}
+
+// The new cluster's defaults must not delete what the old one's have kept.
+void plan_retention(TopicPlan& plan, const OldTopic& old, const NewCluster& cluster) {
+  const config::Values wanted = old.in_force.value_or(
+      config::Values{{"cleanup.policy", old.was_compacted ? "compact" : "delete"},
+                     {"retention.bytes", "-1"},
+                     {"retention.ms", "-1"}});
+  const config::Values here = retention_in_force(*cluster.layers, plan.settings);
+  for (const auto& [key, value] : wanted) {
+    if (config::text_at(here, key) == value || !plan.settings.try_emplace(key, value).second) {
+      continue;
+    }
+    plan.changes.push_back(fmt::format("it has {}={} as its own setting, because {}", key, value,
+                                       old.in_force ? "this cluster's default differs"
+                                                    : "the old cluster's default is not known"));
+  }
+}
+
+std::expected<void, std::string> plan_replicas(TopicPlan& plan, const OldTopic& old,
+                                               const NewCluster& cluster) {
+  config::Residency rule = config::Residency::of_topic(plan.settings);
+  if (!rule.restricts()) {
+    rule = config::Residency(cluster.layers->get(config::kDefaultResidencyKey).value_or(""));
+  }
+  if (old.tiered && !rule.allows(cluster.store_region)) {
+    return std::unexpected("the store is in " + config::region_text(cluster.store_region) +
+                           " (moldau.tier.region), which the rule " +
+                           rule.rule_of(old.name.view()) + " does not allow");
+  }
+  const std::int16_t brokers = brokers_in(*cluster.image, rule);
+  if (brokers == 0) {
+    return std::unexpected(rule.restricts()
+                               ? "no serving broker is in a region that the rule " +
+                                     rule.rule_of(old.name.view()) + " allows (broker.rack)"
+                               : "no serving broker takes new replicas");
+  }
+  plan.replicas = std::min(old.replicas, brokers);
+  if (plan.replicas < old.replicas) {
+    plan.changes.push_back(
+        fmt::format("it has {} of its {} replicas, for lack of brokers", brokers, old.replicas));
+  }
+  if (config::whole_number_of(config::text_at(plan.settings, kMinIsrKey)).value_or(0) > brokers) {
+    plan.settings[std::string(kMinIsrKey)] = std::to_string(brokers);
+    plan.changes.push_back(fmt::format("it has {}={}, for lack of brokers", kMinIsrKey, brokers));
+  }
+  return {};
+}
+
+}  // namespace
+
+std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewCluster& cluster) {
+  TopicPlan plan{.settings = old.settings};
+  std::erase_if(plan.settings, [&](const auto& setting) {
+    const std::string& key = setting.first;
+    return key.starts_with("moldau.fork.") || key.ends_with(".throttled.replicas") ||
+           (!old.tiered && (key.starts_with("remote.") || key.starts_with("local.retention.")));
+  });
+  if (old.tiered) {
+    plan.settings[std::string(metadata::kRemoteStorageKey)] = "true";
+    plan.settings["moldau.fork.epoch"] = std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
+  }
+  plan_links(plan);
+  plan_retention(plan, old, cluster);
+  TRY(plan_replicas(plan, old, cluster));
+  return plan;
+}
+
+void end_mirroring(TopicPlan& plan) {
+  if (!config::is_copying(config::topic_link_of(plan.settings).state)) return;
+  drop_link_keys(plan.settings);
+  plan.changes.emplace_back(
+      "it is a mirror no more: its source lacks the markers that abort its open transactions");
+}
+
+std::string why_not_for_all_brokers(std::string_view key, std::string_view value,
+                                    const metadata::Image& image, bool has_topics) {
+  if (key.starts_with("moldau.tier.")) return "it is about the old cluster's store";
+  const bool counts_brokers = key == kMinIsrKey || key.contains("replication.factor");
+  if (counts_brokers && config::whole_number_of(value).value_or(0) > brokers_in(image, {})) {
+    return "this cluster has too few brokers";
+  }
+  if (has_topics && key.starts_with("log.")) {
+    return "it would change the topics that this cluster already had";
+  }
+  return "";
+}
+
+}  // namespace moldau::backup

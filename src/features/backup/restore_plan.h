@@ -1,0 +1,56 @@
+// Decides what a restore makes of a topic, and of the settings of brokers and groups. No clock, no
+// store; any loop.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "config/layers.h"
+#include "metadata/image.h"
+#include "wire/tier_backup.h"
+
+namespace moldau::backup {
+
+// A topic of the old cluster, by the backup and by its manifests.
+struct OldTopic {
+  base::TopicId id;
+  base::TopicName name;
+  std::int32_t partitions = 0;
+  std::int16_t replicas = -1;  // -1: not known
+  config::Values settings = {};
+  // Nothing for a topic that is newer than the backup.
+  std::optional<config::Values> in_force = std::nullopt;
+  bool tiered = false;
+  bool was_compacted = false;
+  base::LeaderEpoch highest_epoch{0};
+};
+
+struct NewCluster {
+  const metadata::Image* image = nullptr;
+  const config::Layers* layers = nullptr;
+  std::string store_region;
+};
+
+struct TopicPlan {
+  std::int16_t replicas = -1;
+  config::Values settings;
+  std::vector<std::string> changes;  // clauses about what differs from the old topic
+};
+
+// The error says why this cluster may not have the topic.
+[[nodiscard]] std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old,
+                                                               const NewCluster& cluster);
+
+// A copy that gets markers which its source lacks cannot go on copying.
+void end_mirroring(TopicPlan& plan);
+
+// Why a setting for all brokers is not restored; empty when it is. `has_topics`: the cluster has
+// topics that are not from the restore.
+[[nodiscard]] std::string why_not_for_all_brokers(std::string_view key, std::string_view value,
+                                                  const metadata::Image& image, bool has_topics);
+
+}  // namespace moldau::backup

@@ -1,0 +1,241 @@
+// Restores the settings of brokers and groups, links, users, quotas and ACLs. What this cluster has
+// set itself stays.
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+
+#include "apis/forward.h"
+#include "backup/backup_file.h"
+#include "backup/restore.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+#include "config/audit_topic.h"
+#include "config/link_settings.h"
+#include "metadata/access_item.h"
+#include "wire/incremental_alter_configs_request.h"
+#include "wire/incremental_alter_configs_response.h"
+#include "wire/link_commands.h"
+
+namespace moldau::backup {
+namespace {
+
+using Change = wire::ChangeLinksRequest::Change;
+using Resource = wire::TierBackup::Resource;
+using metadata::ResourceType;
+
+// The controller takes twice as many in one change.
+constexpr std::size_t kItemsRestoredAtOnce = 1'000;
+
+// In the caller's name: a broker may lack the right, and the audit trail shall name the caller.
+rt::Task<Outcome<void>> set_setting(Job* job, const Resource* resource,
+                                    wire::TierBackup::Setting setting) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({.resource_type = resource->type,
+                               .resource_name = resource->name,
+                               .configs = {{.name = setting.name, .value = setting.value}}});
+  broker::RequestContext context = job->caller();
+  context.api_key = request.kApiKey;
+  context.api_version = request.kStableVersion;
+  const auto frame =
+      wire::request_frame(request, context.api_version, context.correlation_id, context.client_id);
+  if (!frame) co_return std::unexpected("it is too long");
+  const auto answer = co_await broker::ask_controller(job->node()->shard(0), context,
+                                                      frame->flatten().slice(sizeof(std::int32_t)),
+                                                      job->loop().now() + job->patience());
+  if (!answer) co_return std::unexpected("no controller has confirmed it");
+  wire::Reader in(*answer);
+  wire::IncrementalAlterConfigsResponse response;
+  if (!wire::decode_response_header(context.api_key, context.api_version, in) ||
+      !decode(response, context.api_version, in) || response.responses.size() != 1) {
+    co_return std::unexpected("the controller's response is malformed");
+  }
+  const auto& result = response.responses.front();
+  if (result.error_code == wire::ErrorCode::kNone) co_return Outcome<void>();
+  co_return std::unexpected(result.error_message.value_or(wire::to_string(result.error_code)));
+}
+
+std::string resource_text(const Resource& resource) {
+  switch (static_cast<ResourceType>(resource.type)) {
+    case ResourceType::kBroker:
+      return resource.name.empty() ? "all brokers" : "broker " + resource.name;
+    case ResourceType::kGroup:
+      return "group " + resource.name;
+    case ResourceType::kClientMetrics:
+      return "client metrics " + resource.name;
+    default:
+      return "";
+  }
+}
+
+// Those of an earlier run count too: that run has set the settings before it created them.
+bool has_own_topics(const metadata::Image& image) {
+  for (const auto& [name, id] : image.topic_names()) {
+    if (!is_clusters_own(name) && name != config::kAuditTopic) return true;
+  }
+  return false;
+}
+
+rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics) {
+  const std::string of = " of " + resource_text(*resource);
+  const auto type = static_cast<ResourceType>(resource->type);
+  for (const std::string& name : resource->left_out) {
+    job->remark(word::kNotRestored, name + of, "a backup holds no passwords; set it again");
+  }
+  for (const auto& setting : resource->settings) {
+    if (setting.name == "moldau.tier.id" || job->stopped()) continue;
+    const broker::ImagePtr image = job->node()->image();
+    const config::Values& here = image->configs(type, resource->name);
+    const auto present = here.find(setting.name);
+    if (present != here.end() && present->second == setting.value) {
+      job->count("settings");
+      continue;
+    }
+    std::string why = present != here.end() ? "this cluster has its own value" : "";
+    if (why.empty() && type == ResourceType::kBroker) {
+      why = resource->name.empty()
+                ? why_not_for_all_brokers(setting.name, setting.value, *image, has_topics)
+                : "it is about a broker of the old cluster";
+    }
+    const std::string subject = setting.name + "=" + setting.value + of;
+    if (!why.empty()) {
+      job->remark(word::kNotRestored, subject, why);
+    } else if (auto set = co_await set_setting(job, resource, setting); set) {
+      job->count("settings");
+    } else {
+      job->alarm(word::kNotRestored, subject, set.error());
+    }
+  }
+}
+
+// Only the ACLs of the cluster itself can take rights from the caller, or from the brokers.
+bool guards_cluster(const metadata::AccessItem& item) {
+  const auto* acl = std::get_if<metadata::Acl>(&item);
+  return acl != nullptr && acl->target.type == metadata::AclResource::kCluster;
+}
+
+std::string_view plural_of(const metadata::AccessItem& item) {
+  constexpr std::array<std::string_view, 3> kNames = {"acls", "quotas", "users"};
+  return kNames.at(item.index());
+}
+
+// All or none. An item that this cluster has by now is left out.
+rt::Task<Outcome<void>> add_items(Job* job, std::span<const metadata::AccessItem> items) {
+  const auto is_here = [job](const auto& item) {
+    return metadata::find_item(*job->node()->image(), item).has_value();
+  };
+  Change change{.of_link = true};
+  for (const metadata::AccessItem& item : items) {
+    if (is_here(item)) continue;
+    change.access.push_back({.after = base::SharedBytes::copy_of(metadata::encode_item(item))});
+  }
+  if (!change.access.empty()) {
+    const auto results = co_await change_cluster(job, std::vector(1, std::move(change)));
+    if (results.front().error_code != wire::ErrorCode::kNone &&
+        !std::ranges::all_of(items, is_here)) {
+      co_return std::unexpected(results.front().error_message);
+    }
+  }
+  for (const metadata::AccessItem& item : items) job->count(plural_of(item));
+  job->step(items.size());
+  co_return Outcome<void>();
+}
+
+// ACLs are not tried singly: a part of them might allow what a missing one denies.
+rt::Task<> add_all_items(Job* job, std::vector<metadata::AccessItem> items, bool singly_too) {
+  for (std::span<const metadata::AccessItem> rest = items; !rest.empty() && !job->stopped();) {
+    const auto some = rest.first(std::min(rest.size(), kItemsRestoredAtOnce));
+    const auto added = co_await add_items(job, some);
+    if (!added && !singly_too) {
+      job->alarm(word::kNotRestored, std::to_string(rest.size()) + " ACLs", added.error());
+      co_return;
+    }
+    for (std::size_t i = 0; !added && i < some.size() && !job->stopped(); ++i) {
+      const auto one = co_await add_items(job, some.subspan(i, 1));
+      if (!one) job->alarm(word::kNotRestored, metadata::item_text(some[i]), one.error());
+    }
+    rest = rest.subspan(some.size());
+  }
+}
+
+}  // namespace
+
+rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup) {
+  job->begin_phase("restoring settings");
+  job->count("settings", 0);
+  const bool has_topics = has_own_topics(*job->node()->image());
+  for (const Resource& resource : backup->resources) {
+    if (!resource_text(resource).empty()) co_await restore_resource(job, &resource, has_topics);
+  }
+  co_await broker::catch_up(job->node());
+}
+
+rt::Task<> restore_links(Job* job, const wire::TierBackup* backup) {
+  namespace names = wire::link_setting;
+  job->begin_phase("restoring links");
+  job->count("links", 0);
+  for (const Resource& link : backup->resources) {
+    if (link.type != config::kLinkResourceType || job->stopped()) continue;
+    const std::string subject = "link " + link.name;
+    config::Values settings = values_of(link.settings);
+    const auto id_here = [&] {
+      return std::string(config::text_at(
+          job->node()->image()->configs(static_cast<ResourceType>(link.type), link.name),
+          names::kId));
+    };
+    std::string problem = "this cluster already has a link of that name";
+    if (id_here().empty()) {
+      settings[std::string(names::kPaused)] = "true";
+      Change change{.of_link = true, .name = link.name};
+      change.expected.push_back({.name = std::string(names::kId), .value = std::nullopt});
+      for (const auto& [name, value] : settings) change.settings.push_back({name, value});
+      problem = (co_await change_cluster(job, std::vector(1, change))).front().error_message;
+    }
+    if (id_here() != config::text_at(settings, names::kId)) {
+      job->alarm(word::kNotRestored, subject, problem);
+      continue;
+    }
+    job->count("links");
+    job->remark(word::kChanged, subject,
+                link.left_out.empty()
+                    ? "it came back paused; moldau link resume starts it"
+                    : "it came back paused, and without its credentials; give them with moldau "
+                      "link alter, then run moldau link resume");
+  }
+}
+
+rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
+  job->begin_phase("restoring users, quotas and ACLs", backup->access.size());
+  for (const std::string_view name : {"users", "quotas", "acls"}) job->count(name, 0);
+  if (backup->tokens > 0) {
+    job->remark(word::kNotRestored, std::to_string(backup->tokens) + " delegation token(s)",
+                "a backup holds none; their owners create new ones");
+  }
+  std::vector<metadata::AccessItem> others;
+  std::vector<metadata::AccessItem> acls;
+  for (const base::SharedBytes& bytes : backup->access) {
+    auto item = metadata::decode_item(bytes.text());
+    if (!item) {
+      job->alarm(word::kNotRestored, "a user, quota or ACL", "this release cannot read it");
+      continue;
+    }
+    const auto here = metadata::find_item(*job->node()->image(), *item);
+    if (here && metadata::encode_item(*here) != bytes.text()) {
+      job->remark(word::kNotRestored, metadata::item_text(*item), "this cluster has its own");
+    } else {
+      (std::holds_alternative<metadata::Acl>(*item) ? acls : others).push_back(std::move(*item));
+    }
+  }
+  co_await add_all_items(job, std::move(others), true);
+  // Those that deny come first, and those of the cluster last, in one change.
+  const auto last = std::ranges::stable_partition(acls, std::not_fn(guards_cluster));
+  std::vector<metadata::AccessItem> of_cluster(last.begin(), last.end());
+  acls.erase(last.begin(), last.end());
+  std::ranges::stable_partition(acls, [](const metadata::AccessItem& item) {
+    return std::get<metadata::Acl>(item).entry.permission == metadata::AclPermission::kDeny;
+  });
+  co_await add_all_items(job, std::move(acls), false);
+  co_await add_all_items(job, std::move(of_cluster), false);
+}
+
+}  // namespace moldau::backup

@@ -1,0 +1,185 @@
+// `moldau tier status` and `tier sync`, and the list of the clusters in the store.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "apis/forward.h"
+#include "backup/backup_file.h"
+#include "backup/copies.h"
+#include "backup/job.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+
+namespace moldau::backup {
+namespace {
+
+// A status shall come soon, also when the store is away.
+constexpr base::Duration kStatusPatience = std::chrono::seconds(5);
+
+void tell_partitions(Job& job, const Goals& goals) {
+  const broker::ImagePtr image = job.node()->image();
+  for (const auto& [id, goal] : goals) {
+    const metadata::Topic* topic = image->topic(id.topic_id);
+    if (topic == nullptr) continue;
+    const bool known = goal.last.known;
+    job.result().partitions.push_back(
+        {.topic = topic->name,
+         .partition_index = id.partition,
+         .start_offset = known ? goal.last.start_offset : base::kNoOffset,
+         .copied_offset = known ? goal.last.copied_offset : base::kNoOffset,
+         .end_offset = known ? goal.last.end_offset : base::kNoOffset,
+         .stored_bytes = goal.last.stored_bytes,
+         .bytes_behind = goal.last.bytes_behind,
+         .ms_behind = goal.last.ms_behind});
+  }
+}
+
+void tell_untiered(Job& job) {
+  const broker::ImagePtr image = job.node()->image();
+  for (const auto& [name, id] : image->topic_names()) {
+    if (is_clusters_own(name) || !job.is_about(image->topic(id)->name) ||
+        is_tiered(job.node()->publisher().layers(), name,
+                  image->configs(metadata::ResourceType::kTopic, name))) {
+      continue;
+    }
+    job.remark(word::kNotTiered, name, "a restore brings it back without its records");
+  }
+}
+
+rt::Task<Outcome<void>> tell_backup(Job* job) {
+  objects::Limit limit = job->limit();
+  limit.timeout = std::min(limit.timeout, kStatusPatience);
+  broker::BrokerServices* node = job->node();
+  Shelf shelf(job->loop(), *job->store(), node->cluster_id(), limit);
+  CO_TRY(co_await shelf.list());
+  const NewestBackup found = CO_TRY(co_await own_backup(node, &shelf));
+  for (const std::string& damage : found.damaged) job->alarm(word::kDamaged, "backup", damage);
+  const bool expected = has_tiered_topic(*node->image(), node->publisher().layers());
+  if (!found.backup) {
+    job->alarm(word::kBackup, "metadata",
+               expected ? "the store has no backup of this cluster yet; run moldau tier sync"
+                        : "no topic is tiered, and the store has no backup of this cluster");
+    co_return Outcome<void>();
+  }
+  auto& told = job->result().backups.emplace_back(
+      summary_of(*found.backup, found.life, job->loop().wall_now()));
+  told.own = true;
+  const base::Milliseconds64 offsets_age(job->loop().wall_now().value() -
+                                         told.offsets_time.value());
+  if (told.age_ms > overdue_after(*node)) {
+    job->alarm(word::kBackup, "metadata",
+               expected ? "its backup is older than moldau.tier.sync.ms; moldau check says why"
+                        : "its backup is old: brokers write none while no topic is tiered");
+  } else if (offsets_age > overdue_after(*node)) {
+    job->alarm(word::kBackup, "offsets",
+               "some are older than moldau.tier.sync.ms: a group coordinator does not respond");
+  }
+  co_return Outcome<void>();
+}
+
+rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
+  job->begin_phase("backing up the metadata and the groups' offsets");
+  const base::Instant deadline = job->loop().now() + job->patience();
+  Outcome<std::vector<std::int32_t>> silent;
+  do {
+    silent = co_await writer->write(job->limit());
+  } while ((!silent || !silent->empty()) && co_await job->pause(deadline, std::chrono::seconds(2)));
+  if (!silent) {
+    job->alarm(word::kBackup, "metadata", silent.error());
+    co_return;
+  }
+  for (const std::int32_t index : *silent) {
+    job->alarm(word::kBehind, fmt::format("__consumer_offsets-{}", index),
+               "its coordinator does not respond, so the backup has its groups' older offsets");
+  }
+  if (auto told = co_await tell_backup(job); !told) job->alarm(word::kStore, "backup", told.error());
+}
+
+}  // namespace
+
+rt::Task<Outcome<void>> tell_status(Job* job) {
+  job->begin_phase("asking the leaders");
+  if (auto told = co_await tell_backup(job); !told) job->alarm(word::kStore, "backup", told.error());
+  Goals goals = tiered_partitions(*job);
+  std::vector<base::TopicId> topics;
+  for (const auto& [id, goal] : goals) {
+    if (id.partition == base::PartitionIndex(0)) topics.push_back(id.topic_id);
+  }
+  PartitionReports reports = co_await ask_leaders(job->node(), std::move(topics), false);
+  for (auto& [id, goal] : goals) {
+    goal.last = std::move(reports[id]);
+    goal.offset = goal.last.end_offset;
+    if (!goal.last.known) {
+      job->alarm(word::kUnknown, goal.name, why_behind(goal));
+    } else if (!goal.last.problem.empty()) {
+      job->alarm(word::kBehind, goal.name, why_behind(goal));
+    } else if (goal.last.stable_offset < goal.offset) {
+      job->remark(word::kTransaction, goal.name,
+                  fmt::format("nothing from offset {} on is copied until a transaction has ended",
+                              goal.last.stable_offset.value()));
+    }
+  }
+  tell_partitions(*job, goals);
+  tell_untiered(*job);
+  co_return Outcome<void>();
+}
+
+// A transaction that was committed before the sync may get its markers after it has begun. So the
+// goals are taken a second time, when those are written. The offsets are read in between: none of
+// them is then beyond the records, not even in a topic that its group writes.
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
+  if (!co_await broker::catch_up(job->node())) {
+    job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
+  }
+  Goals first = tiered_partitions(*job);
+  job->begin_phase("waiting for leaders and open transactions", first.size());
+  const auto held = co_await await_goals(job, &first, Reach::kStable);
+  co_await sync_backup(job, writer);
+  Goals goals = first;
+  for (auto& [id, goal] : goals) goal.offset = base::kNoOffset;
+  // There is no use in waiting for these again.
+  Goals late;
+  for (const base::TopicIdPartition& id : held) {
+    late.insert(goals.extract(id)).position->second.offset = first.at(id).offset;
+  }
+  job->begin_phase("copying partitions", goals.size());
+  std::vector<base::TopicIdPartition> behind = co_await await_goals(job, &goals, Reach::kCopied);
+  for (const auto& [id, goal] : late) job->alarm(word::kBehind, goal.name, why_behind(goal));
+  for (const base::TopicIdPartition& id : behind) {
+    job->alarm(word::kBehind, goals.at(id).name, why_behind(goals.at(id)));
+  }
+  goals.merge(late);
+  tell_partitions(*job, goals);
+  tell_untiered(*job);
+  co_return Outcome<void>();
+}
+
+rt::Task<Outcome<void>> list_clusters(Job* job) {
+  job->begin_phase("listing the clusters in the store");
+  broker::BrokerServices* node = job->node();
+  const objects::Page all = CO_TRY(co_await list_all(job->store(), "", true, job->limit()));
+  for (const std::string& folder : all.folders) {
+    const std::string id = folder_name(folder);
+    // The store may hold what is not ours.
+    if (!objects::is_key(id)) continue;
+    Shelf shelf = job->shelf(id);
+    CO_TRY(co_await shelf.list());
+    if (shelf.lives().empty() && id != node->cluster_id()) {
+      job->remark(word::kNote, id, "this folder has no backup of metadata");
+    }
+    for (const auto& [life, numbers] : shelf.lives()) {
+      const NewestBackup found = CO_TRY(co_await shelf.newest(life));
+      for (const std::string& damage : found.damaged) job->remark(word::kDamaged, id, damage);
+      if (!found.backup) continue;
+      auto& told = job->result().backups.emplace_back(
+          summary_of(*found.backup, life, job->loop().wall_now()));
+      told.own = told.cluster_id == node->cluster_id() &&
+                 continues(*found.backup, *node->image(), node->image_offset());
+    }
+  }
+  co_return Outcome<void>();
+}
+
+}  // namespace moldau::backup

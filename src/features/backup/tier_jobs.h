@@ -1,0 +1,12 @@
+// The feature behind `moldau tier`: it serves ManageTier and ReportTier, and writes the backups.
+#pragma once
+
+#include <memory>
+
+#include "apis/feature.h"
+
+namespace moldau::broker {
+
+[[nodiscard]] std::unique_ptr<Feature> make_tier_jobs(BrokerServices& broker);
+
+}  // namespace moldau::broker
