@@ -27,6 +27,7 @@ void add_group(CLI::App& app, Action& action);
 void add_txn(CLI::App& app, Action& action);
 void add_link(CLI::App& app, Action& action);
 void add_residency(CLI::App& app, Action& action);
+void add_tier(CLI::App& app, Action& action);
 void add_config(CLI::App& app, Action& action);
 void add_quota(CLI::App& app, Action& action);
 void add_user(CLI::App& app, Action& action);

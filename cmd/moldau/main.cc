@@ -64,6 +64,7 @@ int main(int argc, char** argv) {
   add_cluster(app, action);
   add_link(app, action);
   add_residency(app, action);
+  add_tier(app, action);
   add_quorum(app, action);
   add_metrics(app, action);
   add_check(app, action);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "audit/audit.h"
+#include "backup/tier_jobs.h"
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
@@ -19,6 +20,7 @@ void Broker::add_built_in_features() {
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));
   add_feature(make_schema_registry(*this));
+  add_feature(make_tier_jobs(*this));
   add_feature(make_audit(*this));
   add_feature(make_share_leader(*this));
 }

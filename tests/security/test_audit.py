@@ -39,7 +39,7 @@ NO_ADMIN_CHANGE = {
         WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary""",
     "what nodes report of themselves": """Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot
         AlterPartition BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
-        AssignReplicasToDirs UpdateRaftVoter ReportLinks""",
+        AssignReplicasToDirs UpdateRaftVoter ReportLinks ReportTier""",
 }
 # The same for the routes, besides those of GET.
 ROUTES_WITHOUT_CHANGE = {

@@ -112,6 +112,18 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kDeadLettersWaiting, Gravity::kDanger,
      "The group gets no new records of these partitions once their locks are used up.",
      "remove the cause; the broker goes on by itself"},
+    {broker::HealthKind::kTierStore, Gravity::kDanger,
+     "While the store fails, nothing is copied and no local record of a tiered topic is deleted, "
+     "so the disks fill. Consumers of older records wait.",
+     "remove the cause; the broker goes on by itself. `moldau tier status` shows what is not "
+     "copied, and `moldau tier check` what is damaged"},
+    {broker::HealthKind::kTierLag, Gravity::kWarning,
+     "A restore would lack more than moldau.tier.sync.ms of these partitions.",
+     "see `moldau tier status`; check the store's speed, and "
+     "remote.log.manager.copy.max.bytes.per.second"},
+    {broker::HealthKind::kTierBackup, Gravity::kWarning,
+     "A restore would bring back older settings, users, ACLs and groups' offsets.",
+     "remove the cause, then run `moldau tier sync`"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

@@ -49,10 +49,11 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
              (request.take_over ? ", taking over its objects" : ", copying its objects"));
   const bool whole = request.topics.empty();
   if (whole) co_await restore_settings(job, &old->backup);
+  if (whole && !job->stopped()) co_await restore_access(job, &old->backup);
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
-  if (whole && !job->stopped()) co_await restore_access(job, &old->backup);
+  if (whole && !job->stopped()) co_await restore_cluster_acls(job, &old->backup);
   if (job->stopped()) co_return Outcome<void>();
   job->audit("ended the restore of cluster " + request.from + ", with " +
              std::to_string(topics.size()) + " topic(s)");

@@ -28,8 +28,10 @@ rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old
 rt::Task<> restore_offsets(Job* job, const wire::TierBackup* backup, const RestoredTopics* topics);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
-// Users, quotas and ACLs. The caller may have no rights afterwards.
+// Users, quotas, and the ACLs that guard what is restored next.
 rt::Task<> restore_access(Job* job, const wire::TierBackup* backup);
+// The ACLs of the cluster itself. The caller may have no rights afterwards.
+rt::Task<> restore_cluster_acls(Job* job, const wire::TierBackup* backup);
 
 // Has the controller make a change in this broker's name. This broker's metadata has it then.
 rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(

@@ -114,6 +114,10 @@ bool guards_cluster(const metadata::AccessItem& item) {
   return acl != nullptr && acl->target.type == metadata::AclResource::kCluster;
 }
 
+bool denies(const metadata::AccessItem& item) {
+  return std::get<metadata::Acl>(item).entry.permission == metadata::AclPermission::kDeny;
+}
+
 std::string_view plural_of(const metadata::AccessItem& item) {
   constexpr std::array<std::string_view, 3> kNames = {"acls", "quotas", "users"};
   return kNames.at(item.index());
@@ -219,6 +223,7 @@ rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
       job->alarm(word::kNotRestored, "a user, quota or ACL", "this release cannot read it");
       continue;
     }
+    if (guards_cluster(*item)) continue;
     const auto here = metadata::find_item(*job->node()->image(), *item);
     if (here && metadata::encode_item(*here) != bytes.text()) {
       job->remark(word::kNotRestored, metadata::item_text(*item), "this cluster has its own");
@@ -227,15 +232,19 @@ rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
     }
   }
   co_await add_all_items(job, std::move(others), true);
-  // Those that deny come first, and those of the cluster last, in one change.
-  const auto last = std::ranges::stable_partition(acls, std::not_fn(guards_cluster));
-  std::vector<metadata::AccessItem> of_cluster(last.begin(), last.end());
-  acls.erase(last.begin(), last.end());
-  std::ranges::stable_partition(acls, [](const metadata::AccessItem& item) {
-    return std::get<metadata::Acl>(item).entry.permission == metadata::AclPermission::kDeny;
-  });
+  std::ranges::stable_partition(acls, denies);
   co_await add_all_items(job, std::move(acls), false);
-  co_await add_all_items(job, std::move(of_cluster), false);
+}
+
+rt::Task<> restore_cluster_acls(Job* job, const wire::TierBackup* backup) {
+  std::vector<metadata::AccessItem> acls;
+  for (const base::SharedBytes& bytes : backup->access) {
+    auto item = metadata::decode_item(bytes.text());
+    if (item && guards_cluster(*item)) acls.push_back(std::move(*item));
+  }
+  job->begin_phase("restoring the ACLs of the cluster", acls.size());
+  std::ranges::stable_partition(acls, denies);
+  co_await add_all_items(job, std::move(acls), false);
 }
 
 }  // namespace moldau::backup

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "config/memory_budget.h"
+#include "config/tier_settings.h"
 #include "config/tls_settings.h"
 #include "linker/commands.h"
 #include "links/filling_plan.h"
@@ -53,6 +54,26 @@ bool takes_anonymous(const config::Layers& layers, const config::Listener& liste
   }
   const auto wanted = config::listener_value(layers, listener, "ssl.client.auth");
   return !wanted || wanted->value != "required";
+}
+
+void add_store_copies(broker::BrokerServices& broker, const config::Layers& layers,
+                      std::vector<wire::DescribeResidencyResponse::Topic>& topics) {
+  const config::TierSettings tier = config::resolve_tier(layers);
+  if (!tier.enabled) return;
+  const broker::ImagePtr image = broker.image();
+  for (auto& told : topics) {
+    const metadata::Topic* topic = image->topic(told.name.view());
+    const config::Values& own = image->configs(metadata::ResourceType::kTopic, told.name.view());
+    if (topic == nullptr ||
+        !config::is_tiered(told.name.view(), config::resolve_topic(layers, own), true)) {
+      continue;
+    }
+    told.copies.push_back({.kind = "store",
+                           .place = broker.object_stores().url(),
+                           .region = tier.region,
+                           .partitions = static_cast<std::int32_t>(topic->partitions.size()),
+                           .allowed = config::Residency::of_topic(own).allows(tier.region)});
+  }
 }
 
 // Groups move back before the truncation, so that a table stays whole while it waits for them. They
@@ -272,12 +293,13 @@ rt::Task<wire::DescribeLinksResponse> LinkNode::describe(wire::DescribeLinksRequ
 }
 
 rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_topics) {
-  const broker::BrokerServices& broker = home_.broker();
+  broker::BrokerServices& broker = home_.broker();
   wire::DescribeResidencyResponse response;
   response.cluster_id = broker.cluster_id();
   response.topics = links::describe_copies(*broker.image(), all_topics);
   config::Layers layers = broker.config().layers;
   layers.set_dynamic({}, broker.image()->configs(metadata::ResourceType::kBroker, ""));
+  add_store_copies(broker, layers, response.topics);
   response.default_regions =
       config::Residency(layers.get(config::kDefaultResidencyKey).value_or("")).list();
   response.topics_without_rule =

@@ -10,6 +10,7 @@
 #include "client/admin.h"
 #include "client/group_admin.h"
 #include "client/internal/refusal.h"
+#include "client/tier_admin.h"
 #include "security/fork_ticket.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -65,6 +66,8 @@ class TopicFork {
   rt::Task<ClientResult<void>> plan_once();
   [[nodiscard]] ClientResult<void> settle_plan();
   rt::Task<ClientResult<void>> stage();
+  [[nodiscard]] bool is_in_tier() const { return std::ranges::any_of(plans_, &ForkPlan::in_tier); }
+  rt::Task<ClientResult<void>> copy_in_tier();
   rt::Task<> ask_stager(base::BrokerId broker);
   rt::Task<ClientResult<wire::StageForkResponse>> call_stager(
       base::BrokerId broker, std::vector<base::PartitionIndex> partitions, bool cancel);
@@ -157,6 +160,10 @@ ClientResult<void> TopicFork::settle_plan() {
     if (!is_inherited(key) || (key == "moldau.residency" && configs_.contains(key))) {
       return fail(ClientErrorKind::kUsage, "a fork cannot be given its own " + key);
     }
+    if (key == "remote.storage.enable" && is_in_tier() && value != "true") {
+      return fail(ClientErrorKind::kUsage,
+                  "the fork of a tiered topic is made inside the store, and so is tiered too");
+    }
     configs_[key] = value;
   }
   // During a reassignment some partitions have more, and a new topic's must have equally many.
@@ -183,7 +190,7 @@ ClientResult<void> TopicFork::settle_plan() {
                                   .compacted = plan.compacted,
                                   .lacking = {}});
     for (const base::BrokerId broker : plan.replicas) {
-      if (plan.end_offset == base::Offset(0)) continue;
+      if (plan.end_offset == base::Offset(0) || is_in_tier()) continue;
       if (rank(broker).second) {
         ticket_.lacking.emplace_back(plan.partition_index, broker);
       } else {
@@ -278,6 +285,36 @@ rt::Task<ClientResult<void>> TopicFork::stage() {
     if (CO_TRY(look_at_stagers())) co_return co_await leave_out_lacking();
     if (options_.progress) options_.progress(result_.bytes);
   }
+}
+
+// No replica stages anything: each begins where the fork's manifest ends.
+rt::Task<ClientResult<void>> TopicFork::copy_in_tier() {
+  wire::ManageTierRequest request =
+      tier_request(wire::TierCommand::kFork, cluster_->options().call_timeout);
+  wire::ManageTierRequest::Fork fork{.source_id = source_id_,
+                                     .name = options_.name,
+                                     .secret = ticket_.secret};
+  for (const ForkPlan& plan : plans_) {
+    fork.starts.push_back(plan.start_offset);
+    fork.ends.push_back(plan.end_offset);
+  }
+  request.fork = std::move(fork);
+  const auto tell = [this](const wire::ManageTierResponse& job) {
+    if (!options_.progress) return;
+    options_.progress({.total = static_cast<std::uint64_t>(job.steps_total),
+                       .copied = static_cast<std::uint64_t>(job.steps_done)});
+  };
+  const wire::ManageTierResponse made = CO_TRY(co_await run_tier_job(
+      cluster_, std::move(request), {.progress = tell, .token = options_.token}));
+  for (const auto& partition : made.partitions) {
+    const auto index = static_cast<std::size_t>(partition.partition_index.value());
+    if (index >= result_.partitions.size()) continue;
+    result_.partitions[index].start = partition.start_offset;
+    result_.partitions[index].aborted = partition.aborted;
+    result_.bytes.copied += static_cast<std::uint64_t>(partition.stored_bytes);
+  }
+  result_.bytes.total = result_.bytes.copied;
+  co_return ClientResult<void>();
 }
 
 // A replica may have staged other markers than the leader, when compaction has passed an open
@@ -420,7 +457,7 @@ rt::Task<ClientResult<std::vector<ForkedGroup>>> TopicFork::copy_offsets() {
 rt::Task<ClientResult<ForkResult>> TopicFork::run() {
   CO_TRY(co_await plan());
   if (options_.dry_run) co_return std::move(result_);
-  ClientResult<void> made = co_await stage();
+  ClientResult<void> made = co_await (is_in_tier() ? copy_in_tier() : stage());
   if (made) made = co_await create(false);
   if (made) {
     may_exist_ = true;

@@ -221,6 +221,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (context.by_link) return {};
   const metadata::Topic& topic = *view.image().topic(resource.name);
   if (auto error = check_wider_residency(view, topic, next); error.failed()) return error;
+  if (auto error = check_store_residency(view, resource.name, next, before); error.failed()) {
+    return error;
+  }
   return check_new_residency(view, topic, next);
 }
 

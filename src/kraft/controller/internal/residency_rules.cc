@@ -4,6 +4,8 @@
 
 #include "base/planted.h"
 #include "config/link_settings.h"
+#include "config/tier_settings.h"
+#include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "metadata/derived_topic.h"
 #include "wire/link_commands.h"
@@ -76,6 +78,25 @@ ApiError check_new_residency(const View& view, const metadata::Topic& topic,
                              reader.cluster_id + " --topic " + topic.name.value());
   }
   return {};
+}
+
+ApiError check_store_residency(const View& view, std::string_view topic, const config::Values& next,
+                               const config::Values& before) {
+  const config::Residency rule = config::Residency::of_topic(next);
+  if (!rule.restricts()) return {};
+  const config::Layers layers = view.layers();
+  const config::TierSettings tier = config::resolve_tier(layers);
+  const auto lies_outside = [&](const config::Values& settings) {
+    return config::is_tiered(topic, config::resolve_topic(layers, settings), tier.enabled) &&
+           !config::Residency::of_topic(settings).allows(tier.region);
+  };
+  // Where it does already, other settings must stay changeable.
+  if (!lies_outside(next) || lies_outside(before)) return {};
+  return against_residency(
+      "The store of tiered topics is in " + config::region_text(tier.region) +
+      " (moldau.tier.region of the controller), and the rule " + rule.rule_of(topic) +
+      " allows no copy there. Such a topic needs remote.storage.enable=false" +
+      (tier.region.empty() ? ", unless every node gets moldau.tier.region." : "."));
 }
 
 ApiError check_wider_residency(const View& view, const metadata::Topic& topic,

@@ -13,6 +13,7 @@
 #include "controller/internal/own_state.h"
 #include "controller/internal/schemas_guard.h"
 #include "controller/topic_name.h"
+#include "metadata/schemas_topic.h"
 #include "security/fork_ticket.h"
 
 namespace moldau::controller {
@@ -273,6 +274,11 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   if (topic.name.view() == config::kAuditTopic) {
     const auto valid = config::check_audit_topic(*configs, {});
     if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error());
+  }
+  // A restore has asked its broker for the store's region. The registry must have its topic.
+  if (!context.by_link && topic.name.view() != metadata::kSchemasTopic) {
+    auto error = check_store_residency(view, topic.name.view(), *configs, {});
+    if (error.failed()) return std::unexpected(std::move(error));
   }
   const config::Residency rule = config::Residency::of_topic(*configs);
   auto assignments = assignments_of(view, context, layers, topic, rule);
