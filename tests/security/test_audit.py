@@ -113,6 +113,8 @@ def change_topics(cluster):
     yield "CreatePartitions", "gave topic b more partitions"
     cluster.run("topic", "delete", "b")
     yield "DeleteTopics", "deleted topic b"
+    cluster.run("tier", "sync")
+    yield "ManageTier", "began a sync of the tier"
 
 
 def change_groups(cluster):
@@ -242,6 +244,7 @@ def test_every_api_is_accounted_for(folder):
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true", "super.users": "User:ANONYMOUS",
         "delegation.token.secret.key": "of-tokens",
+        "remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{folder}/store",
         "inter.broker.listener.name": "PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
         "listener.security.protocol.map":
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",

@@ -26,6 +26,7 @@ PLANTED = {"AlterConfigs request", "IncrementalAlterConfigs request", "CreateTop
            "ManageTier request",
            "DescribeConfigs response", "CreateTopics response", "ConfigRecord"}
 HARMLESS = {"AlterClientQuotas request", "DescribeClientQuotas response", "ClientQuotaRecord",
+            "ManageTier response",  # counts
             "PlanFork response", "VisitSource response",  # topic settings
             "StreamsGroupHeartbeat request", "StreamsGroupDescribe response"}  # and client tags
 
@@ -102,6 +103,7 @@ def test_no_output_shows_a_planted_secret(folder):
         "listener.security.protocol.map":
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
         "listener.name.users.plain.sasl.jaas.config": JAAS, "delegation.token.secret.key": MARK,
+        "remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{folder}/store",
         "moldau.audit.file": folder / "trail.jsonl"})
     node, cluster.users = cluster[1], f"127.0.0.1:{free_ports(1)[0]}"
     node.settings["listeners"] += f",USERS://{cluster.users}"
@@ -121,6 +123,9 @@ def test_no_output_shows_a_planted_secret(folder):
         run("topic", "fork", "t", "fork", status=0)
         plant_links(cluster, run, own)
         keys = plant_settings(cluster, run)
+        run("tier", "sync", status=0)
+        for path in folder.glob("store/*/backups/*"):
+            shown[str(path)] = path.read_text(errors="replace")
         node.stop()
         node.settings |= {key: MARK for key in keys if key != "sasl.jaas.config"}
         cluster.start()

@@ -135,7 +135,7 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest)
   }
   failure_.reset();
   co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce,
-                          std::bind_front(&Adopter::copy_nth, this));
+                          this, &Adopter::copy_nth);
   if (failure_) co_return std::unexpected(*failure_);
   if (job_->stopped()) co_return tiering::refusal("the job was stopped");
   CO_TRY(co_await to_.seal_pages(&manifest, writer));

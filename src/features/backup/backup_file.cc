@@ -17,7 +17,7 @@ namespace {
 
 // Frozen.
 constexpr std::string_view kBackupMagic = "MLDB";
-constexpr std::int16_t kBackupVersion = 0;
+constexpr std::int16_t kBackupVersion = 1;
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kChecksumAt = 6;
 constexpr std::size_t kFrameBytes = 10;

@@ -9,7 +9,7 @@
 #include "backup/backup_file.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
-#include "base/log.h"
+#include "base/trace.h"
 #include "base/result.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"

@@ -232,7 +232,7 @@ rt::Task<Outcome<void>> Check::run() {
   for (const std::string_view name : {"partitions", "segments", "bytes"}) job_->count(name, 0);
   job_->begin_phase("checking partitions", partitions_.size());
   co_await for_each_index(job_, partitions_.size(), kChecksAtOnce,
-                          std::bind_front(&Check::check_nth, this));
+                          this, &Check::check_nth);
   job_->count("read_bytes", read_bytes_);
   if (unread_segments_ > 0) {
     job_->remark(word::kNotRead, "records",

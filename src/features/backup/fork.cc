@@ -12,9 +12,16 @@
 namespace moldau::backup {
 namespace {
 
-rt::Task<> fork_partition(Job* job, const wire::ManageTierRequest::Fork* fork,
-                          Outcome<void>* outcome, std::size_t index) {
-  if (!*outcome) co_return;
+struct ForkCopy {
+  rt::Task<> copy_nth(std::size_t index);
+
+  Job* job = nullptr;
+  const wire::ManageTierRequest::Fork* fork = nullptr;
+  Outcome<void> outcome;
+};
+
+rt::Task<> ForkCopy::copy_nth(std::size_t index) {
+  if (!outcome) co_return;
   const std::string& cluster = job->node()->cluster_id();
   const base::PartitionIndex partition(static_cast<std::int32_t>(index));
   const base::TopicId id = security::fork_topic_id(fork->secret, fork->name);
@@ -26,7 +33,7 @@ rt::Task<> fork_partition(Job* job, const wire::ManageTierRequest::Fork* fork,
                            .start = fork->starts[index],
                            .end = fork->ends[index]});
   if (!manifest) {
-    *outcome = std::unexpected("partition " + std::to_string(index) + ": " + manifest.error());
+    outcome = std::unexpected("partition " + std::to_string(index) + ": " + manifest.error());
     co_return;
   }
   job->result().partitions.push_back(
@@ -63,10 +70,10 @@ rt::Task<Outcome<void>> prepare_fork(Job* job) {
   std::size_t bytes = 0;
   for (const auto& [id, goal] : goals) bytes += static_cast<std::size_t>(goal.last.stored_bytes);
   job->begin_phase("copying bytes", bytes);
-  Outcome<void> outcome;
+  ForkCopy copy{.job = job, .fork = &fork};
   co_await for_each_index(job, fork.ends.size(), kStoreCallsAtOnce,
-                          std::bind_front(&fork_partition, job, &fork, &outcome));
-  co_return outcome;
+                          &copy, &ForkCopy::copy_nth);
+  co_return copy.outcome;
 }
 
 }  // namespace moldau::backup

@@ -7,7 +7,6 @@
 #include "backup/backup_file.h"
 #include "backup/tiered.h"
 #include "controller_server/admin_changes.h"
-#include "rt/scope.h"
 #include "rt/sleep.h"
 #include "wire/tier_groups.h"
 
@@ -18,11 +17,6 @@ constexpr base::Milliseconds64 kJobPatienceMin = std::chrono::seconds(1);
 constexpr base::Milliseconds64 kJobPatienceMax = std::chrono::hours(24);
 // Of a finding, which may quote what clients have named.
 constexpr std::size_t kFindingBytesMax = 2'000;
-
-rt::Task<> work_on_next(Job* job, std::size_t* next, std::size_t count,
-                        const std::function<rt::Task<>(std::size_t)>* work) {
-  while (*next < count && !job->stopped()) co_await (*work)((*next)++);
-}
 
 }  // namespace
 
@@ -148,16 +142,6 @@ wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup, std:
     if (groups) summary.groups += static_cast<std::int32_t>(groups->groups.size());
   }
   return summary;
-}
-
-rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once,
-                          std::function<rt::Task<>(std::size_t)> work) {
-  std::size_t next = 0;
-  rt::Scope workers(job->loop());
-  for (std::size_t i = 0; i < std::min(count, at_once); ++i) {
-    workers.spawn(work_on_next(job, &next, count, &work));
-  }
-  co_await workers.join();
 }
 
 }  // namespace moldau::backup

@@ -2,10 +2,10 @@
 // and what it has found. Loop 0.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -14,6 +14,7 @@
 #include "apis/broker_services.h"
 #include "backup/backup_writer.h"
 #include "backup/shelf.h"
+#include "rt/scope.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
 #include "server/request_context.h"
@@ -88,9 +89,26 @@ class Job {
 [[nodiscard]] wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup,
                                                           std::int32_t life, base::Timestamp now);
 
+template <class Owner>
+using IndexedWork = rt::Task<> (Owner::*)(std::size_t);
+
+template <class Owner>
+rt::Task<> work_on_next(Job* job, std::size_t* next, std::size_t count, Owner* owner,
+                        IndexedWork<Owner> work) {
+  while (*next < count && !job->stopped()) co_await (owner->*work)((*next)++);
+}
+
 // Runs work(0) to work(count - 1), `at_once` of them at a time, until the job is stopped.
-rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once,
-                          std::function<rt::Task<>(std::size_t)> work);
+template <class Owner>
+rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once, Owner* owner,
+                          IndexedWork<Owner> work) {
+  std::size_t next = 0;
+  rt::Scope workers(job->loop());
+  for (std::size_t i = 0; i < std::min(count, at_once); ++i) {
+    workers.spawn(work_on_next(job, &next, count, owner, work));
+  }
+  co_await workers.join();
+}
 
 // The commands. An error ends one without a result.
 rt::Task<Outcome<void>> tell_status(Job* job);

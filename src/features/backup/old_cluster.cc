@@ -1,6 +1,7 @@
 #include "backup/old_cluster.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -234,7 +235,7 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   }
   job_->begin_phase("reading the manifests of topics", candidates_.size());
   co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce,
-                          std::bind_front(&OldClusterReader::read_nth, this));
+                          this, &OldClusterReader::read_nth);
   std::vector<StoredTopic> topics = settle();
   co_return OldCluster{.backup = std::move(backup_), .topics = std::move(topics)};
 }

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "controller/controller.h"
+#include "metadata/schemas_topic.h"
 #include "security/fork_ticket.h"
 #include "tier/names.h"
 
@@ -80,8 +81,8 @@ class TopicRestore {
   rt::Task<> begin_nth(std::size_t index);
   rt::Task<> adopt_nth(std::size_t index);
   rt::Task<Outcome<void>> raise_producer_ids();
-  rt::Task<> announce_nth(std::size_t first, std::size_t index);
-  rt::Task<> create(std::size_t first, std::size_t end);
+  rt::Task<> announce_nth(std::size_t index);
+  rt::Task<> create_upto(std::size_t end);
   rt::Task<> create_all();
   void tell(const Restoration& topic);
   rt::Task<> await_serving(const RestoredTopics* restored);
@@ -90,6 +91,7 @@ class TopicRestore {
   const OldCluster* old_;
   std::vector<Restoration> topics_;
   std::vector<std::pair<Restoration*, std::size_t>> partitions_;  // to adopt
+  std::size_t created_ = 0;  // of `topics_`: the controller was asked for those before
 };
 
 std::string TopicRestore::note_key(const Restoration& topic) const {
@@ -216,19 +218,19 @@ rt::Task<Outcome<void>> TopicRestore::raise_producer_ids() {
   }
 }
 
-rt::Task<> TopicRestore::announce_nth(std::size_t first, std::size_t index) {
-  Restoration& topic = topics_[first + index];
+rt::Task<> TopicRestore::announce_nth(std::size_t index) {
+  Restoration& topic = topics_[created_ + index];
   if (!topic.is_to_create()) co_return;
   topic.attempt.creating = true;
   if (auto noted = co_await write_note(&topic); !noted) topic.problem = noted.error();
 }
 
-rt::Task<> TopicRestore::create(std::size_t first, std::size_t end) {
-  co_await for_each_index(job_, end - first, kStoreCallsAtOnce,
-                          std::bind_front(&TopicRestore::announce_nth, this, first));
+rt::Task<> TopicRestore::create_upto(std::size_t end) {
+  co_await for_each_index(job_, end - created_, kStoreCallsAtOnce,
+                          this, &TopicRestore::announce_nth);
   std::vector<Restoration*> asked;
   std::vector<wire::ChangeLinksRequest::Change> changes;
-  for (std::size_t i = first; i < end && !job_->stopped(); ++i) {
+  for (std::size_t i = created_; i < end && !job_->stopped(); ++i) {
     if (!topics_[i].is_to_create()) continue;
     asked.push_back(&topics_[i]);
     changes.push_back(creation_of(topics_[i]));
@@ -250,16 +252,16 @@ rt::Task<> TopicRestore::create(std::size_t first, std::size_t end) {
 
 rt::Task<> TopicRestore::create_all() {
   job_->begin_phase("creating topics", topics_.size());
-  for (std::size_t first = 0; first < topics_.size() && !job_->stopped();) {
-    std::size_t end = first;
+  while (created_ < topics_.size() && !job_->stopped()) {
+    std::size_t end = created_;
     std::int32_t partitions = 0;
     do {
       partitions += topics_[end++].old().partitions;
-    } while (end < topics_.size() && end - first < kTopicsCreatedAtOnce &&
+    } while (end < topics_.size() && end - created_ < kTopicsCreatedAtOnce &&
              partitions + topics_[end].old().partitions <= kPartitionsCreatedAtOnce);
-    co_await create(first, end);
-    job_->step(end - first);
-    first = end;
+    co_await create_upto(end);
+    job_->step(end - created_);
+    created_ = end;
   }
 }
 
@@ -273,6 +275,11 @@ void TopicRestore::tell(const Restoration& topic) {
   }
   job_->count("topics");
   if (!old.tiered) job_->remark(word::kNotTiered, old.name.value(), "it is back without records");
+  if (old.name.view() == metadata::kSchemasTopic) {
+    job_->remark(word::kNote, subject,
+                 "records may name schemas that it has lost; unless a sync came last, POST "
+                 "/moldau/skip-ids to the registry before producers start");
+  }
   if (!old.in_force) {
     job_->remark(word::kNote, subject,
                  "it is newer than the backup, and has this cluster's default number of replicas");
@@ -326,7 +333,7 @@ rt::Task<> TopicRestore::await_serving(const RestoredTopics* restored) {
 rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
   job_->begin_phase("planning topics", topics_.size());
   co_await for_each_index(job_, topics_.size(), kStoreCallsAtOnce,
-                          std::bind_front(&TopicRestore::begin_nth, this));
+                          this, &TopicRestore::begin_nth);
   std::size_t bytes = 0;
   for (Restoration& topic : topics_) {
     if (!topic.is_to_create() || !topic.old().tiered) continue;
@@ -337,7 +344,7 @@ rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
   }
   job_->begin_phase(job_->request().take_over ? "taking over bytes" : "copying bytes", bytes);
   co_await for_each_index(job_, partitions_.size(), kStoreCallsAtOnce,
-                          std::bind_front(&TopicRestore::adopt_nth, this));
+                          this, &TopicRestore::adopt_nth);
   if (job_->stopped()) co_return RestoredTopics();
   job_->begin_phase("raising producer ids");
   CO_TRY(co_await raise_producer_ids());

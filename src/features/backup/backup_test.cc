@@ -1,0 +1,158 @@
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+
+#include "backup/backup_file.h"
+#include "backup/restore_plan.h"
+#include "config/link_settings.h"
+#include "metadata/delta.h"
+
+namespace moldau::backup {
+namespace {
+
+base::TopicId topic_id(std::uint64_t number) { return base::TopicId({.msb = 7, .lsb = number}); }
+
+class BackupTest : public testing::Test {
+ protected:
+  void apply(wire::MetadataRecord record) {
+    metadata::Delta delta(image_);
+    ASSERT_TRUE(delta.apply({.record = std::move(record)}));
+    image_ = delta.image();
+  }
+  void add_broker(std::int32_t id, std::string rack = "eu") {
+    wire::RegisterBrokerRecord record;
+    record.broker_id = base::BrokerId(id);
+    record.rack = std::move(rack);
+    record.fenced = false;
+    record.log_dirs = {base::DirectoryId({.msb = 9, .lsb = static_cast<std::uint64_t>(id)})};
+    apply(std::move(record));
+  }
+  void set(std::int8_t type, std::string resource, std::string name, std::string value) {
+    apply(wire::ConfigRecord{.resource_type = type,
+                             .resource_name = std::move(resource),
+                             .name = std::move(name),
+                             .value = std::move(value)});
+  }
+  void add_tiered_topic(const std::string& name, std::uint64_t id) {
+    apply(wire::TopicRecord{.name = base::TopicName(name), .topic_id = topic_id(id)});
+    set(2, name, "remote.storage.enable", "true");
+  }
+  std::expected<TopicPlan, std::string> plan(const OldTopic& old, std::string region = "eu") {
+    return plan_topic(old, {.image = &image_, .layers = &layers_, .store_region = region});
+  }
+  OldTopic old_topic(config::Values settings) {
+    return {.name = base::TopicName("orders"),
+            .partitions = 1,
+            .replicas = 3,
+            .settings = settings,
+            .in_force = retention_in_force(layers_, settings),
+            .tiered = true,
+            .highest_epoch = base::LeaderEpoch(4)};
+  }
+
+  metadata::Image image_;
+  config::Layers layers_;
+};
+
+TEST_F(BackupTest, HoldsNoPasswordOfABrokerOrALink) {
+  set(4, "1", "listener.name.users.ssl.key.password", "secret");
+  set(4, "", "some.plugin.key", "secret");
+  set(4, "", "log.retention.ms", "1000");
+  set(config::kLinkResourceType, "in", "sasl.jaas.config", "secret");
+  set(config::kLinkResourceType, "in", "ledger.1", "secret");
+  set(config::kLinkResourceType, "in", "source", "far:9092");
+  const base::SharedBytes object = to_object(backup_of(image_, layers_, nullptr)).value();
+  EXPECT_FALSE(object.text().contains("secret"));
+  EXPECT_TRUE(object.text().contains("far:9092"));
+  EXPECT_TRUE(object.text().contains("log.retention.ms"));
+  EXPECT_TRUE(object.text().contains("sasl.jaas.config"));
+}
+
+TEST_F(BackupTest, RefusesEveryCutAndEveryChangedByte) {
+  add_broker(1);
+  add_tiered_topic("orders", 1);
+  const wire::TierBackup backup = backup_of(image_, layers_, nullptr);
+  const base::SharedBytes object = to_object(backup).value();
+  EXPECT_EQ(from_object<wire::TierBackup>(object).value(), backup);
+  for (std::size_t at = 0; at < object.size(); ++at) {
+    EXPECT_FALSE(from_object<wire::TierBackup>(object.slice(0, at))) << at;
+    std::string changed(object.text());
+    changed[at] ^= 1;
+    EXPECT_FALSE(from_object<wire::TierBackup>(base::SharedBytes::copy_of(changed))) << at;
+  }
+}
+
+TEST_F(BackupTest, IsNotContinuedByAnEmptiedClusterNorByOlderMetadata) {
+  add_broker(1);
+  const metadata::Image emptied = image_;
+  EXPECT_TRUE(continues(backup_of(image_, layers_, nullptr), emptied, base::Offset(0)));
+  add_tiered_topic("orders", 1);
+  wire::TierBackup backup = backup_of(image_, layers_, nullptr);
+  backup.metadata_offset = base::Offset(50);
+  EXPECT_TRUE(continues(backup, image_, base::Offset(50)));
+  EXPECT_FALSE(continues(backup, image_, base::Offset(49)));
+  EXPECT_FALSE(continues(backup, emptied, base::Offset(500)));
+}
+
+TEST_F(BackupTest, RemembersDeletedTopics) {
+  add_tiered_topic("orders", 1);
+  const wire::TierBackup first = backup_of(image_, layers_, nullptr);
+  apply(wire::RemoveTopicRecord{.topic_id = topic_id(1)});
+  const wire::TierBackup second = backup_of(image_, layers_, &first);
+  EXPECT_EQ(backup_of(image_, layers_, &second).deleted_topics, std::vector{topic_id(1)});
+}
+
+TEST_F(BackupTest, KeepsTheRetentionThatTheOldDefaultsGave) {
+  add_broker(1);
+  layers_.file["log.retention.ms"] = "-1";
+  OldTopic old = old_topic({});
+  EXPECT_FALSE(plan(old)->settings.contains("retention.ms"));
+  layers_.file.clear();
+  EXPECT_EQ(plan(old)->settings.at("retention.ms"), "-1");
+  old.in_force.reset();
+  EXPECT_EQ(plan(old)->settings.at("retention.ms"), "-1");
+  old.settings["retention.ms"] = "5";
+  EXPECT_EQ(plan(old)->settings.at("retention.ms"), "5");
+}
+
+TEST_F(BackupTest, FitsATopicToFewerBrokers) {
+  add_broker(1);
+  const TopicPlan made = plan(old_topic({{"min.insync.replicas", "2"}})).value();
+  EXPECT_EQ(made.replicas, 1);
+  EXPECT_EQ(made.settings.at("min.insync.replicas"), "1");
+  EXPECT_EQ(made.settings.at("moldau.fork.epoch"), "5");
+  EXPECT_EQ(made.changes.size(), 2U);
+}
+
+TEST_F(BackupTest, ObeysResidency) {
+  add_broker(1, "us");
+  const OldTopic old = old_topic({{"moldau.residency", "eu"}});
+  EXPECT_TRUE(plan(old).error().contains("broker.rack"));
+  add_broker(2, "eu");
+  EXPECT_EQ(plan(old)->replicas, 1);
+  EXPECT_TRUE(plan(old, "us").error().contains("moldau.tier.region"));
+  EXPECT_TRUE(plan(old, "").error().contains("moldau.tier.region"));
+}
+
+TEST_F(BackupTest, KeepsAFencedTopicFencedAndEndsAMerge) {
+  add_broker(1);
+  EXPECT_EQ(plan(old_topic({{"moldau.link.state", "fenced"}}))->settings.at("moldau.link.state"),
+            "fenced");
+  EXPECT_FALSE(
+      plan(old_topic({{"moldau.link.merged", "true"}}))->settings.contains("moldau.link.merged"));
+  TopicPlan mirror = plan(old_topic({{"moldau.link.state", "mirror"}})).value();
+  EXPECT_TRUE(mirror.settings.contains("moldau.link.state"));
+  end_mirroring(mirror);
+  EXPECT_FALSE(mirror.settings.contains("moldau.link.state"));
+}
+
+TEST_F(BackupTest, LeavesTheDefaultsOfAClusterWithTopicsAlone) {
+  add_broker(1);
+  EXPECT_EQ(why_not_for_all_brokers("log.retention.ms", "1", image_, false), "");
+  EXPECT_NE(why_not_for_all_brokers("log.retention.ms", "1", image_, true), "");
+  EXPECT_NE(why_not_for_all_brokers("min.insync.replicas", "2", image_, false), "");
+}
+
+}  // namespace
+}  // namespace moldau::backup

@@ -1,0 +1,93 @@
+"""Tiered topics beside forks, mirrors and residency."""
+
+from harness import expect, thorough
+from sites import Site, found
+
+COLD = ["retention.ms=-1", "local.retention.ms=1", "segment.bytes=1048576"]
+# Three segments.
+LARGE = [f"{number:0100000}" for number in range(25)]
+
+
+def test_a_fork_at_a_time_that_is_only_in_the_tier(folder):
+    with Site(folder, "site") as site:
+        site.tiered("orders", 2, *COLD)
+        site.write("orders", [f'{{"value": "{value}", "partition": 0, "timestamp": {1000 + value}}}'
+                              for value in range(10)], "--json-lines")
+        site.write("orders", LARGE, "-p", 0)
+        site.tier("sync")
+        site.wait_until_cold("orders")
+        site.write("orders", ["not copied yet"], "-p", 0)
+        refusal = site.run("topic", "fork", "orders", "no", "--config",
+                           "remote.storage.enable=false", status=None)
+        expect(refusal.returncode != 0 and "tiered too" in refusal.stderr, refusal.stderr)
+        site.run("topic", "fork", "orders", "then", "--at", "@1004")
+        site.run("topic", "fork", "orders", "now")
+        whole = site.read("orders")
+        site.run("topic", "delete", "orders")
+        site.write("then", ["next"], "-p", 0)
+        expect(site.read("then") == ["0", "1", "2", "3", "4", "next"], "the fork of then")
+        expect(site.read("now") == whole and len(whole) == 36, "the fork of now")
+        site.tier("sync")
+        site.tier("check")
+
+
+@thorough
+def test_a_compacted_topic_forks_on_the_disks(folder):
+    with Site(folder, "site") as site, Site(folder, "new") as new:
+        site.tiered("table", 1, "cleanup.policy=compact")
+        site.write("table", ["a:1", "b:2"], "-K", ":")
+        site.run("topic", "fork", "table", "copy")
+        site.tier("sync")
+        new.restore(site, "--topic", "copy")
+        expect(new.topics() == {"copy"} and new.read("copy") == ["1", "2"], "the restored fork")
+
+
+@thorough
+def test_a_mirror_gets_the_history_tiers_for_itself_and_is_restored(folder):
+    with Site(folder, "source") as source:
+        source.tiered("orders", 1, *COLD)
+        source.write("orders", LARGE)
+        source.tier("sync")
+        source.wait_until_cold("orders")
+        with Site(folder, "mirror") as mirror:
+            mirror.run("link", "create", "in", "--source", source.bootstrap, "--topics", "orders")
+            mirror.wait("all is mirrored", lambda: mirror.read("orders") == LARGE)
+            expect(mirror.setting("orders", "remote.storage.enable") == "false"
+                   and mirror.setting("orders", "local.retention.ms") == "-2", "no key is copied")
+            mirror.run("config", "set", "topic", "orders", "remote.storage.enable=true",
+                       "local.retention.ms=2")
+            mirror.tier("sync")
+            mirror.wait_until_cold("orders")
+            expect(mirror.setting("orders", "local.retention.ms") == "2", "its own keys stay")
+            mirror.lose()
+        source.write("orders", ["later"])
+        with Site(folder, "new") as new:
+            new.restore(mirror, "--take-over")
+            expect(new.run("produce", "orders", text="no\n", status=None).returncode != 0,
+                   "it is still a mirror")
+            new.run("link", "resume", "in")
+            new.wait("the mirror goes on", lambda: new.read("orders") == [*LARGE, "later"])
+
+
+def test_residency_holds_for_the_store(folder):
+    def refused(site, *arguments):
+        done = site.run(*arguments, status=1)
+        expect("moldau.tier.region" in done.stdout + done.stderr, done.stderr)
+
+    with (Site(folder, "eu", 1, {"broker.rack": "eu", "moldau.tier.region": "uk"}) as eu,
+          Site(folder, "unset", 1, {"broker.rack": "eu"}) as unset):
+        refused(unset, "topic", "create", "no", "--config", "moldau.residency=eu", "--config",
+                "remote.storage.enable=true")
+        eu.create_topic("local", 1, "--config", "moldau.residency=eu")
+        refused(eu, "config", "set", "topic", "local", "remote.storage.enable=true")
+        eu.tiered("patients", 1, "moldau.residency=eu,uk")
+        refused(eu, "config", "set", "topic", "patients", "moldau.residency=eu")
+        stores = [(topic["name"], copy["region"], copy["allowed"])
+                  for topic in eu.query("residency", "report")["topics"]
+                  for copy in topic["copies"] if copy["kind"] == "store"]
+        expect(stores == [("patients", "uk", True)], stores)
+        eu.write("patients", ["ann"])
+        eu.tier("sync")
+        result = unset.restore(eu, status=1)
+        expect("moldau.tier.region" in found(result, "not-restored", "patients")[0], result)
+        expect(unset.topics() == {"local"} and unset.objects("*.log") == [], "nothing is copied")
