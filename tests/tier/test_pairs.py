@@ -69,6 +69,18 @@ def test_a_mirror_gets_the_history_tiers_for_itself_and_is_restored(folder):
             new.wait("the mirror goes on", lambda: new.read("orders") == [*LARGE, "later"])
 
 
+@thorough
+def test_a_share_group_reads_the_tier_and_is_restored(folder):
+    with Site(folder, "old") as old, Site(folder, "new") as new:
+        old.tiered("jobs", 1, *COLD)
+        old.write("jobs", LARGE)
+        old.run("group", "reset", "workers", "--share", "-t", "jobs", "--to", 3, "--execute")
+        old.tier("sync")
+        expect(new.restore(old)["counts"]["groups"] == 1, "the share group is restored")
+        taken = new.run("consume", "jobs", "--share-group", "workers", "-n", 22).stdout.splitlines()
+        expect(taken == LARGE[3:], "it goes on at its start offset, in the store")
+
+
 def test_residency_holds_for_the_store(folder):
     def refused(site, *arguments):
         done = site.run(*arguments, status=1)

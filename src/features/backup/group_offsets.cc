@@ -1,13 +1,18 @@
 #include "backup/group_offsets.h"
 
+#include <algorithm>
+#include <chrono>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
+#include "apis/share/share_work.h"
 #include "backup/backup_file.h"
 #include "backup/tiered.h"
+#include "base/result.h"
 #include "config/residency.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
@@ -24,6 +29,7 @@ using KeptGroup = wire::TierGroups::Group;
 constexpr std::int16_t kOffsetsVersion = 9;
 // So that the records of one commit fit into a batch, with the longest metadata.
 constexpr std::size_t kOffsetsInCommitMax = 100;
+constexpr base::Duration kShareStartPatience = std::chrono::seconds(5);
 
 broker::GroupCaller backup_caller() { return {.version = kOffsetsVersion, .client_id = "tier"}; }
 
@@ -57,6 +63,47 @@ void keep_offsets(broker::ApiContext& shard, coord::OffsetFetchResponseGroup fet
   }
 }
 
+// The start offsets that a share group has chosen, by partition. On its coordinator's loop.
+rt::Task<std::expected<std::vector<coord::ShareStart>, ErrorCode>> share_starts_of(
+    broker::Located at, base::GroupId group) {
+  const broker::GroupDriver* driver = at.shard->groups().find(at.id);
+  if (driver == nullptr) co_return std::unexpected(ErrorCode::kNotCoordinator);
+  const coord::GroupCoordinator* reader = CO_TRY(driver->reader());
+  const auto places = reader->share_partitions(group).value_or(std::vector<base::TopicIdPartition>());
+  std::vector<coord::ShareStart> starts;
+  for (std::span<const base::TopicIdPartition> rest = places; !rest.empty();) {
+    const auto some = rest.first(std::min(rest.size(), broker::kSharePartitionsAtOnceMax));
+    rt::CallAll<broker::ShareStateResult> calls(at.shard->loop());
+    for (const base::TopicIdPartition& place : some) {
+      calls.add(at.shard->loop(), at.shard->share_states().summarize(
+                                      {group, place.topic_id, place.partition}, kShareStartPatience));
+    }
+    const std::vector<broker::ShareStateResult> results = co_await calls;
+    for (std::size_t i = 0; i < some.size(); ++i) {
+      const ErrorCode error = results[i].error;
+      if (error == ErrorCode::kUnknownTopicOrPartition || error == ErrorCode::kInvalidRequest) continue;
+      if (error != ErrorCode::kNone) co_return std::unexpected(ErrorCode::kCoordinatorNotAvailable);
+      if (results[i].state.start_offset < base::Offset(0)) continue;
+      starts.push_back({.place = some[i], .offset = results[i].state.start_offset});
+    }
+    rest = rest.subspan(some.size());
+  }
+  co_return starts;
+}
+
+void keep_starts(const metadata::Image& image, const std::vector<coord::ShareStart>& starts,
+                 KeptGroup& group) {
+  for (const coord::ShareStart& start : starts) {
+    const metadata::Topic* topic = image.topic(start.place.topic_id);
+    if (topic == nullptr) continue;
+    if (group.topics.empty() || group.topics.back().topic_id != topic->id) {
+      group.topics.push_back({.name = topic->name, .topic_id = topic->id});
+    }
+    group.topics.back().partitions.push_back(
+        {.partition_index = start.place.partition, .offset = start.offset});
+  }
+}
+
 rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Located at) {
   broker::ApiContext* shard = at.shard;
   // A deposed coordinator lacks the commits that its successor has taken.
@@ -74,15 +121,17 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
   wire::TierGroups groups;
   for (const auto& one : listed.groups) {
     KeptGroup group{.group_id = one.group_id, .shares = one.protocol_type == "share"};
-    if (!group.shares) {
+    if (group.shares) {
+      const auto starts = CO_TRY(co_await share_starts_of(at, one.group_id));
+      keep_starts(*shard->image(), starts, group);
+    } else {
       auto fetched = co_await broker::serve_group(*shard, at.id, backup_caller(),
                                                   all_offsets_of(one.group_id), false);
       if (fetched.error_code == ErrorCode::kGroupIdNotFound) continue;
       if (fetched.error_code != ErrorCode::kNone) co_return std::unexpected(fetched.error_code);
       keep_offsets(*shard, std::move(fetched), group);
-      if (group.topics.empty()) continue;
     }
-    groups.groups.push_back(std::move(group));
+    if (!group.topics.empty()) groups.groups.push_back(std::move(group));
   }
   co_return groups;
 }
@@ -114,7 +163,29 @@ std::vector<wire::OffsetCommitRequest> commits_for(
   return commits;
 }
 
+rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group) {
+  if (!broker::why_no_share_groups(*at.shard).empty()) co_return ErrorCode::kUnsupportedVersion;
+  const auto present = co_await share_starts_of(at, group.group_id);
+  if (!present) co_return present.error();
+  std::set<base::TopicIdPartition> has;
+  for (const coord::ShareStart& start : *present) has.insert(start.place);
+  coord::ShareReset reset;
+  for (const auto& topic : group.topics) {
+    for (const auto& partition : topic.partitions) {
+      const base::TopicIdPartition place{topic.topic_id, partition.partition_index};
+      if (has.insert(place).second) reset.starts.push_back({place, partition.offset});
+    }
+  }
+  if (reset.starts.empty()) co_return ErrorCode::kNone;
+  std::ranges::sort(reset.starts, {}, &coord::ShareStart::place);
+  const broker::ShareChange change = co_await broker::change_share_group(
+      at.shard, {.group_id = group.group_id, .what = std::move(reset)});
+  co_return change.failures.empty() ? change.outcome.error_code
+                                    : change.failures.begin()->second.error;
+}
+
 rt::Task<ErrorCode> fill_group_here(broker::Located at, KeptGroup group) {
+  if (group.shares) co_return co_await fill_share_group_here(at, std::move(group));
   const auto present = co_await broker::serve_group(*at.shard, at.id, backup_caller(),
                                                     all_offsets_of(group.group_id), false);
   if (present.error_code != ErrorCode::kNone) co_return present.error_code;

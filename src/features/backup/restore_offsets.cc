@@ -56,12 +56,7 @@ std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
       continue;
     }
     for (wire::TierGroups::Group& group : groups->groups) {
-      if (group.shares) {
-        job.remark(word::kNotRestored, "share group " + group.group_id.value(),
-                   "it begins by share.auto.offset.reset; set its offsets with moldau group reset");
-      } else if (fit_to_topics(job, group, topics)) {
-        fillings.push_back({.group = std::move(group)});
-      }
+      if (fit_to_topics(job, group, topics)) fillings.push_back({.group = std::move(group)});
     }
   }
   return fillings;
@@ -113,7 +108,7 @@ rt::Task<std::size_t> fill_once(Job* job, std::vector<Filling>* fillings) {
 }
 
 std::string filling_problem(wire::ErrorCode error) {
-  if (error == wire::ErrorCode::kUnknownMemberId) {
+  if (error == wire::ErrorCode::kUnknownMemberId || error == wire::ErrorCode::kNonEmptyGroup) {
     return "it has members in this cluster; stop them, and run the restore again";
   }
   if (error == wire::ErrorCode::kCoordinatorNotAvailable) {
