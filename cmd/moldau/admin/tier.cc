@@ -78,10 +78,10 @@ boost::json::object tier_document(const TierResult& result) {
                                            {"text", finding.text},
                                            {"safe", !finding.unsafe}});
   }
-  return {{"safe", client::is_safe(result)},      {"store", result.store},
-          {"cluster_id", result.cluster_id},      {"sync_ms", result.sync_ms.count()},
-          {"backups", std::move(backups)},        {"partitions", std::move(partitions)},
-          {"counts", std::move(counts)},          {"findings", std::move(findings)}};
+  return {{"safe", client::is_safe(result)}, {"store", result.store},
+          {"cluster_id", result.cluster_id}, {"sync_ms", result.sync_ms.count()},
+          {"backups", std::move(backups)},   {"partitions", std::move(partitions)},
+          {"counts", std::move(counts)},     {"findings", std::move(findings)}};
 }
 
 void print_tier_clusters(const TierResult& result) {

@@ -134,8 +134,7 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest)
     }
   }
   failure_.reset();
-  co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce,
-                          this, &Adopter::copy_nth);
+  co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce, this, &Adopter::copy_nth);
   if (failure_) co_return std::unexpected(*failure_);
   if (job_->stopped()) co_return tiering::refusal("the job was stopped");
   CO_TRY(co_await to_.seal_pages(&manifest, writer));
@@ -174,8 +173,9 @@ rt::Task<Outcome<tier::Manifest>> adopt(Job* job, Adoption terms) {
   Adopter adopter(job, std::move(terms));
   for (int attempts = 1;; ++attempts) {
     auto manifest = co_await adopter.attempt();
-    const bool raced = !manifest && (manifest.error().kind == objects::Error::Kind::kAbsent ||
-                                     manifest.error().kind == objects::Error::Kind::kConditionFailed);
+    const bool raced =
+        !manifest && (manifest.error().kind == objects::Error::Kind::kAbsent ||
+                      manifest.error().kind == objects::Error::Kind::kConditionFailed);
     if (!raced || attempts == kAdoptionAttemptsMax) co_return outcome_of(std::move(manifest));
   }
 }

@@ -1,5 +1,6 @@
-// Gives a partition that does not exist yet the records of another, inside the store: the first step
-// of a restore and of a fork. The new manifest is written last, so the step can be repeated. Loop 0.
+// Gives a partition that does not exist yet the records of another, inside the store: the first
+// step of a restore and of a fork. The new manifest is written last, so the step can be repeated.
+// Loop 0.
 #pragma once
 
 #include <cstdint>

@@ -9,8 +9,8 @@
 #include "backup/backup_file.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
-#include "base/trace.h"
 #include "base/result.h"
+#include "base/trace.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
@@ -82,7 +82,7 @@ base::Timestamp offsets_time(const wire::TierBackup& backup) {
 }
 
 BackupWriter::BackupWriter(broker::BrokerServices& node)
-    : node_(&node), writing_(node.loop0()), changed_(node.loop0()), scope_(node.loop0()) {}
+    : node_(&node), changed_(node.loop0()), scope_(node.loop0()) {}
 
 bool BackupWriter::is_due_here() const {
   const broker::ImagePtr image = node_->image();
@@ -118,7 +118,7 @@ rt::Task<> BackupWriter::keep_writing() {
     began = loop.now();
     outdated_ = false;
     const auto silent = co_await write({.token = scope_.token()});
-    outdated_ = outdated_ || !silent || !silent->empty();
+    outdated_ = outdated_ || (silent && !silent->empty());
   }
   running_ = false;
 }
@@ -144,12 +144,11 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.metadata_offset = offset;
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
   if (!CO_TRY(co_await shelf.append(life, std::move(backup)))) co_return std::nullopt;
-  if (silent.empty()) written_ = time;
+  if (silent.empty()) written_ = std::max(written_, time);
   co_return std::move(silent);
 }
 
 rt::Task<Outcome<std::vector<std::int32_t>>> BackupWriter::write(objects::Limit limit) {
-  const auto turn = co_await writing_.lock();
   std::string problem = "other brokers have written a backup first, again and again";
   for (int race = 0; race < kBackupRacesMax; ++race) {
     auto written = co_await write_once(limit);
@@ -168,6 +167,8 @@ rt::Task<Outcome<std::vector<std::int32_t>>> BackupWriter::write(objects::Limit 
     }
     problem_ = problem;
     ++failures_;
+    outdated_ = true;
+    changed_.notify_all();
   }
   co_return std::unexpected(std::move(problem));
 }
@@ -176,9 +177,9 @@ void BackupWriter::check_health(broker::Health& health) const {
   if (!running_) return;
   const base::Milliseconds64 age(node_->loop0().wall_now().value() - written_.value());
   if (problem_.empty() && age <= overdue_after(*node_)) return;
-  health.add(broker::HealthKind::kTierBackup, store_of(*node_).url(),
-             problem_.empty() ? "the store is slow, or a group coordinator does not respond"
-                              : problem_);
+  health.add(
+      broker::HealthKind::kTierBackup, store_of(*node_).url(),
+      problem_.empty() ? "the store is slow, or a group coordinator does not respond" : problem_);
 }
 
 broker::MetricFamilies BackupWriter::metrics() const {
@@ -188,8 +189,8 @@ broker::MetricFamilies BackupWriter::metrics() const {
        "Age of the last whole backup of the metadata and the groups' offsets, on the broker that "
        "writes them."},
       {"moldau_tier_backup_failures_total", "Backups that did not reach the store."}};
-  families[0].add({}, static_cast<double>(node_->loop0().wall_now().value() - written_.value()) /
-                          1000);
+  families[0].add({},
+                  static_cast<double>(node_->loop0().wall_now().value() - written_.value()) / 1000);
   families[1].add({}, failures_);
   return families;
 }

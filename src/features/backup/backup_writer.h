@@ -47,7 +47,6 @@ class BackupWriter {
   rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> write_once(objects::Limit limit);
 
   broker::BrokerServices* node_;
-  rt::Mutex writing_;
   rt::Signal changed_;
   broker::ImagePtr seen_;  // as of the last change that a restore would notice
   bool outdated_ = false;

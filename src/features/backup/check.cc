@@ -231,8 +231,7 @@ rt::Task<Outcome<void>> Check::run() {
   partitions_.assign(all.begin(), all.end());
   for (const std::string_view name : {"partitions", "segments", "bytes"}) job_->count(name, 0);
   job_->begin_phase("checking partitions", partitions_.size());
-  co_await for_each_index(job_, partitions_.size(), kChecksAtOnce,
-                          this, &Check::check_nth);
+  co_await for_each_index(job_, partitions_.size(), kChecksAtOnce, this, &Check::check_nth);
   job_->count("read_bytes", read_bytes_);
   if (unread_segments_ > 0) {
     job_->remark(word::kNotRead, "records",

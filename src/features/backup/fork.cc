@@ -36,13 +36,12 @@ rt::Task<> ForkCopy::copy_nth(std::size_t index) {
     outcome = std::unexpected("partition " + std::to_string(index) + ": " + manifest.error());
     co_return;
   }
-  job->result().partitions.push_back(
-      {.topic = fork->name,
-       .partition_index = partition,
-       .start_offset = manifest->start,
-       .end_offset = manifest->end,
-       .stored_bytes = static_cast<std::int64_t>(manifest->bytes()),
-       .aborted = static_cast<std::int32_t>(manifest->open.size())});
+  job->result().partitions.push_back({.topic = fork->name,
+                                      .partition_index = partition,
+                                      .start_offset = manifest->start,
+                                      .end_offset = manifest->end,
+                                      .stored_bytes = static_cast<std::int64_t>(manifest->bytes()),
+                                      .aborted = static_cast<std::int32_t>(manifest->open.size())});
 }
 
 }  // namespace
@@ -71,8 +70,7 @@ rt::Task<Outcome<void>> prepare_fork(Job* job) {
   for (const auto& [id, goal] : goals) bytes += static_cast<std::size_t>(goal.last.stored_bytes);
   job->begin_phase("copying bytes", bytes);
   ForkCopy copy{.job = job, .fork = &fork};
-  co_await for_each_index(job, fork.ends.size(), kStoreCallsAtOnce,
-                          &copy, &ForkCopy::copy_nth);
+  co_await for_each_index(job, fork.ends.size(), kStoreCallsAtOnce, &copy, &ForkCopy::copy_nth);
   co_return copy.outcome;
 }
 

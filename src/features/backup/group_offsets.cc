@@ -69,19 +69,22 @@ rt::Task<std::expected<std::vector<coord::ShareStart>, ErrorCode>> share_starts_
   const broker::GroupDriver* driver = at.shard->groups().find(at.id);
   if (driver == nullptr) co_return std::unexpected(ErrorCode::kNotCoordinator);
   const coord::GroupCoordinator* reader = CO_TRY(driver->reader());
-  const auto places = reader->share_partitions(group).value_or(std::vector<base::TopicIdPartition>());
+  const auto places =
+      reader->share_partitions(group).value_or(std::vector<base::TopicIdPartition>());
   std::vector<coord::ShareStart> starts;
   for (std::span<const base::TopicIdPartition> rest = places; !rest.empty();) {
     const auto some = rest.first(std::min(rest.size(), broker::kSharePartitionsAtOnceMax));
     rt::CallAll<broker::ShareStateResult> calls(at.shard->loop());
     for (const base::TopicIdPartition& place : some) {
-      calls.add(at.shard->loop(), at.shard->share_states().summarize(
-                                      {group, place.topic_id, place.partition}, kShareStartPatience));
+      calls.add(at.shard->loop(),
+                at.shard->share_states().summarize({group, place.topic_id, place.partition},
+                                                   kShareStartPatience));
     }
     const std::vector<broker::ShareStateResult> results = co_await calls;
     for (std::size_t i = 0; i < some.size(); ++i) {
       const ErrorCode error = results[i].error;
-      if (error == ErrorCode::kUnknownTopicOrPartition || error == ErrorCode::kInvalidRequest) continue;
+      if (error == ErrorCode::kUnknownTopicOrPartition || error == ErrorCode::kInvalidRequest)
+        continue;
       if (error != ErrorCode::kNone) co_return std::unexpected(ErrorCode::kCoordinatorNotAvailable);
       if (results[i].state.start_offset < base::Offset(0)) continue;
       starts.push_back({.place = some[i], .offset = results[i].state.start_offset});
@@ -136,8 +139,8 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
   co_return groups;
 }
 
-std::vector<wire::OffsetCommitRequest> commits_for(
-    const KeptGroup& group, const coord::OffsetFetchResponseGroup& present) {
+std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
+                                                   const coord::OffsetFetchResponseGroup& present) {
   std::set<base::TopicPartition> has;
   for (const auto& topic : present.topics) {
     for (const auto& partition : topic.partitions) {

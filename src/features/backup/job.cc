@@ -22,7 +22,10 @@ constexpr std::size_t kFindingBytesMax = 2'000;
 
 Job::Job(broker::BrokerServices& node, broker::RequestContext caller,
          wire::ManageTierRequest request)
-    : node_(&node), caller_(std::move(caller)), request_(std::move(request)), transfers_(node.loop0(), kStoreCallsAtOnce) {
+    : node_(&node),
+      caller_(std::move(caller)),
+      request_(std::move(request)),
+      transfers_(node.loop0(), kStoreCallsAtOnce) {
   // The job outlives the request.
   caller_.peer_gone = {};
   caller_.next_request = {};
@@ -130,8 +133,8 @@ wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup, std:
       .life = life,
       .time = backup.time,
       .offsets_time = offsets_time(backup),
-      .age_ms = base::Milliseconds64(std::max<std::int64_t>(
-          now.value() - std::max<std::int64_t>(backup.time.value(), 0), 0))};
+      .age_ms = base::Milliseconds64(
+          std::max<std::int64_t>(now.value() - std::max<std::int64_t>(backup.time.value(), 0), 0))};
   for (const auto& topic : backup.topics) {
     if (is_clusters_own(topic.name.view())) continue;
     ++summary.topics;

@@ -55,7 +55,8 @@ class Job {
   void stop() { stop_.request_stop(); }
   [[nodiscard]] bool stopped() const { return stop_.stop_requested(); }
   // Between two looks at something. False when the job is stopped, or the deadline is over.
-  rt::Task<bool> pause(base::Instant deadline, base::Duration time = std::chrono::milliseconds(100));
+  rt::Task<bool> pause(base::Instant deadline,
+                       base::Duration time = std::chrono::milliseconds(100));
 
   void begin_phase(std::string name, std::size_t steps = 0);
   void step(std::size_t count = 1) { result_.steps_done += static_cast<std::int64_t>(count); }

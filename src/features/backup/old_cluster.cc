@@ -97,8 +97,8 @@ rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
   const objects::Page all = CO_TRY(co_await list_all(job_->store(), prefix_, true, job_->limit()));
   for (const std::string& folder : all.folders) {
     const base::TopicId id(base::Uuid::parse(folder_name(folder)).value_or(base::Uuid()));
-    const bool known = id.is_zero() || strangers_.contains(id) ||
-                       job_->node()->image()->topic(id) != nullptr;
+    const bool known =
+        id.is_zero() || strangers_.contains(id) || job_->node()->image()->topic(id) != nullptr;
     if (known && !found.contains(id)) continue;
     found[id].stored.topic.id = id;
     found[id].in_store = true;
@@ -196,11 +196,13 @@ std::vector<StoredTopic> OldClusterReader::settle() {
     }
     const auto [at, added] = by_name.try_emplace(topic.name, candidate.stored);
     if (added) continue;
-    const auto age = [](const StoredTopic& one) { return std::pair(!one.topic.in_force, one.synced); };
+    const auto age = [](const StoredTopic& one) {
+      return std::pair(!one.topic.in_force, one.synced);
+    };
     if (age(candidate.stored) > age(at->second)) std::swap(candidate.stored, at->second);
-    job_->remark(word::kNote, "topic " + name,
-                 "an older topic of this name, with the id " + topic.id.to_string() +
-                     ", counts as deleted");
+    job_->remark(
+        word::kNote, "topic " + name,
+        "an older topic of this name, with the id " + topic.id.to_string() + ", counts as deleted");
   }
   std::vector<StoredTopic> topics;
   for (auto& [name, stored] : by_name) topics.push_back(std::move(stored));
@@ -234,8 +236,8 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
                 "the store has no backup of the metadata that can be used");
   }
   job_->begin_phase("reading the manifests of topics", candidates_.size());
-  co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce,
-                          this, &OldClusterReader::read_nth);
+  co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce, this,
+                          &OldClusterReader::read_nth);
   std::vector<StoredTopic> topics = settle();
   co_return OldCluster{.backup = std::move(backup_), .topics = std::move(topics)};
 }

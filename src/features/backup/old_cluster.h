@@ -22,7 +22,7 @@ struct StoredTopic {
 };
 
 struct OldCluster {
-  wire::TierBackup backup;  // empty when there is none
+  wire::TierBackup backup;          // empty when there is none
   std::vector<StoredTopic> topics;  // that the job is about, by name
 };
 

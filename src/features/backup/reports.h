@@ -1,4 +1,5 @@
-// ReportTier, on both sides: what jobs and the writer of backups ask of the brokers of their cluster.
+// ReportTier, on both sides: what jobs and the writer of backups ask of the brokers of their
+// cluster.
 #pragma once
 
 #include <map>

@@ -26,7 +26,8 @@ rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
     const wire::ErrorCode error = response ? response->error_code : wire::ErrorCode::kNotController;
     if (error == wire::ErrorCode::kNotController && co_await job->pause(deadline)) continue;
     const wire::ChangeLinksResponse::Result failed{
-        .error_code = error == wire::ErrorCode::kNone ? wire::ErrorCode::kUnknownServerError : error,
+        .error_code =
+            error == wire::ErrorCode::kNone ? wire::ErrorCode::kUnknownServerError : error,
         .error_message = "the controller has not confirmed it: " +
                          (response ? wire::to_string(error) : response.error().message)};
     co_return std::vector(request.changes.size(), failed);

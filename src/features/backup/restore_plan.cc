@@ -104,7 +104,8 @@ std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewC
   });
   if (old.tiered) {
     plan.settings[std::string(metadata::kRemoteStorageKey)] = "true";
-    plan.settings["moldau.fork.epoch"] = std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
+    plan.settings["moldau.fork.epoch"] =
+        std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
   }
   plan_links(plan);
   plan_retention(plan, old, cluster);

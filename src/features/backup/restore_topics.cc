@@ -1,6 +1,6 @@
 // A restored topic gets its manifests first, under the id that it is going to have. A note in the
-// store says which id that is, so that a later run goes on with the copies, and tells the topic from
-// another of its name.
+// store says which id that is, so that a later run goes on with the copies, and tells the topic
+// from another of its name.
 #include <algorithm>
 #include <array>
 #include <iterator>
@@ -137,7 +137,8 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
       topic->exists = topic->id() == present->id;
       if (topic->exists) co_return Outcome<void>();
     }
-    co_return std::unexpected("this cluster already has a topic of that name, which stays as it is");
+    co_return std::unexpected(
+        "this cluster already has a topic of that name, which stays as it is");
   }
   topic->plan = CO_TRY(plan_topic(old, {.image = image.get(),
                                         .layers = &node->publisher().layers(),
@@ -226,8 +227,8 @@ rt::Task<> TopicRestore::announce_nth(std::size_t index) {
 }
 
 rt::Task<> TopicRestore::create_upto(std::size_t end) {
-  co_await for_each_index(job_, end - created_, kStoreCallsAtOnce,
-                          this, &TopicRestore::announce_nth);
+  co_await for_each_index(job_, end - created_, kStoreCallsAtOnce, this,
+                          &TopicRestore::announce_nth);
   std::vector<Restoration*> asked;
   std::vector<wire::ChangeLinksRequest::Change> changes;
   for (std::size_t i = created_; i < end && !job_->stopped(); ++i) {
@@ -245,8 +246,8 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
       asked[i]->exists = job_->node()->image()->topic(asked[i]->id()) != nullptr;
     } while (made && !asked[i]->exists && co_await job_->pause(deadline));
     if (asked[i]->exists) continue;
-    asked[i]->problem = made ? "it was created, but this broker does not see it"
-                             : results[i].error_message;
+    asked[i]->problem =
+        made ? "it was created, but this broker does not see it" : results[i].error_message;
   }
 }
 
@@ -284,7 +285,8 @@ void TopicRestore::tell(const Restoration& topic) {
     job_->remark(word::kNote, subject,
                  "it is newer than the backup, and has this cluster's default number of replicas");
   }
-  for (const std::string& change : topic.plan.changes) job_->remark(word::kChanged, subject, change);
+  for (const std::string& change : topic.plan.changes)
+    job_->remark(word::kChanged, subject, change);
   for (std::size_t i = 0; i < topic.attempt.partitions.size(); ++i) {
     const auto& partition = topic.attempt.partitions[i];
     job_->result().partitions.push_back(
@@ -332,8 +334,7 @@ rt::Task<> TopicRestore::await_serving(const RestoredTopics* restored) {
 
 rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
   job_->begin_phase("planning topics", topics_.size());
-  co_await for_each_index(job_, topics_.size(), kStoreCallsAtOnce,
-                          this, &TopicRestore::begin_nth);
+  co_await for_each_index(job_, topics_.size(), kStoreCallsAtOnce, this, &TopicRestore::begin_nth);
   std::size_t bytes = 0;
   for (Restoration& topic : topics_) {
     if (!topic.is_to_create() || !topic.old().tiered) continue;
@@ -343,8 +344,8 @@ rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
     }
   }
   job_->begin_phase(job_->request().take_over ? "taking over bytes" : "copying bytes", bytes);
-  co_await for_each_index(job_, partitions_.size(), kStoreCallsAtOnce,
-                          this, &TopicRestore::adopt_nth);
+  co_await for_each_index(job_, partitions_.size(), kStoreCallsAtOnce, this,
+                          &TopicRestore::adopt_nth);
   if (job_->stopped()) co_return RestoredTopics();
   job_->begin_phase("raising producer ids");
   CO_TRY(co_await raise_producer_ids());

@@ -1,6 +1,6 @@
 // The backups of one cluster id in the store: CLUSTER-ID/backups/LIFE-NUMBER. A life is one cluster
-// that has had the id. No object is ever replaced, and a cluster removes only those of its own life.
-// One loop.
+// that has had the id. No object is ever replaced, and a cluster removes only those of its own
+// life. One loop.
 #pragma once
 
 #include <cstddef>

@@ -94,14 +94,16 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
     job->alarm(word::kBehind, fmt::format("__consumer_offsets-{}", index),
                "its coordinator does not respond, so the backup has its groups' older offsets");
   }
-  if (auto told = co_await tell_backup(job); !told) job->alarm(word::kStore, "backup", told.error());
+  if (auto told = co_await tell_backup(job); !told)
+    job->alarm(word::kStore, "backup", told.error());
 }
 
 }  // namespace
 
 rt::Task<Outcome<void>> tell_status(Job* job) {
   job->begin_phase("asking the leaders");
-  if (auto told = co_await tell_backup(job); !told) job->alarm(word::kStore, "backup", told.error());
+  if (auto told = co_await tell_backup(job); !told)
+    job->alarm(word::kStore, "backup", told.error());
   Goals goals = tiered_partitions(*job);
   std::vector<base::TopicId> topics;
   for (const auto& [id, goal] : goals) {

@@ -63,7 +63,8 @@ std::optional<Refusal> check_fork(const ApiContext& shard, const RequestContext&
 std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& context,
                                  const wire::ManageTierRequest& request) {
   const auto command = static_cast<TierCommand>(request.command);
-  if (command == TierCommand::kFork && request.fork) return check_fork(shard, context, *request.fork);
+  if (command == TierCommand::kFork && request.fork)
+    return check_fork(shard, context, *request.fork);
   const bool looks = command == TierCommand::kStatus || command == TierCommand::kListClusters;
   if (!shard.authorizer().authorize(context, looks ? Operation::kDescribe : Operation::kAlter,
                                     broker::ResourceType::kCluster, broker::kClusterResource)) {

@@ -291,9 +291,8 @@ rt::Task<ClientResult<void>> TopicFork::stage() {
 rt::Task<ClientResult<void>> TopicFork::copy_in_tier() {
   wire::ManageTierRequest request =
       tier_request(wire::TierCommand::kFork, cluster_->options().call_timeout);
-  wire::ManageTierRequest::Fork fork{.source_id = source_id_,
-                                     .name = options_.name,
-                                     .secret = ticket_.secret};
+  wire::ManageTierRequest::Fork fork{
+      .source_id = source_id_, .name = options_.name, .secret = ticket_.secret};
   for (const ForkPlan& plan : plans_) {
     fork.starts.push_back(plan.start_offset);
     fork.ends.push_back(plan.end_offset);

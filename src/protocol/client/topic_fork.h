@@ -1,6 +1,6 @@
 // Makes a topic that has another one's committed records up to a time, at the same offsets. The
-// source's replicas stage the files, or its store copies the objects; one CreateTopics request then makes the fork, so whoever
-// crashes, it is whole or absent. One loop.
+// source's replicas stage the files, or its store copies the objects; one CreateTopics request then
+// makes the fork, so whoever crashes, it is whole or absent. One loop.
 #pragma once
 
 #include <cstdint>

@@ -150,7 +150,8 @@ ApiError check_residency(const View& view, std::string_view topic, const config:
 // An error when the settings have a new rule, and a copy of the topic lies outside of its regions.
 ApiError check_new_residency(const View& view, const metadata::Topic& topic,
                              const config::Values& settings);
-// An error when the settings would make a topic tiered whose rule does not allow the store's region.
+// An error when the settings would make a topic tiered whose rule does not allow the store's
+// region.
 ApiError check_store_residency(const View& view, std::string_view topic, const config::Values& next,
                                const config::Values& before);
 // An error when the settings widen or lift the rule, and a link would restore it.
