@@ -213,7 +213,10 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
     const std::string& name = topic.name.value();
     const bool deletes =
         text_of_topic(facts, name, "cleanup.policy").find("delete") != std::string::npos;
-    if (deletes && number_of_topic(facts, name, "retention.ms") == -1 &&
+    const bool spares_disk = text_of_topic(facts, name, "remote.storage.enable") == "true" &&
+                             (number_of_topic(facts, name, "local.retention.ms") >= 0 ||
+                              number_of_topic(facts, name, "local.retention.bytes") >= 0);
+    if (deletes && !spares_disk && number_of_topic(facts, name, "retention.ms") == -1 &&
         number_of_topic(facts, name, "retention.bytes") == -1) {
       endless.add(facts, name, "retention.ms");
     }

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "config/audit_topic.h"
 #include "config/link_settings.h"
+#include "config/tier_settings.h"
 #include "metadata/access_item.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
@@ -83,7 +84,7 @@ rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics)
     job->remark(word::kNotRestored, name + of, "a backup holds no passwords; set it again");
   }
   for (const auto& setting : resource->settings) {
-    if (setting.name == "moldau.tier.id" || job->stopped()) continue;
+    if (setting.name == config::kTierIdKey || job->stopped()) continue;
     const broker::ImagePtr image = job->node()->image();
     const config::Values& here = image->configs(type, resource->name);
     const auto present = here.find(setting.name);

@@ -97,7 +97,7 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   if (shard->replicas().tier() == nullptr) {
     told.problem = "the tier is off on its leader, " + leader;
   } else if (!partition->failure().empty()) {
-    told.problem = leader + " does not serve it: " + partition->failure();
+    told.problem = leader + " does not serve it: " + std::string(partition->failure());
   }
   if (tiered == nullptr) co_return told;
   if (copy_now) tiered->copy_now();

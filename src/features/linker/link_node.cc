@@ -11,6 +11,7 @@
 #include "linker/commands.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
+#include "objects/stores.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 
