@@ -118,16 +118,14 @@ rt::Task<objects::Result<void>> Check::tell_orphans(const tiering::Archive* arch
   for (const tier::Segment& segment : manifest.segments) named(segment.id);
   for (const tier::Garbage& garbage : manifest.garbage) {
     named(garbage.id);
-    if (garbage.kind == tier::Garbage::Kind::kPageAndSegments) {
-      manifest.pages.push_back({.id = garbage.id, .segments = 0});
-    }
+    if (garbage.kind != tier::Garbage::Kind::kPageAndSegments) continue;
+    job_->remark(word::kNotRead, name, "no orphans were looked for, because it is deleting pages");
+    co_return objects::Result<void>();
   }
   for (const tier::PageRef& page : manifest.pages) {
     named(page.id);
-    const auto read = co_await archive->read_page(page);
-    // The segments of a page that is being deleted cannot be told from orphans.
-    if (!read) co_return objects::Result<void>();
-    for (const tier::Segment& segment : read->segments) named(segment.id);
+    const tier::Page read = CO_TRY(co_await archive->read_page(page));
+    for (const tier::Segment& segment : read.segments) named(segment.id);
   }
   const base::Timestamp young = job_->loop().wall_now() - kYoungObjectMs;
   for (const auto& [key, entry] : listed) {

@@ -77,6 +77,7 @@ class TopicRestore {
  private:
   [[nodiscard]] std::string note_key(const Restoration& topic) const;
   rt::Task<Outcome<void>> write_note(Restoration* topic);
+  rt::Task<Outcome<void>> check_not_deleted(const Restoration* topic);
   rt::Task<Outcome<void>> begin(Restoration* topic);
   rt::Task<> begin_nth(std::size_t index);
   rt::Task<> adopt_nth(std::size_t index);
@@ -119,6 +120,23 @@ rt::Task<Outcome<void>> TopicRestore::write_note(Restoration* topic) {
   co_return Outcome<void>();
 }
 
+// The objects may still be there, and be deleted in a moment.
+rt::Task<Outcome<void>> TopicRestore::check_not_deleted(const Restoration* topic) {
+  for (const Attempt& attempt : topic->note.attempts) {
+    if (!attempt.take_over || !attempt.creating) continue;
+    const base::TopicId id = security::fork_topic_id(attempt.secret, topic->old().name);
+    const tiering::Archive archive = job_->archive(
+        tier::partition_prefix(job_->node()->cluster_id(), {id, base::PartitionIndex(0)}));
+    const tier::Manifest manifest = CO_TRY(outcome_of(co_await archive.load())).manifest;
+    if (manifest.state == tier::State::kLive && manifest.leader_epoch == base::kNoLeaderEpoch) {
+      continue;
+    }
+    co_return std::unexpected(
+        "an earlier restore has taken its objects over, for a topic that this cluster has no more");
+  }
+  co_return Outcome<void>();
+}
+
 rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
   const OldTopic& old = topic->old();
   auto object = co_await job_->store()->get(note_key(*topic), job_->limit());
@@ -140,6 +158,7 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
     co_return std::unexpected(
         "this cluster already has a topic of that name, which stays as it is");
   }
+  CO_TRY(co_await check_not_deleted(topic));
   topic->plan = CO_TRY(plan_topic(old, {.image = image.get(),
                                         .layers = &node->publisher().layers(),
                                         .store_region = store_region(node->shard(0))}));
