@@ -335,6 +335,23 @@ constexpr Shown kShown[] = {
 // of a node in storage/compaction_test.cc, that it hears of a change and slow requests below, the
 // rate of moves and cordoned directories in handlers/log_dirs_test.cc.
 constexpr std::string_view kShownElsewhere[] = {
+    // tests/tier/test_tiered_topics.py
+    "local.retention.bytes",
+    "local.retention.ms",
+    "log.local.retention.bytes",
+    "log.local.retention.ms",
+    "log.remote.copy.lag.bytes",
+    "log.remote.copy.lag.ms",
+    "moldau.tier.id",
+    "remote.copy.lag.bytes",
+    "remote.copy.lag.ms",
+    "remote.fetch.max.wait.ms",
+    "remote.list.offsets.request.timeout.ms",
+    "remote.log.copy.disable",
+    "remote.log.delete.on.disable",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.fetch.max.bytes.per.second",
+    "remote.storage.enable",
     // tests/registry/test_checked_topics.py
     "moldau.schema.key",
     "moldau.schema.subject",

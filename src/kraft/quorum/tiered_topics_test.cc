@@ -40,6 +40,8 @@ TEST(TieredTopics, ADirectoryWithOneIsRefused) {
   const auto on = history_tiered(" TRUE");
   EXPECT_TRUE(start_after({topic, on}).starts_with("the topic history is in"));
   EXPECT_EQ(start_after({topic, on}, "other-0"), "");
+  const wire::FeatureLevelRecord own_tier{.name = "moldau.version", .feature_level = 5};
+  EXPECT_EQ(start_after({own_tier, topic, on}), "");
   EXPECT_EQ(start_after({topic, on, history_tiered("false")}), "");
   EXPECT_EQ(start_after({topic, on, wire::RemoveTopicRecord{.topic_id = kHistoryId}, topic}), "");
 }

@@ -28,7 +28,7 @@ std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start
   return refusal(std::move(what) + ", and this replica has only the offsets from " +
                  text(local_start) +
                  " on. Put the objects back, or give up the older records with `moldau topic "
-                 "delete-records`");
+                 "trim`");
 }
 
 }  // namespace

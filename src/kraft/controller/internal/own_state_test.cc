@@ -10,8 +10,8 @@ namespace {
 class OwnState : public ControllerTest {
  protected:
   // As the earlier releases formatted it.
-  OwnState()
-      : ControllerTest(settings(), {.metadata_version = metadata::metadata_version_of(30)}) {}
+  explicit OwnState(Settings with = settings())
+      : ControllerTest(std::move(with), {.metadata_version = metadata::metadata_version_of(30)}) {}
 
   enum class Runs : std::uint8_t { kThis, kFourthRelease, kThirdRelease, kFirstRelease, kKafka };
 
@@ -147,6 +147,62 @@ TEST_F(OwnState, OfSchemasAndOfLinksComeAndGoInAnyOrder) {
   ASSERT_TRUE(set_link("a:9092"));
   delete_named("a");
   EXPECT_EQ(own_level(), 3);
+}
+
+class OwnTier : public OwnState {
+ protected:
+  OwnTier() : OwnState(with_tier()) {}
+
+  static Settings with_tier() {
+    Settings with = settings();
+    with.layers.file["remote.log.storage.system.enable"] = "true";
+    return with;
+  }
+  std::string create_tiered(const std::string& name) {
+    return create(name, 1, 1, {{"remote.storage.enable", "true"}})
+        .topics.at(0)
+        .error_message.value_or("");
+  }
+  std::string set_store(std::optional<std::string> id) {
+    wire::IncrementalAlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = std::to_underlying(metadata::ResourceType::kBroker);
+    resource.configs.push_back({.name = "moldau.tier.id",
+                                .config_operation = static_cast<std::int8_t>(id ? 0 : 1),
+                                .value = id});
+    return serve(request).responses.at(0).error_message.value_or("");
+  }
+};
+
+TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
+  start_broker(1);
+  ASSERT_EQ(create_tiered("a"), "");
+  EXPECT_EQ(own_level(), 5);
+  EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
+  EXPECT_TRUE(update(0, 3).contains("The topic a is tiered"));
+  ASSERT_EQ(set_store("one"), "");
+  EXPECT_TRUE(set_store("two").contains("has a store already"));
+  delete_named("a");
+  EXPECT_TRUE(update(0, 3).contains("moldau.tier.id"));
+  ASSERT_EQ(set_store(std::nullopt), "");
+  ASSERT_EQ(update(0, 3), "");
+  ASSERT_TRUE(broker_joins(2, Runs::kFourthRelease));
+  EXPECT_TRUE(create_tiered("a").contains("needs moldau.version 5"));
+  EXPECT_TRUE(set_store("one").contains("needs moldau.version 5"));
+}
+
+TEST_F(OwnTier, NeverAdoptsATopicOfKafkasTier) {
+  start_broker(1);
+  create("theirs", 1);
+  append({{.record = wire::ConfigRecord{.resource_type = 2,
+                                        .resource_name = "theirs",
+                                        .name = "remote.storage.enable",
+                                        .value = "true"},
+           .version = 0}});
+  for (const std::string& error : {create_tiered("ours"), set_store("one"), update(5, 1)}) {
+    EXPECT_TRUE(error.contains("theirs is in Apache Kafka's tiered storage")) << error;
+  }
+  EXPECT_EQ(own_level(), 0);
 }
 
 TEST_F(OwnState, IsRefusedBesideKafka) {
