@@ -52,16 +52,35 @@ def expect_all(cluster, topic, count):
     expect(got == committed(count), f"{len(got)} records from {got[:1]} to {got[-1:]}")
 
 
-def offset(cluster, topic, which):
-    """ListOffsets 11, which the client's library lacks."""
-    host, port = cluster.leader(topic).bootstrap.split(":")
-    request = (struct.pack(">hhihbibb", 2, 11, 1, -1, 0, -1, 0, 2) + bytes([len(topic) + 1])
-               + topic.encode() + struct.pack(">biiqbbib", 2, 0, -1, which, 0, 0, 30_000, 0))
+def call(node, request):
+    host, port = node.bootstrap.split(":")
     with socket.create_connection((host, int(port)), timeout=WAIT_SECONDS_MAX) as connection:
         connection.sendall(struct.pack(">i", len(request)) + request)
         response = connection.makefile("rb")
-        body = response.read(struct.unpack(">i", response.read(4))[0])
-    error, _, found, _ = struct.unpack(">hqqi", body[-25:-3])
+        return response.read(struct.unpack(">i", response.read(4))[0])
+
+
+def fetch(node, positions, wait_ms=0):
+    """Whether one Fetch 4 brings records, for each topic from its offset on."""
+    request = struct.pack(">hhihiiiibi", 1, 4, 1, -1, -1, wait_ms, 1, 1 << 24, 0, len(positions))
+    for topic, position in positions.items():
+        request += struct.pack(f">h{len(topic)}siiqi", len(topic), topic.encode(), 1, 0, position,
+                               1 << 20)
+    body, at, brought = call(node, request), 12, {}
+    for topic in positions:
+        at += 2 + len(topic) + 4
+        _, error, _, _, _, size = struct.unpack_from(">ihqqii", body, at)
+        expect(error == 0, f"{topic} has the error {error}")
+        brought[topic] = size > 0
+        at += 30 + size
+    return brought
+
+
+def offset(cluster, topic, which):
+    """ListOffsets 11, which the client's library lacks. -1 after an error."""
+    request = (struct.pack(">hhihbibb", 2, 11, 1, -1, 0, -1, 0, 2) + bytes([len(topic) + 1])
+               + topic.encode() + struct.pack(">biiqbbib", 2, 0, -1, which, 0, 0, 30_000, 0))
+    error, _, found, _ = struct.unpack(">hqqi", call(cluster.leader(topic), request)[-25:-3])
     return found if error == 0 else -1
 
 
@@ -135,6 +154,29 @@ def test_an_s3_server_that_fails_delays_only_the_readers_of_its_records(folder):
             expect(numbers_from(reader) == committed(1500), "the reader that has waited")
             wait_until_offloaded(cluster, "t")
             cluster.wait("the lag ends", lambda: findings(node, "tier-lag") == 0)
+
+
+@thorough
+def test_a_slow_store_holds_up_no_local_partition_of_a_fetch(folder):
+    with S3Server(folder) as s3, Proxy(s3, delay=0.1) as proxy:
+        with Cluster(folder, 1, {**ON, **s3.settings(proxy), "moldau.cores": 1}) as cluster:
+            node = cluster[1]
+            create(cluster, "t", {key: TIERED[key] for key in TIERED if "local" not in key})
+            create(cluster, "local", {})
+            cluster.run("produce", "local", text="one\n")
+            client(cluster, "write", "t", 0, 1800)
+            cluster.run("config", "set", "broker", "all", "log.local.retention.bytes=1",
+                        "remote.fetch.max.wait.ms=50000")
+            wait_until_offloaded(cluster, "t")
+            expect(fetch(node, {"t": 1000}) == {"t": True}, "it has not waited for the download")
+            proxy.rule = proxy.stall
+            brought = fetch(node, {"t": 0, "local": 0}, wait_ms=100_000)
+            expect(brought == {"t": False, "local": True}, brought)
+            cluster.run("config", "set", "broker", "all", "remote.fetch.max.wait.ms=1",
+                        "remote.list.offsets.request.timeout.ms=1")
+            cluster.wait("the settings hold", lambda: fetch(node, {"t": 0}) == {"t": False})
+            expect(offset(cluster, "t", 0) == -1, "a search without the store")
+            proxy.heal()
 
 
 @thorough

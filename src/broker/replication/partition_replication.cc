@@ -8,6 +8,7 @@
 #include "replication/partition.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
+#include "replication/tiered_partitions.h"
 #include "storage/tier_access.h"
 
 namespace moldau::broker {
@@ -195,6 +196,7 @@ rt::Task<storage::Result<void>> Partition::truncate(Truncation truncation) {
              topic_, id_.partition, truncation.end, core().high_watermark());
   }
   state_.step(Event::kTruncate);
+  if (tier_ != nullptr) tier_->role_changed();  // It has to catch up again.
   const storage::Result<void> truncated = co_await truncate_log(truncation);
   state_.step(Event::kTruncated);
   apply(core().step(replica::LogChanged{log_offsets()}, now()));

@@ -24,7 +24,7 @@ constexpr base::Duration kProofPauseMin = std::chrono::milliseconds(100);
 constexpr base::Duration kProofPauseMax = std::chrono::seconds(2);
 // Neither the marker nor the list of deleted topics is read more often.
 constexpr base::Duration kStoreLookMin = std::chrono::seconds(1);
-constexpr base::Duration kReportEvery = std::chrono::seconds(1);
+constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
 
 rt::Task<> begin_on_loop(ReplicaManager* replicas) {
   static_cast<void>(replicas->tiered_partitions());
@@ -139,7 +139,8 @@ class TierHost final : public Feature {
   }
 
   rt::Task<> report() {
-    while (co_await rt::sleep_for(loop(), kReportEvery, scope_.token())) {
+    while (co_await rt::sleep_for(loop(), std::min(look_interval(), kReportPauseMax),
+                                  scope_.token())) {
       health_ = (co_await gather()).health;
     }
   }

@@ -59,8 +59,6 @@ void TierAccess::release() const {
   internal::LogState& log = *log_->state_;
   if (!log.tier->lent) return;
   const internal::UseOfLog use(log);
-  // Only a clean stop leaves files as a later load expects them.
-  if (log.names_synced != log.names_version || log.epochs_saved != log.epochs_version) return;
   log_->let_go();
   if (!log.prepared || log.wanted) log.tier->lent = false;
 }

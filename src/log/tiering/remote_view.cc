@@ -308,10 +308,20 @@ RemoteView::Step<std::optional<storage::TimedRange>> RemoteView::find_chunk(
   return std::nullopt;
 }
 
+// So that the timeout of a search covers the download of what it has found.
+RemoteView::Step<std::optional<storage::TimedRange>> RemoteView::with_chunk(
+    Step<std::optional<storage::TimedRange>> found) {
+  const std::optional<storage::TimedRange> range = TRY(std::move(found));
+  if (!range) return range;
+  const storage::OffsetRange& offsets = range->offsets;
+  TRY(try_read({.from = offsets.from, .upto = offsets.upto, .bytes_max = 1}, offsets.upto, false));
+  return range;
+}
+
 rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::first_at(
     storage::OffsetRange range, base::Timestamp time) {
   co_return co_await complete<std::optional<storage::TimedRange>>(
-      [&] { return find_chunk(range, time); }, tier_->settings().search_timeout);
+      [&] { return with_chunk(find_chunk(range, time)); }, tier_->settings().search_timeout);
 }
 
 // Pages that lie wholly in the range give a time that the result must reach, so that few are read.
@@ -319,7 +329,7 @@ rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::latest
     storage::OffsetRange range) {
   std::optional<storage::TimedRange> best;
   const auto attempt = [&]() -> Step<std::optional<storage::TimedRange>> {
-    if (range.from >= range.upto) return best;
+    if (range.from >= range.upto) return with_chunk(best);
     TRY(cover(range));
     base::Timestamp least(0);
     for (const tier::PageRef& page : manifest_->pages) {
@@ -334,7 +344,7 @@ rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::latest
       range.from = found->offsets.upto;
       if (range.from >= range.upto) break;
     }
-    return best;
+    return with_chunk(best);
   };
   co_return co_await complete<std::optional<storage::TimedRange>>(attempt,
                                                                   tier_->settings().search_timeout);

@@ -73,6 +73,8 @@ class RemoteView final : public storage::RemotePart,
   // Raises range.from as it passes chunks.
   [[nodiscard]] Step<std::optional<storage::TimedRange>> find_chunk(storage::OffsetRange& range,
                                                                     base::Timestamp time);
+  [[nodiscard]] Step<std::optional<storage::TimedRange>> with_chunk(
+      Step<std::optional<storage::TimedRange>> found);
 
   Tier* tier_;
   base::TopicIdPartition id_;

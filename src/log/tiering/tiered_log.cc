@@ -11,8 +11,6 @@
 namespace moldau::tiering {
 namespace {
 
-// What a new leader cuts off stays for an operator to rescue.
-constexpr std::int64_t kCutKeptMs = 7 * 86'400'000LL;
 constexpr std::int64_t kGarbageDelayMsMax = 365 * 86'400'000LL;
 constexpr std::size_t kExpiredPagesAtOnce = 8;
 constexpr std::size_t kGarbageAtOnce = 64;
@@ -289,7 +287,7 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     tier_->loop().mark("manifest cut by a new leader");
     const CutTerms terms{.end = common,
                          .writer = visit->facts.epoch,
-                         .garbage_due = tier_->loop().wall_now() + kCutKeptMs};
+                         .garbage_due = tier_->loop().wall_now() + tier::kRescueMs};
     stored = CO_TRY(co_await visit->store().cut(std::move(stored), terms));
   }
   if (stored.end >= local_start || log_->log_start_offset() >= local_start) co_return stored;
@@ -340,6 +338,8 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
   };
   if (tier::Expiry(manifest(), terms()).is_due(manifest())) {
     CO_TRY(co_await claim(visit));
+    // What is known of the uncopied bytes of a log that is not loaded may be too much.
+    if (manifest().end < log_->end_offset()) CO_TRY(of_log(co_await access_.load()));
     tier::Manifest next = manifest();
     tier::Expiry expiry(next, terms());
     for (std::size_t pages = 0; pages < kExpiredPagesAtOnce && expiry.needs_page(next); ++pages) {

@@ -69,7 +69,9 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool usable = stored.version &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
-  if (usable && (partial || log_->end_offset() < found.end)) {
+  const bool has_less =
+      log_->end_offset() < found.end || (log_->end_offset() == found.end && log_->lost_from());
+  if (usable && (partial || has_less)) {
     *look = Look::kMust;
     LOG_INFO(tier_->loop().log(), "tier",
              "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",

@@ -92,8 +92,9 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
     if (stable < std::min(needed, log_->end_offset())) co_return Done();
     tier::discard_all(next, log_->log_start_offset(), base::Timestamp(0));
     CO_TRY(co_await append_segments(visit, &next, {stable, stable}, SIZE_MAX));
+    const bool damaged = log_->lost_from().value_or(before) < before;
     for (std::size_t i = manifest().garbage.size(); i < next.garbage.size(); ++i) {
-      next.garbage[i].due = garbage_due(*visit);
+      next.garbage[i].due = damaged ? began + tier::kRescueMs : garbage_due(*visit);
     }
     next.purged_upto = std::min(marks.purged_upto, next.end);
     leading_.rewrite_at = tier_->loop().now() + tier_->settings().sync_time;
@@ -212,7 +213,10 @@ rt::Task<TieredLog::Done> TieredLog::check_segment(Visit* visit, tier::Segment s
   if (!size && size.error().kind != objects::Error::Kind::kAbsent) {
     co_return std::unexpected(size.error());
   }
-  const auto unfit = refusal("the object " + key + " is missing or cut off");
+  const auto unfit = refusal("the object " + key +
+                             " is missing or cut off, so the local records from there on stay. Put "
+                             "it back, or give up the records below offset " +
+                             std::to_string(segment.end().value()) + " with `moldau topic trim`");
   if (!visit->facts.leads || segment.id.base < log_->local_log_start_offset()) co_return unfit;
   if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
   const Turn turn(tier_->copies());

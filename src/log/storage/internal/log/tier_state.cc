@@ -101,7 +101,8 @@ rt::Task<Result<void>> change_tier_note(LogState* log, NoteChange change) {
   note.standing = change.standing.value_or(note.standing);
   note.relies_on_store = note.relies_on_store || change.relies_on_store;
   // A start that follows the local one needs no new note with each DeleteRecords or retention.
-  const bool follows = !is_offloaded(*log) && !change.relies_on_store;
+  const bool offloads = change.relies_on_store || (note.relies_on_store && log->moving_start > 0);
+  const bool follows = !is_offloaded(*log) && !offloads;
   if (change.start) {
     note.start = *change.start;
   } else if (follows) {
