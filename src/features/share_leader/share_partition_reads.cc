@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
 #include "rt/sleep.h"
 #include "share_leader/share_partition.h"
 
@@ -11,6 +12,8 @@ namespace {
 
 constexpr std::size_t kReadAheadBytesMin = std::size_t{16} << 10;
 constexpr base::Duration kFailedReadPause = std::chrono::milliseconds(100);
+constexpr base::Duration kDownloadPauseMin = std::chrono::milliseconds(1);
+constexpr base::Duration kDownloadPauseMax = std::chrono::milliseconds(25);
 // Reads that bring no record, after which one call of prepare() leaves the loop to others.
 constexpr int kReadsInARowMax = 4;
 
@@ -120,15 +123,23 @@ void SharePartition::drop_read() {
 
 rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold) {
   AnswerBudget& budget = shares_->shard().answer_budget();
+  const rt::StopToken token = shares_->scope().token();
+  // Memory that waited for a slow object store would be missing for the fetches of other
+  // partitions.
+  terms.waits_for_tier = false;
+  base::Backoff download(kDownloadPauseMin, kDownloadPauseMax);
   std::size_t bytes = terms.bytes_max;
   for (;;) {
-    const bool has_memory =
-        hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, shares_->scope().token());
+    const bool has_memory = hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, token);
     Partition* partition = has_memory ? led_partition() : nullptr;
     if (partition == nullptr) co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
     ReadOutcome outcome = co_await partition->read(terms);
-    if (outcome.withheld_bytes == 0) co_return outcome;
+    if (outcome.withheld_bytes == 0 && !outcome.awaits_tier) co_return outcome;
     hold->set(0);
+    if (outcome.awaits_tier) {
+      if (co_await rt::sleep_for(shares_->loop(), download.next(), token)) continue;
+      co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
+    }
     terms.bytes_max = 0;
     terms.first_bytes_max = bytes = outcome.withheld_bytes;
   }
