@@ -103,7 +103,7 @@ def check_starts_and_limits(cluster):
              for first, last, _ in ranges), 7)
     same(len(ann.fetch_all(max_bytes=1)), 1)
     for other in others:
-        other.fetch(0)
+        other.fetch(0, wait=0)
     same([other.response["error_code"] for other in others], [0, 0, SESSION_LIMIT_REACHED])
     for member in ann, *others:
         member.hang_up()
