@@ -130,7 +130,7 @@ def change_groups(cluster):
                 + text("any") + array([text("p") + blob(b"")]))
         cluster.wait("it has joined", lambda: raw.ask(11, 5, join)[4:6] == b"\0\0")
         raw.ask(13, 3, text("j") + array([text("") + text("pod-1")]))
-    yield "LeaveGroup", "removed member pod-1 from group j"
+        yield "LeaveGroup", "removed member pod-1 from group j"
         offsets = b"\0\2q\2\2a\2" + struct.pack(">iq", 0, 1) + b"\0\0\0"
         cluster.wait("they are set", lambda: raw.ask(91, 0, offsets)[5:7] == b"\0\0")
         yield "AlterShareGroupOffsets", "set the offsets of share group q: a-0=1"

@@ -207,17 +207,17 @@ TEST_F(FeaturesTest, ADowngradeMustBeAskedForAndLoseNothing) {
   EXPECT_NE(update("metadata.version", 29, 2).find("Refusing to perform"), std::string::npos);
   EXPECT_NE(update("metadata.version", 29, 3).find("not supported in this version"),
             std::string::npos);
-  EXPECT_EQ(controller_.image().metadata_version()->level(), 30);
+  EXPECT_EQ(controller_.image().metadata_version()->level(), 33);
 }
 
 TEST_F(FeaturesTest, EachBrokerMustKnowTheLevel) {
   auto old = registration(1);
   for (auto& feature : old.features) {
     if (feature.name != "metadata.version") continue;
-    feature.min_supported_version = feature.max_supported_version = 30;
+    feature.min_supported_version = feature.max_supported_version = 33;
   }
   ASSERT_EQ(serve(old).error_code, ErrorCode::kNone);
-  EXPECT_NE(update("metadata.version", 29, 2).find("Broker 1 only supports versions 30-30"),
+  EXPECT_NE(update("metadata.version", 29, 2).find("Broker 1 only supports versions 33-33"),
             std::string::npos);
 }
 
