@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "objects/probe.h"
+#include "objects/rationed_store.h"
 #include "sim/runtime/bucket.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/run_task.h"
@@ -111,6 +112,32 @@ TEST(DirectoryStore, AFullDiskLeavesNoPartOfAnObject) {
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().kind, Error::Kind::kFull);
   EXPECT_TRUE(at.node.files("/new/store").empty());
+}
+
+rt::Task<> hang_in(Store* store) {
+  std::ignore = co_await store->get("hangs", {.timeout = std::chrono::minutes(1)});
+}
+
+TEST(RationedStore, CallsThatHangOnOneLoopLeaveNoTurnForAnother) {
+  sim::Simulation world({.seed = 1});
+  const sim::Node& node = world.add_node({.loops = 2});
+  sim::Bucket bucket(world);
+  std::size_t begun = 0;
+  bucket.choose_fault = [&begun](const rt::Loop&, sim::BucketCall, const std::string& key) {
+    ++begun;
+    return key == "hangs" ? sim::BucketFault::kStall : sim::BucketFault::kNone;
+  };
+  const auto calls = std::make_shared<std::atomic<std::size_t>>(0);
+  const auto first = ration(node.loop(0), bucket.open(node.loop(0)), calls);
+  const auto second = ration(node.loop(1), bucket.open(node.loop(1)), calls);
+  rt::Scope hanging(node.loop(0));
+  for (std::size_t i = 0; i < kRationedCallsMax; ++i) hanging.spawn(hang_in(first.get()));
+  world.run_for(std::chrono::seconds(5));
+  const auto ask = [&] { return sim::run_task(world, node.loop(1), second->get("a", {})); };
+  EXPECT_EQ(ask().error().kind, Error::Kind::kUnavailable);
+  EXPECT_EQ(begun, kRationedCallsMax);
+  EXPECT_EQ(ask().error().kind, Error::Kind::kAbsent);  // The others end while it waits.
+  sim::run_task(world, node.loop(0), hanging.join());
 }
 
 TEST(Probe, DoesNotJudgeAStoreThatFails) {

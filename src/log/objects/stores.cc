@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "objects/directory_store.h"
+#include "objects/rationed_store.h"
 #include "objects/s3_store.h"
 #include "objects/settings.h"
 #include "rt/call.h"
@@ -48,10 +49,12 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
   if (!settings && url_ == config.layers.get("moldau.tier.url") && url_ != "none") {
     problem_ = settings.error();
   }
-  opener_ = [settings = std::move(settings), url = url_](rt::Loop& loop) -> std::unique_ptr<Store> {
+  opener_ = [settings = std::move(settings), url = url_,
+             calls = std::make_shared<std::atomic<std::size_t>>(0)](
+                rt::Loop& loop) -> std::unique_ptr<Store> {
     if (!settings) return std::make_unique<RefusingStore>(url, settings.error());
     if (const auto* s3 = std::get_if<S3Settings>(&*settings)) return open_s3(loop, *s3);
-    return open_directory(loop, std::get<DirectorySettings>(*settings).path);
+    return ration(loop, open_directory(loop, std::get<DirectorySettings>(*settings).path), calls);
   };
 }
 
