@@ -10,7 +10,7 @@ from share_wire import (ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOC
 
 sys.path.append(str(ROOT / "tests" / "balancers"))
 
-from balancers import add_listener
+from balancers import Edge, add_listener
 
 
 def same(found, expected):
@@ -244,3 +244,33 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
         cluster.start(second)
         queue.produce(20)
         same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})
+
+
+@thorough
+def test_an_edge_a_large_batch_and_a_quota(folder):
+    cluster = Cluster(folder, 1, FAST | {"message.max.bytes": 10_000_000})
+    ports = add_listener(cluster, "EDGES", settings={"moldau.edge.principals": "User:ANONYMOUS"})
+    with cluster, Edge(folder, ports.values()).start() as edge:
+        queue = Queue(cluster, "work")
+        cluster.run("produce", "work", "--batch-bytes", 8_000_000, text="v" * 900_000 + "\n")
+        ann, bob = (Member(queue, edge.port, name) for name in ("ann", "bob"))
+        same(ann.fetch(max_bytes=1000), [(0, 0, 1)])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(bob.fetch)
+            ann.hang_up()
+            same(waiting.result(), [(0, 0, 2)])
+            same(bob.acknowledge([(0, 0, ACCEPT)]), 0)
+            queue.produce(1, size=100)
+            waiting = pool.submit(bob.fetch, min_bytes=5000)
+            queue.produce(100, size=100)
+            same(waiting.result(), [(1, 101, 1)])
+        same(bob.acknowledge([(1, 101, ACCEPT)]), 0)
+        cluster.run("quota", "set", "--client", "test", "consume=1000")
+        for _ in range(2):
+            queue.produce(10, size=800)
+        same(bob.fetch(), [(102, 111, 1)])
+        same(bob.fetch(acks=[(102, 111, ACCEPT)]), [])
+        expect(bob.response["throttle_time_ms"] > 0, bob.response)
+        same(queue.start_offset(), 112)
+        cluster.run("quota", "unset", "--client", "test", "consume")
+        same(fetch_until_records(cluster, ann), {0: [(112, 121, 1)]})
