@@ -22,6 +22,18 @@ std::unexpected<Refusal> in_wrong_state(std::string_view message) {
 
 }  // namespace
 
+void append_range(std::vector<Acquired>& ranges, const Acquired& next, const AcquireTerms& terms) {
+  if (!ranges.empty()) {
+    Acquired& last = ranges.back();
+    const bool full = !terms.strict && last.offsets.size() >= terms.batch_size;
+    if (!full && last.offsets.end == next.offsets.first && last.count == next.count) {
+      last.offsets.end = next.offsets.end;
+      return;
+    }
+  }
+  ranges.push_back(next);
+}
+
 // Chooses what one acquisition takes of the available offsets, which it is offered in order.
 class Deliveries::Picker {
  public:
@@ -95,26 +107,14 @@ class Deliveries::Picker {
     const Acquired taken{{offsets.first, offsets.first + size},
                          static_cast<std::int16_t>(std::min(count, kCountMax) + 1)};
     picks.push_back({taken.offsets, true});
-    add(taken, new_batch);
+    acquisition.records += size;
+    append_range(acquisition.ranges, taken, *terms_);
     if (new_batch) {
       acquisition.batches.push_back(place);
       acquisition.bytes += batch_->bytes;
     }
     if (fresh) room_ -= size;
     return !company && size == offsets.size();
-  }
-
-  void add(const Acquired& taken, bool new_batch) {
-    acquisition.records += taken.offsets.size();
-    if (!acquisition.ranges.empty()) {
-      Acquired& last = acquisition.ranges.back();
-      const bool full = new_batch && !terms_->strict && last.offsets.size() >= terms_->batch_size;
-      if (!full && last.offsets.end == taken.offsets.first && last.count == taken.count) {
-        last.offsets.end = taken.offsets.end;
-        return;
-      }
-    }
-    acquisition.ranges.push_back(taken);
   }
 
   const Rules* rules_;

@@ -66,6 +66,9 @@ struct Acquired {
   friend bool operator==(const Acquired&, const Acquired&) = default;
 };
 
+// Joins it to the last range if it continues that, and that has less than the batch size.
+void append_range(std::vector<Acquired>& ranges, const Acquired& next, const AcquireTerms& terms);
+
 struct Acquisition {
   std::vector<Acquired> ranges;
   std::vector<std::size_t> batches;  // their places in the stretch

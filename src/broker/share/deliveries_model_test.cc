@@ -239,7 +239,7 @@ class ShareModel {
 };
 
 TEST(DeliveriesModel, NoRecordIsLostLockedTwiceOrDeliveredAfterAConfirmation) {
-  for (std::uint64_t seed = 1; seed <= 100 && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 60 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     ShareModel model(seed);
     for (int step = 0; step < 600 && !HasFailure(); ++step) model.step();

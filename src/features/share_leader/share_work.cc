@@ -140,7 +140,8 @@ void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
     left_.has_records = !item.acquired.empty();
     left_.first_may_exceed = !has_records_;
     const share::Acquisition got = partition.acquire(left_, item.records);
-    item.acquired.insert(item.acquired.end(), got.ranges.begin(), got.ranges.end());
+    for (const share::Acquired& range : got.ranges)
+      share::append_range(item.acquired, range, left_);
     left_.records_max -= got.records;
     left_.bytes_max -= std::min(left_.bytes_max, got.bytes);
     has_records_ = has_records_ || got.records > 0;
