@@ -8,9 +8,12 @@ import sys
 
 from harness import ROOT, Cluster, expect, kafka_tool, thorough
 
-sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
-from messages import Connection  # noqa: E402
-from streams_members import Member, converge, counting  # noqa: E402
+sys.path += [str(ROOT / "tests" / each) for each in ("balancers", "kafka/refusals", "links")]
+
+from balancers import add_listener
+from messages import Connection
+from regions import Region
+from streams_members import Member, converge, counting, describe
 
 SETTINGS = {
     "group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0,
@@ -50,7 +53,7 @@ def test_members_get_their_topics_and_operators_see_their_tasks(folder):
         expect("streams protocol" in text and "STANDBY TASKS" in text, text)
         page = json.loads(cluster[1].get("/v1/groups/app")[1])
         expect(page["protocol"] == "streams" and page["member_count"] == 2, page)
-        expect(cluster[1].metric(STABLE_GROUPS) == 1, "the metric")
+        expect(f"{STABLE_GROUPS} 1\n" in cluster[1].get("/metrics?names=kafka")[1], "the metric")
 
         expect("has members" in cluster.run("group", "delete", "app", status=1).stderr, "deleted")
         for member in members:
@@ -91,6 +94,42 @@ def test_a_member_hears_why_its_topics_are_not_made_or_it_is_not_served(folder):
         late = Member("late", "a", counting("late", "input"))
         refused = cluster.wait("it is turned off", lambda: late.beat(connection)["error_message"])
         expect("moldau cluster features upgrade" in refused, refused)
+
+
+def test_one_address_finds_the_coordinator_and_its_successor(folder):
+    cluster = Cluster(folder, settings=SETTINGS)
+    ports = add_listener(cluster, "ANY", settings={"moldau.routing": "any"})
+    with cluster:
+        cluster.create_topic("input", 2)
+        members = [Member(GROUP, name, counting(GROUP, "input")) for name in ("a", "b")]
+        for port in ports.values():
+            expect(converge(Connection(port), members), f"not stable through the port {port}")
+        cluster.wait_for_full_isr("__consumer_offsets")
+        coordinator = coordinator_of(cluster)
+        entry = Connection(next(port for node, port in ports.items() if node != coordinator.id))
+        before = describe(entry, GROUP)
+        coordinator.kill()
+        cluster.wait_until_out_of_isr(coordinator, "__consumer_offsets")
+        expect(converge(entry, members), "not stable under the next coordinator")
+        expect(describe(entry, GROUP) == before, f"{before} has changed")
+
+
+def test_a_link_copies_the_offsets_and_the_application_goes_on_with_them(folder):
+    with Region(folder, "eu", settings=SETTINGS) as eu, \
+            Region(folder, "us", settings=SETTINGS) as us:
+        eu.create_topic("input", 1)
+        eu.write("input", ["a", "b", "c"])
+        member, connection = Member("app", "a", counting("app", "input")), connect(eu[1])
+        expect(converge(connection, [member]), "the group does not become stable")
+        connection.ask("OffsetCommit", 9, group_id="app", member_id="a", name="input",
+                       generation_id_or_member_epoch=member.epoch, committed_offset=2)
+        us.link_from(eu, "input|app-.*")
+        us.wait("the group's offsets", lambda: us.committed("app") == {("input", 0): 2})
+        member.beat(connection, member_epoch=-1)
+        us.run("link", "switchover", "eu")
+        successor = Member("app", "b", counting("app", "input"))
+        expect(converge(connect(us[1]), [successor]), "the group does not go on")
+        expect(us.committed("app")[("input", 0)] == 2, us.committed("app"))
 
 
 class Instances:
@@ -187,8 +226,8 @@ class Flights:
 
 def test_kafka_streams_goes_on_exactly_once_after_a_kill_of_its_node(folder):
     with Cluster(folder, roles=1, settings=SETTINGS) as cluster, Instances(cluster) as instances:
-        instances.start("one")
         flights = Flights(cluster)
+        instances.start("one")
         flights.feed()
         before = instances.wait_until_stable()
         flights.feed()

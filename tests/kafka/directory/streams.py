@@ -1,6 +1,5 @@
 """Streams groups go from Moldau to Apache Kafka and back, and no task moves."""
 
-import copy
 import pathlib
 import sys
 
@@ -35,6 +34,8 @@ def member_of(group, name, instance=None):
 def picture(connection, group):
     described = describe(connection, group)
     described["members"].sort(key=lambda member: member["member_id"])
+    for member in described["members"]:
+        member["client_tags"].sort(key=lambda tag: tag["key"])
     return described
 
 
@@ -47,7 +48,7 @@ def start_groups(connection, prefix):
     for members in (stable, moving[:1], [gone]):
         expect(converge(connection, members), f"{members[0].group} does not become stable")
     moving[1].beat(connection)
-    copy.deepcopy(moving[0]).beat(connection)  # It does not hear the response.
+    moving[0].beat(connection)  # The next coordinator hears that it has given the tasks up.
     gone.beat(connection, member_epoch=-1)
     deleted = connection.ask("DeleteGroups", 2, groups_names=[gone.group])["results"][0]
     expect(deleted["error_code"] == 0, f"{deleted}")
