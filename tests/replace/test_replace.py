@@ -88,7 +88,7 @@ def use_moldau_as_controller(cluster, ours):
     # Kafka would take the record for one of the node, which may do anything.
     partition = [each["leader"] for each in cluster.partitions("posted")].index(kafka.id)
     refused = post(cluster, ours, "app", partition)
-    expect(refused[0] == 503 and "runs Apache Kafka" in refused[1], f"{refused}")
+    expect(refused[0] == 503 and "only for super users" in ours.said(), f"{refused}")
     expect(post(cluster, ours, "admin", partition)[0] == 200, "a super user cannot post")
     read = cluster.run("consume", "posted", "--from", "beginning", "--exit").stdout
     expect(read == "admin\n", read)

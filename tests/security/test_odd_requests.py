@@ -57,7 +57,9 @@ def test_a_replica_is_made_in_the_directory_that_was_asked_for(folder):
             partitions = array(struct.pack(">i", number) for number in range(8))
             raw.ask(34, 1, array([text(str(wanted)) + array([text("t") + partitions])]))
         cluster.create_topic("t", 8)
-        cluster.wait("all lie there", lambda: len(list(wanted.glob("t-*"))) == 8)
+        for number in range(8):
+            cluster.run("produce", "t", "--partition", number, text="v\n")
+        expect(len(list(wanted.glob("t-*"))) == 8, f"{list(first.glob('t-*'))}")
 
 
 def test_the_largest_timestamp_is_of_a_record_that_is_left(folder):

@@ -87,12 +87,15 @@ client::ClientResult<std::optional<client::ChannelSecurity>> LocalClients::login
   if (!access.acls || std::ranges::count(access.super_users, name) > 0) {
     return brokers_->settings().security;
   }
-  // Retriable, so that a sender keeps its records until the partition has another leader.
-  return client::fail(wire::ErrorCode::kReplicaNotAvailable,
-                      "broker " + std::to_string(peer->id.value()) +
+  const std::string why = "broker " + std::to_string(peer->id.value()) +
                           " runs Apache Kafka, which this node asks only for super users: it "
                           "cannot apply the ACLs of " +
-                          name);
+                          name;
+  // A producer reports only its timeout.
+  shard_->peer_log().write(base::LogLevel::kWarn, "not serving a request of HTTP or syslog: {}",
+                           {why});
+  // Retriable, so that a sender keeps its records until the partition has another leader.
+  return client::fail(wire::ErrorCode::kReplicaNotAvailable, why);
 }
 
 rt::Task<> LocalClients::serve(rt::ConnectionPtr connection, Principal principal) {
