@@ -86,6 +86,59 @@ TEST_P(StreamsByChance, NoTaskHasTwoOwnersAndAllFindOneInTheEnd) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, StreamsByChance, testing::Range<std::uint64_t>(1, 41));
 
+TasksAsked::Topology topology_by_chance(base::Rng& chance) {
+  const auto name = [&] { return TopicName(std::string(1, "trcux"[chance.below(5)])); };
+  const auto index = [&] { return static_cast<std::int16_t>(chance.below(10) / 8); };
+  TasksAsked::Topology topology;
+  for (std::uint64_t id = chance.below(4); id > 0; --id) {
+    auto& part = topology.subtopologies.emplace_back();
+    part.subtopology_id = std::to_string(id);
+    for (std::uint64_t i = chance.below(3); i > 0; --i) part.source_topics.push_back(name());
+    if (chance.chance(1, 2)) part.repartition_sink_topics.push_back(name());
+    if (chance.chance(1, 2)) part.state_changelog_topics.push_back({.name = name()});
+    if (chance.chance(1, 2)) {
+      const auto partitions = static_cast<std::int32_t>(3 * chance.below(3));
+      part.repartition_source_topics.push_back({.name = name(), .partitions = partitions});
+    }
+    if (chance.chance(1, 4)) {
+      part.copartition_groups.push_back(
+          {.source_topics = {index()}, .repartition_source_topics = {index()}});
+    }
+  }
+  return topology;
+}
+
+using AnyTopology = StreamsTest;
+
+TEST_F(AnyTopology, IsRefusedOrHasAStatusOrRuns) {
+  add_internal_topics();
+  add_topic("u", 4, 3);
+  base::Rng chance(1);
+  std::map<std::string, int> outcomes;
+  for (int round = 0; round < 2'000; ++round) {
+    topology_ = topology_by_chance(chance);
+    TasksAsked request = asking("a");
+    request.user_endpoint.emplace();
+    const TasksHeard response = tell(request);
+    if (response.error_code != ErrorCode::kNone) {
+      ASSERT_EQ(response.error_code, ErrorCode::kStreamsInvalidTopology);
+      ++outcomes["refused"];
+      continue;
+    }
+    for (const auto& topic : missing_) ASSERT_GT(topic.num_partitions, 0);
+    const bool runs = statuses(response).empty();
+    ASSERT_EQ(application().group_state, runs ? "Stable" : "NotReady");
+    ASSERT_EQ(tasks("a").empty(), !runs || topology_.subtopologies.empty());
+    ++outcomes[statuses(response).substr(0, 1)];
+    static_cast<void>(stop("a"));
+    wire::DeleteGroupsRequest remove;
+    remove.groups_names = {GroupId("g")};
+    static_cast<void>(send(remove));
+    ASSERT_EQ(coordinator_->memory_bytes(), 0u);
+  }
+  EXPECT_EQ(outcomes.size(), 5u) << "it runs, is refused, or has each of three statuses";
+}
+
 struct AssignedThread {
   std::string process;
   HeldTasks held;
