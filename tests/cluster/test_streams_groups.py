@@ -60,7 +60,15 @@ def test_members_get_their_topics_and_operators_see_their_tasks(folder):
             member.beat(connection, member_epoch=-1)
         cluster.run("group", "reset", "app", "--topic", "input", "--to", "beginning", "--execute")
         expect([each["type"] for each in cluster.query("group", "list")] == ["streams"], "its type")
+
+        # As the manual says for a new topology.
+        offsets = folder / "offsets.csv"
+        offsets.write_text(cluster.run("group", "export", "app").stdout)
         cluster.run("group", "delete", "app")
+        cluster.run("group", "reset", "app", "--file", offsets, "--execute")
+        changed = Member("app", "a", counting("next", "input"))
+        expect(converge(connection, [changed]), "the new topology does not run")
+        expect(cluster.run("group", "export", "app").stdout == offsets.read_text() != "", "offsets")
 
 
 def test_a_member_hears_why_its_topics_are_not_made_or_it_is_not_served(folder):
