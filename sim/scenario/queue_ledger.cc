@@ -81,7 +81,9 @@ bool QueueLedger::extend_tenure(Job& job, const Response& response) {
   if (own->from != response.received || !response.epoch) return false;
   own->until = std::max(own->until, std::min(response.sent, own->expires));
   own->epoch = response.epoch;
-  if (response.confirmed && response.verdict == client::Verdict::kRenew) {
+  // A late renewal is confirmed too, when the start offset has passed the record.
+  const bool in_time = response.ended < own->expires;
+  if (in_time && response.confirmed && response.verdict == client::Verdict::kRenew) {
     own->expires = std::max(own->expires, response.sent + own->lock_time);
   }
   for (const Tenure& other : job.tenures) {
@@ -92,7 +94,7 @@ bool QueueLedger::extend_tenure(Job& job, const Response& response) {
     complain(response.place, fmt::format("locked twice at {} ms, for {} and {}", queue_millis(both),
                                          other.member, own->member));
   }
-  return response.ended < own->expires;
+  return in_time;
 }
 
 bool QueueLedger::may_be_at_limit(const Job& job) const {

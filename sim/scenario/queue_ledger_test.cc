@@ -63,6 +63,7 @@ TEST_F(QueueLedgerTest, AllowsALockAfterAnExpiryOrInAnotherEpoch) {
   ledger_.delivered(delivery("a", 100));
   ledger_.delivered(delivery("b", 1200, 2));
   ledger_.delivered(delivery("c", 1250, 2));
+  say("a", 100, 1290, Verdict::kRenew);
   say("a", 100, 1300, Verdict::kRelease);
   say("b", 1200, 1300, Verdict::kRelease);
   say("c", 1250, 1300, Verdict::kRelease, 1);

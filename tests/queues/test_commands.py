@@ -80,7 +80,7 @@ def test_group_commands_metrics_and_console(folder):
             expect(member.stdout.read().split() == NUMBERS[10:] and member.wait() == 0, "SIGTERM")
         cluster.run(*reset, "--shift", -3)
         expect(take(cluster, "--exit").stdout.split() == NUMBERS[17:], "after the reset")
-        cluster.run("group", "delete", "workers", "--topic", "jobs:0", status=2)
+        cluster.run("group", "delete", "workers", "--topic", "jobs:0", status=1)
         cluster.run("group", "delete", "workers", "--topic", "jobs")
         expect(partitions_of(cluster, "workers") == [], "the offsets stay")
         cluster.run("group", "delete", "workers")
