@@ -61,18 +61,23 @@ rt::Task<> look(Partition& partition, LogStanding& standing) {
   // before what the group has read.
   base::Offset oldest = std::max(standing.from, log.log_start_offset());
   // Compaction may take the record that the group stands before.
-  const bool known = standing.oldest == oldest && !partition.config().cleanup_compact;
+  // What lies in tiered storage may not have been downloaded at the last look.
+  const bool known = standing.oldest == oldest && !partition.config().cleanup_compact &&
+                     (standing.time || oldest >= log.local_log_start_offset());
   standing.oldest.reset();
   if (oldest >= standing.end) co_return;
   // A log that cannot be read says so where it is served.
   const base::Offset stable = partition.readable_end(true);
-  if (!known) oldest = (co_await log.first_record_from(oldest)).value_or(oldest);
+  storage::Result<base::Offset> first = oldest;
+  if (!known) first = co_await log.first_record_from(oldest);
+  oldest = first.value_or(oldest);
   standing.from = std::min(oldest, standing.end);
   if (oldest >= standing.end) co_return;
   standing.oldest = oldest;
   standing.settled = oldest < stable && oldest < partition.readable_end(true);
   if (known) co_return;
-  standing.time = (co_await log.time_at(oldest)).value_or(std::nullopt);
+  standing.time.reset();
+  if (first) standing.time = (co_await log.time_at(oldest)).value_or(std::nullopt);
 }
 
 rt::Task<std::vector<LogStanding>> look_here(Shard& shard, std::vector<LogStanding> standings) {

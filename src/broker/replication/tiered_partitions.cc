@@ -208,6 +208,7 @@ bool Partition::looks_at_store_first(const metadata::Partition& registration) {
   if (look == tiering::Look::kNone) return false;
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
   state_.step(Event::kTruncate);
+  tier_->log().interrupt();
   tier_->looks_for = registration.leader_epoch;
   replicas_->spawn(look_at_store(std::make_unique<Use>(*this), look == tiering::Look::kMust));
   return true;

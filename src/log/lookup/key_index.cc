@@ -259,9 +259,11 @@ rt::Task<KeyIndex::Result<internal::ScannedKeys>> KeyIndex::read_keys(base::Offs
   }
   // Also a turn for others: the whole of a log may be in the page cache.
   co_await rt::sleep_for(*share_->loop, base::Duration(0));
-  co_await share_->reads.acquire(1);
+  // A download has limits of its own, and must not keep other indexes from their disks.
+  const bool local = from >= log_->local_log_start_offset();
+  if (local) co_await share_->reads.acquire(1);
   const auto read = co_await log_->read({.from = from, .upto = upto, .bytes_max = kKeysReadBytes});
-  share_->reads.release(1);
+  if (local) share_->reads.release(1);
   if (!read) co_return std::unexpected(read.error());
   // Compaction has left nothing there.
   if (read->batches.empty()) co_return internal::ScannedKeys{.entries = {}, .upto = upto};

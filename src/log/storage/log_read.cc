@@ -55,6 +55,25 @@ Result<std::shared_ptr<RemotePart>> remote_of(const internal::LogState& log) {
                                                   " are in tiered storage");
 }
 
+// For the lag of groups, which metrics show: they must not wait for the store. The next look finds
+// what this one has begun to download.
+ReadRequest first_batch_now(base::Offset from, base::Offset upto) {
+  return {.from = from, .upto = upto, .bytes_max = 1, .waits_for_tier = false};
+}
+
+std::unexpected<Error> not_downloaded() {
+  return error(ErrorCode::kKafkaStorageError, "the batch is being downloaded from tiered storage");
+}
+
+rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_at(Log* log, OffsetRange batch) {
+  if (batch.from >= log->local_log_start_offset() || batch.from < log->log_start_offset()) {
+    co_return co_await log->aborted_between(batch.from, batch.upto);
+  }
+  ReadResult read = CO_TRY(co_await log->read_committed(first_batch_now(batch.from, batch.upto)));
+  if (read.awaits_tier) co_return not_downloaded();
+  co_return std::move(read.aborted);
+}
+
 // A restore or a fork aborts a transaction anew, so the store may know of another marker for it.
 void add_aborted(std::vector<logstate::AbortedTxn>& aborted,
                  const std::vector<logstate::AbortedTxn>& local, base::Offset upto) {
@@ -166,9 +185,10 @@ rt::Task<Result<std::optional<record::BatchHeader>>> Log::header_at(base::Offset
       auto header = state_->outage().checked(co_await internal::read_header(*state_, offset));
       if (!is_remote(*state_, offset)) co_return header;
     }
-    const auto part = co_await read({.from = offset, .upto = state_->end, .bytes_max = 1});
+    const auto part = co_await read(first_batch_now(offset, state_->end));
     if (offset < log_start_offset()) continue;
     if (!part) co_return std::unexpected(part.error());
+    if (part->awaits_tier) co_return not_downloaded();
     if (part->batches.empty()) co_return std::nullopt;
     const auto batch = record::BatchView::parse(part->batches.flatten());
     if (!batch) co_return error(batch.error());
@@ -324,7 +344,7 @@ rt::Task<Result<base::Offset>> Log::first_record_from(base::Offset offset) {
     if (header->record_count > 0 && !header->attributes.control()) {
       if (!header->attributes.transactional()) break;
       const auto aborted =
-          CO_TRY(co_await aborted_between(header->base_offset, header->next_offset()));
+          CO_TRY(co_await aborted_at(this, {header->base_offset, header->next_offset()}));
       if (std::ranges::count(aborted, header->producer_id, &logstate::AbortedTxn::producer_id) ==
           0) {
         break;

@@ -29,6 +29,16 @@ Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& b
   return batches;
 }
 
+// A log that has gone on under a later leader than the manifest's keeps its records.
+rt::Task<Result<bool>> lacks_records_of(storage::Log* log, const tier::Manifest* stored) {
+  const base::Offset end = log->end_offset();
+  if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
+  const storage::TierAccess access(*log);
+  CO_TRY(of_log(co_await access.load()));
+  co_return log->epoch_for_offset(end - 1).value_or(base::kNoLeaderEpoch) <=
+      stored->highest_epoch();
+}
+
 }  // namespace
 
 Look TieredLog::look_for(const Election& election) const {
@@ -69,8 +79,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool usable = stored.version &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
-  const bool has_less =
-      log_->end_offset() < found.end || (log_->end_offset() == found.end && log_->lost_from());
+  const bool has_less = CO_TRY(co_await lacks_records_of(log_, &found));
   if (usable && (partial || has_less)) {
     *look = Look::kMust;
     LOG_INFO(tier_->loop().log(), "tier",

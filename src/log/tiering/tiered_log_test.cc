@@ -220,6 +220,26 @@ TEST(TieredLog, CutsWhatANewLeaderHasWrittenOver) {
   EXPECT_EQ(first.read_all(), written);
 }
 
+TEST(TieredLog, PrefersTheStoreToAShorterLogUnlessThatIsNewer) {
+  for (const bool newer : {false, true}) {
+    World world;
+    Replica first(world);
+    Replica second(world);
+    Values written;
+    first.fill(23, &written);
+    second.follow(first, Offset(23));
+    first.fill(30, newer ? nullptr : &written);
+    ASSERT_TRUE(first.sync());
+    second.epoch = LeaderEpoch(1);
+    if (newer) second.fill(2, &written);
+    second.epoch = LeaderEpoch(2);
+    ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kMust)));
+    second.fill(30, &written);
+    ASSERT_TRUE(second.sync());
+    EXPECT_EQ(second.read_all(), written) << newer;
+  }
+}
+
 TEST(TieredLog, BeginsAFollowerWithTheProducersOfTheStore) {
   World world;
   Replica leader(world);
@@ -311,6 +331,8 @@ TEST(TieredLog, SearchesByTimeOnBothSides) {
   EXPECT_EQ(at(980), 31);
   EXPECT_EQ(at(5001), -1);
   EXPECT_EQ(replica.run(log.offset_for_max_timestamp()).value().value().offset, Offset(31));
+  EXPECT_FALSE(replica.run(log.time_at(Offset(7))));
+  world.simulation.run_for(1s);
   EXPECT_EQ(replica.run(log.time_at(Offset(7))), base::Timestamp(70));
   ASSERT_TRUE(replica.run(log.delete_records_to(Offset(45))));
   EXPECT_EQ(at(0), 45);
