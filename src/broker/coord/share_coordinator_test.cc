@@ -60,8 +60,8 @@ class ShareStates : public testing::Test {
   }
   // What was not committed is lost.
   void start() {
-    if (core_ != nullptr) take(core_->resign());
     appends_.clear();
+    if (core_ != nullptr) take(core_->resign());
     core_ = std::make_unique<ShareCoordinator>(settings_);
     for (const LoadedRecord& record : log_) ASSERT_TRUE(core_->replay(record).has_value());
     core_->activate(moment().time);

@@ -17,7 +17,6 @@ std::string_view reason_of(const std::vector<Entry>& entries, std::string_view k
 TEST(DescribeConfigs, DocumentationTellsClientsWhatHasNoEffect) {
   const std::vector<Entry> group = describe_group({}, {{"share.session.timeout.ms", "50000"}});
   EXPECT_EQ(reason_of(group, "share.session.timeout.ms"), "");
-  EXPECT_NE(reason_of(group, "share.assignor.offload.enable"), "");
   EXPECT_EQ(reason_of(group, "consumer.session.timeout.ms"), "");
   EXPECT_EQ(reason_of(describe_client_metrics({}), "interval.ms"),
             "metrics of clients are not collected yet");

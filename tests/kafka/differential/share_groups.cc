@@ -205,7 +205,8 @@ rt::Task<> describe_queue_offsets(World* world, Queue queue) {
   auto& topics = request.groups.back().topics.emplace();
   for (const base::TopicName& name : {queue.topic.name, base::TopicName("no-such-topic")}) {
     topics.emplace_back().topic_name = name;
-    topics.back().partitions = {base::PartitionIndex(0), base::PartitionIndex(9)};
+    // About a partition that is not there, Apache Kafka asks itself for 15 s.
+    topics.back().partitions = {base::PartitionIndex(0)};
   }
   for (const int version : {0, 1}) {
     co_await world->both.ask<wire::DescribeShareGroupOffsetsResponse>(
