@@ -388,12 +388,19 @@ rt::Task<QueueLoad::Result> QueueLoad::drain(client::Cluster* cluster, base::Gro
 rt::Task<QueueLoad::Result> QueueLoad::judge(client::Cluster* cluster, QueueGroup* group) {
   const QueueRules rules = group->ledger.rules();
   JobLog log;
-  CO_TRY(co_await read_all(cluster, desk_.topic(), rules.read_committed, &log,
-                           [&log](base::PartitionIndex partition, const record::RecordView& job) {
-                             log.values[{.partition = partition, .offset = job.offset}] =
-                                 base::as_text(job.value.value_or(base::Bytes()));
-                           }));
-  if (cleanup_ == JobCleanup::kCompacted) log.whole.clear();
+  // Replicas are compacted each at its own time: only the last record of a key is in all of them.
+  const bool compacted = cleanup_ == JobCleanup::kCompacted;
+  std::map<std::string, JobPlace> last_of_key;
+  const auto take_job = [&](base::PartitionIndex partition, const record::RecordView& job) {
+    const JobPlace place{.partition = partition, .offset = job.offset};
+    log.values[place] = base::as_text(job.value.value_or(base::Bytes()));
+    const auto [last, is_first] =
+        last_of_key.emplace(base::as_text(job.key.value_or(base::Bytes())), place);
+    if (compacted && !is_first) log.values.erase(std::exchange(last->second, place));
+  };
+  CO_TRY(
+      co_await read_all(cluster, desk_.topic(), rules.read_committed || compacted, &log, take_job));
+  if (compacted) log.whole.clear();
   CO_TRY(co_await drain(cluster, group->id));
   Letters letters;
   JobLog unused;

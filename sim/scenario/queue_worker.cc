@@ -166,9 +166,10 @@ void QueueWorker::take(const client::AcknowledgeOutcome& outcome) {
   const bool refused =
       !outcome.result && outcome.result.error().code == wire::ErrorCode::kInvalidRecordState;
   if (refused) loop().mark("acknowledgement without a lock refused");
-  // Behind one address, the session with the leader may have ended while the member's goes on.
-  const bool in_session =
-      outcome.result || (refused && desk_->trial().servers().setup().front == Front::kNone);
+  const bool in_session = outcome.result || refused;
+  // Behind one address the session with the leader may have ended, and its locks, while the
+  // member's goes on.
+  const bool direct = desk_->trial().servers().setup().front == Front::kNone;
   for (const auto& [lock, verdict] : outcome.acknowledgements) {
     const client::Acquisition& from = *lock.acquisition;
     LOG_INFO(loop().log(), "sim", "{member} said {verdict} of {partition} at {offset}: {result}",
@@ -184,7 +185,8 @@ void QueueWorker::take(const client::AcknowledgeOutcome& outcome) {
          .sent = of_world(outcome.sent),
          .ended = of_world(outcome.ended),
          .confirmed = !refused,
-         .epoch = desk_->epoch_since(from.partition.partition, of_world(from.asked))});
+         .epoch = direct ? desk_->epoch_since(from.partition.partition, of_world(from.asked))
+                         : std::nullopt});
   }
 }
 

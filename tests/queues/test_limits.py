@@ -44,7 +44,7 @@ def test_the_quota_for_fetches_holds_members_back(folder):
         cluster.create_topic("jobs", 1)
         set_group(cluster, "workers")
         produce(cluster, "jobs", (f"n{number} accept {'x' * 1000}" for number in range(1500)))
-        cluster.run("quota", "set", "--client", "java", "consume=100KB")
+        cluster.run("quota", "set", "--client", "java", "consume=100KiB")
         with Worker(folder, "java", cluster.bootstrap, "workers", "jobs"):
             wait_until_finished(cluster, "workers")
         expect(cluster[1].metric('moldau_throttled_requests_total{api="ShareFetch"}') > 0,

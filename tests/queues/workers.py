@@ -8,6 +8,7 @@ COUNT` if its acknowledgement was confirmed, or else `worker refused NAME COUNT`
 """
 
 import contextlib
+import re
 import subprocess
 import sys
 
@@ -51,8 +52,8 @@ class Worker(contextlib.AbstractContextManager):
     def events(self):
         """(event, name, delivery count) of each whole line."""
         expect(not self.process.poll(), f"{self.client} ended: {self.log.read_text()[-1000:]}")
-        lines = (line.split() for line in self.log.read_text().split("\n")[:-1])
-        return [(words[1], words[2], int(words[3])) for words in lines if words[:1] == ["worker"]]
+        found = re.findall(r"^worker (\w+) (\w+) (\d+)\n", self.log.read_text(), re.M)
+        return [(event, name, int(count)) for event, name, count in found]
 
     def story(self, name):
         """Such as `got 1, release 1, got 2`."""

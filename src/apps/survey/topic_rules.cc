@@ -211,6 +211,7 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
   TopicsByLevel endless;
   for (const client::TopicInfo& topic : facts.cluster.topics) {
     const std::string& name = topic.name.value();
+    if (name == "__share_group_state") continue;  // Its coordinators delete what is outdated.
     const bool deletes =
         text_of_topic(facts, name, "cleanup.policy").find("delete") != std::string::npos;
     const bool spares_disk = text_of_topic(facts, name, "remote.storage.enable") == "true" &&

@@ -3,6 +3,7 @@
 librdkafka cannot renew a lock.
 """
 
+import os
 import sys
 import threading
 import time
@@ -18,7 +19,9 @@ def verb(record):
 
 
 def tell(event, record):
-    print("worker", event, record.value().decode().split()[0], record.delivery_count(), flush=True)
+    # In one write: librdkafka logs to the same file.
+    name = record.value().decode().split()[0]
+    os.write(1, f"worker {event} {name} {record.delivery_count()}\n".encode())
 
 
 def work(consumer, records, long_seconds):

@@ -70,6 +70,7 @@ func run() error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
 		kgo.ClientID("go"), kgo.ShareGroup(os.Args[2]), kgo.ConsumeTopics(os.Args[3]),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(200*time.Millisecond),
+		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil)),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			for _, result := range results {
 				if result.Err != nil {
