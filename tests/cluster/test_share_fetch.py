@@ -274,3 +274,8 @@ def test_an_edge_a_large_batch_and_a_quota(folder):
         same(queue.start_offset(), 112)
         cluster.run("quota", "unset", "--client", "test", "consume")
         same(fetch_until_records(cluster, ann), {0: [(112, 121, 1)]})
+        # The leader keeps the session of this connection, and must look at the state all the same.
+        queue.coordinate("AlterShareGroupOffsets", 0, topic_name="work", partition_index=0,
+                         start_offset=120)
+        ann.epoch = 0
+        same(ann.fetch(), [(120, 121, 1)])

@@ -13,6 +13,10 @@ namespace moldau::share {
 
 inline constexpr std::int32_t kOpeningEpoch = 0;
 inline constexpr std::int32_t kFinalEpoch = -1;
+// What the gateway sends to leaders in place of the client's other epochs. With the second one all
+// partitions count as new, because a leader may not have heard that they had left the session.
+inline constexpr std::int32_t kRelayedEpoch = 1;
+inline constexpr std::int32_t kRelayedAnewEpoch = 2;
 inline constexpr std::size_t kSessionPartitionsMax = 10'000;
 
 using Partitions = std::vector<base::TopicIdPartition>;

@@ -101,6 +101,7 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
   if (step.routed) {
     share::Session wanted;
     wanted.update(step.named, step.forgotten);
+    if (step.epoch == share::kRelayedAnewEpoch) next = {};
     added = next.replace(wanted.partitions());
   } else {
     added = next.update(step.named, step.forgotten);

@@ -22,8 +22,6 @@
 namespace moldau::broker::gateway {
 namespace {
 
-// Any epoch that neither opens nor ends a session.
-constexpr std::int32_t kLegEpoch = 1;
 constexpr std::int8_t kShareRecordLimitMode = 1;
 // Before the error for a leader that cannot be reached, and of a poll that leaves leaders out.
 constexpr base::Milliseconds32 kSharePause(100);
@@ -92,7 +90,7 @@ class RelayedShare {
     const wire::ErrorCode error =
         check_share_member(*shard_, request_->context, head_.group_id, key.second);
     if (error != kNone) return error;
-    const std::int32_t epoch = std::exchange(head_.share_session_epoch, kLegEpoch);
+    const std::int32_t epoch = std::exchange(head_.share_session_epoch, share::kRelayedEpoch);
     auto found = sessions.find(key);
     if (epoch == share::kOpeningEpoch) {
       if (!kFetches) return kInvalidShareSessionEpoch;
@@ -147,7 +145,9 @@ class RelayedShare {
       for (const auto index : topic.partitions) forgotten.push_back({topic.topic_id, index});
     }
     share::Session next = kept.session;
-    next.update(std::move(named), std::move(forgotten));
+    if (!next.update(std::move(named), std::move(forgotten)).empty()) {
+      head_.share_session_epoch = share::kRelayedAnewEpoch;
+    }
     if (next.partitions().size() > share::kSessionPartitionsMax) return false;
     kept.session = std::move(next);
     for (const base::TopicIdPartition& id : kept.session.partitions()) {
