@@ -119,6 +119,13 @@ rt::Task<wire::AlterShareGroupOffsetsResponse> handle_alter_share_offsets(
     changes.add("set the offsets of share group " + group.value() + ": " + offsets);
   }
   tell(shard->admin_log(), context, changes);
+  // Clients repeat the request only after an error of the whole.
+  for (const auto& [place, failure] : change.failures) {
+    if (failure.error != wire::ErrorCode::kCoordinatorNotAvailable) continue;
+    response.responses.clear();
+    set_share_error(response, failure.error, failure.message);
+    co_return response;
+  }
   if (change.outcome.error_code == wire::ErrorCode::kNone) co_return response;
   co_return failed_share_change<wire::AlterShareGroupOffsetsResponse>(change.outcome);
 }

@@ -107,7 +107,7 @@ rt::Task<StateResults> send_state_request(ApiContext* shard, base::BrokerId brok
   const auto response =
       co_await shard->replicas().brokers().template call<Response>(broker, std::move(request));
   StateResults results = same_state_error(
-      calls.size(), wire::ErrorCode::kCoordinatorNotAvailable,
+      calls.size(), wire::ErrorCode::kNetworkException,
       "Broker " + std::to_string(broker.value()) + ", the share coordinator, has not responded.");
   if (!response) {
     if (response.error().kind == client::ClientErrorKind::kStopped) co_return results;

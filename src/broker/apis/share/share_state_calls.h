@@ -26,6 +26,7 @@ class ApiContext;
 rt::Task<std::vector<coord::ShareStateResult>> call_own_share_coordinators(
     ApiContext* shard, std::vector<coord::ShareStateCall> calls);
 // One request to another broker. The calls have one kind and one group, and differ in their keys.
+// NETWORK_EXCEPTION: no response came, and the request may yet arrive.
 rt::Task<std::vector<coord::ShareStateResult>> call_share_coordinators_of(
     ApiContext* shard, base::BrokerId broker, std::vector<coord::ShareStateCall> calls);
 

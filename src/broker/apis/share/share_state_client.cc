@@ -53,6 +53,12 @@ class ShareStateClient::Impl {
     ShareStateResult result = no_share_coordinator("This broker is stopping.");
     while (!scope_.stop_requested()) {
       result = co_await attempt(&call, deadline);
+      if (result.error == wire::ErrorCode::kNetworkException) {
+        result.error = wire::ErrorCode::kCoordinatorNotAvailable;
+        // If a repeat succeeded, the first might come after it and wipe what is acknowledged by
+        // then. The group's coordinator tries again with an epoch that fences this attempt.
+        if (call.kind == Kind::kInitialize) break;
+      }
       if (!may_pass(result.error, call.key) || loop.now() >= deadline) break;
       co_await rt::sleep_for(loop, backoff.next(), scope_.token());
     }

@@ -46,7 +46,8 @@ class ShareStateClient {
   // Ends when the state is committed. A start offset of -1 leaves the stored one. Where a batch
   // overlaps a stored one, the higher delivery count wins, and then the higher state.
   rt::Task<ShareStateResult> write(SharePartitionKey key, ShareState state);
-  // Forgets all batches. In the stored state epoch, a start offset of -1 changes nothing.
+  // Forgets all batches. In the stored state epoch, a start offset of -1 changes nothing. It is not
+  // repeated when no response comes.
   rt::Task<ShareStateResult> initialize(SharePartitionKey key, std::int32_t state_epoch,
                                         base::Offset start_offset);
   rt::Task<ShareStateResult> remove(SharePartitionKey key);

@@ -12,23 +12,15 @@ namespace moldau::coord {
 namespace {
 
 using ShareBeat = wire::ShareGroupHeartbeatRequest;
-using ShareCheck = std::expected<void, GroupError>;
 
 // A member that waits for partitions is asked to come back so many times sooner.
 constexpr int kShareWaitingHaste = 10;
 
-std::unexpected<GroupError> refuse_share_beat(wire::ErrorCode code, std::string message) {
-  return std::unexpected(GroupError{.code = code, .message = std::move(message)});
-}
-
 // Empty when it is well-formed.
 std::string malformed_share_beat(const ShareBeat& request) {
-  const auto blank = [](std::string_view text) {
-    return std::ranges::all_of(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
-  };
-  if (blank(request.member_id)) return "MemberId can't be empty.";
-  if (blank(request.group_id.view())) return "GroupId can't be empty.";
-  if (request.rack_id && blank(*request.rack_id)) return "RackId can't be empty.";
+  if (is_blank(request.member_id)) return "MemberId can't be empty.";
+  if (is_blank(request.group_id.view())) return "GroupId can't be empty.";
+  if (request.rack_id && is_blank(*request.rack_id)) return "RackId can't be empty.";
   const auto& names = request.subscribed_topic_names;
   if (request.member_epoch == 0 && (!names || names->empty())) {
     return "SubscribedTopicNames must be set in first request.";
@@ -39,18 +31,18 @@ std::string malformed_share_beat(const ShareBeat& request) {
          std::to_string(kSubscribedBytesMax) + " bytes. Subscribe to fewer.";
 }
 
-ShareCheck check_share_member(const ShareStep& turn, const ShareBeat& request) {
+OrGroupError<void> check_share_member(const ShareStep& turn, const ShareBeat& request) {
   const ConsumerMember* member = turn.group().find(request.member_id);
   const std::int32_t epoch = request.member_epoch;
   const std::int32_t size_max = turn.shard().settings.shares.size_max;
   if (member == nullptr && epoch >= 0 && std::ssize(turn.group().members()) >= size_max) {
-    return refuse_share_beat(wire::ErrorCode::kGroupMaxSizeReached,
-                             "The share group has reached its maximum capacity of " +
-                                 std::to_string(size_max) + " members.");
+    return group_error(wire::ErrorCode::kGroupMaxSizeReached,
+                       "The share group has reached its maximum capacity of " +
+                           std::to_string(size_max) + " members.");
   }
   if (epoch == 0) return {};
   if (member == nullptr) {
-    return refuse_share_beat(
+    return group_error(
         wire::ErrorCode::kUnknownMemberId,
         "Member " + request.member_id + " is not a member of group " + turn.id().value() + ".");
   }
@@ -58,14 +50,15 @@ ShareCheck check_share_member(const ShareStep& turn, const ShareBeat& request) {
   // The response with the present epoch may have been lost.
   const bool just_behind = epoch < current.epoch && epoch == current.previous_epoch;
   if (epoch == kLeavingEpoch || epoch == current.epoch || just_behind) return {};
-  return refuse_share_beat(wire::ErrorCode::kFencedMemberEpoch,
-                           "The member has epoch " + std::to_string(epoch) +
-                               ", and its coordinator knows " + std::to_string(current.epoch) +
-                               ". It must give up its partitions and join again.");
+  return group_error(wire::ErrorCode::kFencedMemberEpoch,
+                     "The member has epoch " + std::to_string(epoch) +
+                         ", and its coordinator knows " + std::to_string(current.epoch) +
+                         ". It must give up its partitions and join again.");
 }
 
 // Stores what the member says, if that is news.
-ShareCheck subscribe_to_shares(ShareStep& turn, const Caller& caller, const ShareBeat& request) {
+OrGroupError<void> subscribe_to_shares(ShareStep& turn, const Caller& caller,
+                                       const ShareBeat& request) {
   const ConsumerMember* member = turn.group().find(request.member_id);
   const Subscription& before = member == nullptr ? no_subscription() : member->subscription();
   const bool same_client =
@@ -123,7 +116,7 @@ bool reconcile_share_member(ShareStep& turn, const ShareBeat& request) {
 
 ShareResult serve_share(ShareStep& turn, const Caller& caller, const ShareBeat& request) {
   if (std::string why = malformed_share_beat(request); !why.empty()) {
-    return refuse_share_beat(wire::ErrorCode::kInvalidRequest, std::move(why));
+    return group_error(wire::ErrorCode::kInvalidRequest, std::move(why));
   }
   TRY(turn.check_group(request.member_epoch == 0 ? &caller : nullptr));
   TRY(check_share_member(turn, request));
