@@ -62,6 +62,9 @@ def test_group_commands_metrics_and_console(folder):
         shown = json.loads(cluster[1].get("/v1/groups/workers")[1])
         expect((shown["protocol"], shown["lag"]) == ("share", 13), shown)
 
+        # A leader that still has the group in memory moves its start offset with the log's.
+        cluster[1].stop()
+        cluster.start()
         cluster.run("topic", "trim", "jobs", "--before", 10, "--execute")
         found = cluster.run("check", status=None).stdout
         expect("3 records were deleted before the group read them" in found, found)

@@ -27,7 +27,8 @@ def test_a_member_needs_read_on_its_group_and_its_topic(folder):
             cluster.run("acl", "allow", "ANONYMOUS", "describe", resource)
             refused = take(cluster, "-n", 1, status=1)
             expect(f"{error}_AUTHORIZATION_FAILED" in refused.stderr, refused.stderr)
-            for client in COMMANDS:
+            # franz-go takes a partition's error for a move to broker 0, and reports nothing.
+            for client in COMMANDS.keys() - ({"go"} if error == "TOPIC" else set()):
                 with Worker(folder, client, cluster.bootstrap, "workers", "jobs") as worker:
                     cluster.wait(f"{client} is refused", lambda worker=worker:
                                  "authoriz" in worker.log.read_text().lower())

@@ -24,13 +24,22 @@ bootstrap.servers=$broker
 broker.address.family=v4
 test.timeout.multiplier=2
 CONF
+# For the two tests that log in.
+cat - "$conf" <<CONF | grep -vx "bootstrap.servers=$broker" >"$conf.login"
+bootstrap.servers=${SUITE_LOGIN:-}
+security.protocol=SASL_PLAINTEXT
+sasl.mechanism=PLAIN
+sasl.username=adminplain
+sasl.password=admin-secret
+CONF
 cd src/tests
 # Below 4.2.0 the tests of share groups are skipped.
-export KAFKA_PATH RDKAFKA_TEST_CONF=$conf BROKERS=$broker TEST_KAFKA_VERSION=4.2.0
+export KAFKA_PATH BROKERS=$broker TEST_KAFKA_VERSION=4.2.0
 # What a test says is printed in one piece when it has ended.
 run_test() {
-  local said
-  said=$(TESTS=$1 timeout -k 5 600 ./test-runner -p1 -L 2>&1) || true
+  local said file=$conf
+  if [[ -n ${SUITE_LOGIN:-} && $1 =~ ^01(35|42)$ ]]; then file=$conf.login; fi
+  said=$(RDKAFKA_TEST_CONF=$file TESTS=$1 timeout -k 5 600 ./test-runner -p1 -L 2>&1) || true
   { flock 9 && printf 'number %s\n%s\n' "$1" "$said"; } 9<"$conf"
 }
 for number in "${tests[@]}"; do
