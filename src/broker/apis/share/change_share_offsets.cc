@@ -17,7 +17,7 @@ namespace {
 template <class Part>
 void set_share_error(Part& part, wire::ErrorCode error, std::string_view message = {}) {
   part.error_code = error;
-  part.error_message = message.empty() ? name(error) : message;
+  part.error_message = message.empty() ? share_error_text(error) : message;
 }
 
 // True when the response is a refusal.

@@ -129,7 +129,7 @@ void add_share_offset(ShareOffsetsTold& told, const base::TopicName& topic,
   partition.partition_index = place.partition;
   partition.start_offset = base::kNoOffset;
   partition.error_code = error;
-  if (error != wire::ErrorCode::kNone) partition.error_message = name(error);
+  if (error != wire::ErrorCode::kNone) partition.error_message = share_error_text(error);
 }
 
 // Partitions that do not exist or may not be seen go into the response at once.

@@ -48,6 +48,19 @@ std::string_view why_no_share_groups(const ApiContext& shard) {
          "cluster features upgrade --release-version 4.4";
 }
 
+std::string_view share_error_text(wire::ErrorCode error) {
+  switch (error) {
+    case wire::ErrorCode::kUnknownTopicOrPartition:
+      return "This server does not host this topic-partition.";
+    case wire::ErrorCode::kTopicAuthorizationFailed:
+      return "Topic authorization failed.";
+    case wire::ErrorCode::kGroupAuthorizationFailed:
+      return "Group authorization failed.";
+    default:
+      return name(error);
+  }
+}
+
 rt::Task<ShareChange> do_share_work(ApiContext* shard, base::TopicIdPartition coordinator,
                                     base::GroupId group, coord::ShareWork work) {
   ShareStateClient& states = shard->share_states();

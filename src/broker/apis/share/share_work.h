@@ -18,6 +18,8 @@ inline constexpr std::size_t kSharePartitionsAtOnceMax = 1'000;
 
 // Empty when share groups are served.
 [[nodiscard]] std::string_view why_no_share_groups(const ApiContext& shard);
+// For an error that comes without a message. Clients show it as it is.
+[[nodiscard]] std::string_view share_error_text(wire::ErrorCode error);
 
 struct ShareChange {
   coord::ShareOutcome outcome;
