@@ -345,6 +345,15 @@ TEST_F(Streams, AStaticMemberThatComesBackFindsItsTasksAndMovesNoOthers) {
   expect_same_after_load();
 }
 
+TEST_F(Streams, ALoneStaticMemberThatComesBackIsNotToldToShutDownAgain) {
+  threads_["a1"].instance_id = threads_["a2"].instance_id = "i";
+  TasksAsked fatal = asking("a1");
+  fatal.shutdown_application = true;
+  EXPECT_NE(statuses(tell(fatal)), "");
+  static_cast<void>(stop("a1", -2));
+  EXPECT_EQ(statuses(ask("a2")), "");
+}
+
 TEST_F(Streams, EachMemberHearsWhichEndpointHasWhichPartitions) {
   const auto endpoints = [&](const std::string& id) {
     const auto told = ask(id).partitions_by_user_endpoint;

@@ -122,6 +122,8 @@ void StreamsStep::replace_member(const std::string& old_id, const std::string& n
   held.epoch = 0;
   held.previous_epoch = 0;
   erase_member(old_id);
+  // All that were asked to shut down have done so.
+  if (group().members().empty()) live().shutdown_by.reset();
   write(new_id, to_stored(old.profile()));
   write(new_id, to_stored(old.target()));
   write(new_id, to_stored(std::move(held)));
