@@ -30,6 +30,8 @@ PROPERTIES = [
     "group.streams.assignment.interval.ms=0",
     "group.streams.initial.rebalance.delay.ms=0",
     "group.streams.num.standby.replicas=1",
+    # Otherwise a fenced static member's heartbeat costs its successor its tasks in Kafka 4.4.0.
+    "group.streams.num.warmup.replicas=0",
     "group.share.assignment.interval.ms=0",
     "group.share.assignor.offload.enable=false",
     "log.retention.ms=-1",
