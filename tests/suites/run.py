@@ -81,8 +81,12 @@ def run_on_cluster(options, tests, logs, verdict):
     with Cluster(logs, 3, settings, start=False, first_id=0) as cluster:
         for node in cluster:
             node.settings["broker.rack"] = f"RACK{node.id}"  # as librdkafka's tests name them
+            login = f"127.0.0.1:{ports.free_ports(1)[0]}"
+            node.settings["listeners"] += f",SASL_PLAINTEXT://{login}"
+            node.settings |= dict(line.split("=", 1) for line in LOGINS)
         cluster.format()
         cluster.start()
+        os.environ["SUITE_LOGIN"] = login
         run_twice(options.suite, tests, cluster[1].bootstrap, logs, verdict)
 
 
