@@ -77,7 +77,8 @@ class RelayedFetch {
     std::size_t bytes_asked = 0;
   };
 
-  // A partition for which a node has responded OFFSET_OUT_OF_RANGE.
+  // A partition for which a node has responded OFFSET_OUT_OF_RANGE, or that the client's log
+  // diverges. A replica that is merely behind says the same.
   struct OutOfRange {
     std::size_t position = 0;  // in the plan
     base::BrokerId node;
@@ -190,7 +191,8 @@ class RelayedFetch {
             plan_.targets[*position].partition != data.partition_index) {
           return fail(leg.node, kPartUnreadable);
         }
-        if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
+        if (data.error_code == wire::ErrorCode::kOffsetOutOfRange ||
+            data.diverging_epoch.end_offset != base::kNoOffset) {
           out_of_range_.push_back({.position = *position, .node = leg.node});
         }
         hold_.set(hold_.bytes() + record_bytes(data));
@@ -212,6 +214,7 @@ class RelayedFetch {
       }
       if (std::optional<FetchData>& data = data_[refused.position]) {
         data->error_code = wire::ErrorCode::kNotLeaderOrFollower;
+        data->diverging_epoch = {};
       }
       held_back = true;
     }
