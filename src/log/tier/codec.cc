@@ -75,7 +75,7 @@ class FieldWriter {
       put(static_cast<std::uint32_t>(value.size()));
       for (const auto& element : value) put(element);
     } else {
-      std::apply([this](const auto&... field) { (put(field), ...); }, fields(value));
+      std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
     }
   }
 
@@ -113,7 +113,7 @@ class FieldReader {
         get(value.emplace_back());
       }
     } else {
-      std::apply([this](auto&... field) { (get(field), ...); }, fields(value));
+      std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
     }
   }
 
