@@ -8,7 +8,7 @@ import time
 from stores import Proxy, S3Server
 from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
 
-CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/client.py"]
+CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/tiered_user.py"]
 ON = {"remote.log.storage.system.enable": "true", "moldau.tier.sync.ms": 400,
       "transaction.state.log.num.partitions": 1, "offsets.topic.num.partitions": 1}
 TIERED = {"remote.storage.enable": "true", "segment.bytes": 1 << 20, "retention.ms": -1,

@@ -1,8 +1,8 @@
 """librdkafka as a user of partition 0 of a tiered topic.
 
-usage: client.py write BOOTSTRAP TOPIC FIRST COUNT   transactions of 50; it aborts every third
-       client.py read BOOTSTRAP TOPIC OFFSET         prints the committed numbers up to the end
-       client.py search BOOTSTRAP TOPIC NUMBER       prints the offset of that record, by its time
+usage: tiered_user.py write BOOTSTRAP TOPIC FIRST COUNT   transactions of 50; it aborts every third
+       tiered_user.py read BOOTSTRAP TOPIC OFFSET         prints the committed numbers up to the end
+       tiered_user.py search BOOTSTRAP TOPIC NUMBER       prints the offset of that record, by its time
 """
 
 import sys
