@@ -116,9 +116,9 @@ def other_settings(commands):
 def settings_without_effect(commands):
     """Whoever sets them is told at once, and `check` tells everybody else."""
     commands.run("topic", "create", "limited", "-p", "1")
-    for kind, name, setting in (("group", "crowd", "share.assignor.offload.enable=false"),
+    for kind, name, setting in (("group", "crowd", "streams.assignor.name=sticky"),
                                 ("client-metrics", "slow", "interval.ms=60000"),
-                                ("topic", "limited", "local.retention.ms=60000"),
+                                ("topic", "limited", "preallocate=true"),
                                 ("broker", "all", "num.io.threads=9")):
         key = setting.split("=")[0]
         planned, = commands.document("config", "set", kind, name, setting, "--dry-run")
