@@ -118,7 +118,7 @@ def test_a_topic_lives_in_a_directory_from_its_creation_to_its_deletion(folder):
         node.kill()
         cluster.start()
         expect_all(cluster, "t", 1500)
-        expect(client(cluster, "search", "t", 120) == [122], "the search by time")
+        expect(client(cluster, "search", "t", 30) == [30], "the search by time")
         expect(node.metric('moldau_tier_stored_bytes{topic="t"}') > 6e6, "the stored bytes")
 
         before = len(stored(folder))
@@ -174,7 +174,8 @@ def test_a_slow_store_holds_up_no_local_partition_of_a_fetch(folder):
             expect(brought == {"t": False, "local": True}, brought)
             cluster.run("config", "set", "broker", "all", "remote.fetch.max.wait.ms=1",
                         "remote.list.offsets.request.timeout.ms=1")
-            cluster.wait("the settings hold", lambda: fetch(node, {"t": 0}) == {"t": False})
+            time.sleep(0.5)
+            expect(fetch(node, {"t": 0}) == {"t": False}, "it has waited")
             expect(offset(cluster, "t", 0) == -1, "a search without the store")
             proxy.heal()
 

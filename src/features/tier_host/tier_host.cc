@@ -67,6 +67,8 @@ class TierHost final : public Feature {
       ApiContext& shard = broker_->shard(i);
       co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas()));
     }
+    const tiering::Tier& tier = *broker_->shard(0).replicas().tier();
+    told_ = {.reading = tier.read_trouble(), .writing = tier.trouble()};
     runs_ = true;
     co_return {};
   }
@@ -84,8 +86,10 @@ class TierHost final : public Feature {
 
   void image_applied() override {
     if (!runs_) return;
-    if (config::resolve_tier(broker_->publisher().layers()) != settings_ ||
-        proof_.wanted_id() != proven_id_) {
+    // Apart from prove(), which a store that stalls holds up.
+    if (config::resolve_tier(broker_->publisher().layers()) != settings_)
+      scope_.spawn(tell_loops());
+    if (proof_.wanted_id() != proven_id_) {
       outdated_ = true;
       changed_.notify_all();
     }
@@ -156,17 +160,17 @@ class TierHost final : public Feature {
       }
     }
     trouble_ = std::move(trouble);
-    co_await tell_loops(trouble_);
+    told_ = trouble_;
+    co_await tell_loops();
   }
 
-  rt::Task<> tell_loops(tiering::Trouble trouble) {
+  rt::Task<> tell_loops() {
     settings_ = config::resolve_tier(broker_->publisher().layers());
     broker_->throttles().tier_copy.set_rate(settings_.copy_bytes_a_second);
     broker_->throttles().tier_fetch.set_rate(settings_.fetch_bytes_a_second);
     for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
-      co_await rt::call(loop(), shard.loop(),
-                        update_on_loop(&shard.replicas(), settings_, trouble));
+      co_await rt::call(loop(), shard.loop(), update_on_loop(&shard.replicas(), settings_, told_));
     }
   }
 
@@ -178,7 +182,8 @@ class TierHost final : public Feature {
       const std::string reading = co_await proof_.check_marker(scope_.token());
       // Readers need not wait for the probe.
       if (reading.empty() && !trouble_.judged) {
-        co_await tell_loops({.writing = "this broker is probing the store", .judged = true});
+        told_ = {.writing = "this broker is probing the store", .judged = true};
+        co_await tell_loops();
       }
       const std::string writing =
           reading.empty() ? co_await proof_.check_conditions(scope_.token()) : reading;
@@ -273,10 +278,11 @@ class TierHost final : public Feature {
   BrokerServices* broker_;
   config::TierSettings settings_;
   bool runs_ = false;
-  bool outdated_ = false;  // the settings or the id have changed since prove() has read them
+  bool outdated_ = false;  // the id has changed since prove() has read it
   StoreProof proof_;
   std::string proven_id_;
   tiering::Trouble trouble_;
+  tiering::Trouble told_;  // to the loops
   Health health_;
   std::set<base::TopicId> deleted_;  // the store does not know of them yet
   rt::Signal changed_;

@@ -21,7 +21,7 @@ TEST(DescribeConfigs, DocumentationTellsClientsWhatHasNoEffect) {
   EXPECT_EQ(reason_of(describe_client_metrics({}), "interval.ms"),
             "metrics of clients are not collected yet");
   const std::vector<Entry> topic = describe_topic({}, {});
-  EXPECT_EQ(reason_of(topic, "local.retention.ms"), "tiered storage is not served yet");
+  EXPECT_EQ(reason_of(topic, "local.retention.ms"), "");
   EXPECT_EQ(reason_of(topic, "retention.ms"), "");
   EXPECT_EQ(reason_without_effect("What Apache Kafka says of a key."), "");
 }

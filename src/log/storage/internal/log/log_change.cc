@@ -455,12 +455,13 @@ rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
     co_return false;
   }
   // The snapshot at the first segment has the producers of the remote part.
-  const bool keeps_first = has_remote_part(log) && offset >= log.log_start;
+  const bool keeps_first = has_remote_part(log) && log.segment_for(offset) != nullptr;
   if (log.segments.empty() || offset < log.log_start ||
       (offset <= log.segments.front()->base_offset && !keeps_first)) {
     // Nothing that anybody may read is left; the log start comes down with the end. Below its
     // local start a tiered log does not know its producers, and has to begin from the store.
-    CO_TRY(co_await restart_empty(&log, std::min(offset, first_offset(log))));
+    const base::Offset start = has_remote_part(log) ? std::min(offset, first_offset(log)) : offset;
+    CO_TRY(co_await restart_empty(&log, start));
     co_return true;
   }
   const base::Offset border = CO_TRY(co_await truncate_at_batch(&log, offset));
