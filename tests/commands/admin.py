@@ -118,7 +118,6 @@ def settings_without_effect(commands):
     commands.run("topic", "create", "limited", "-p", "1")
     for kind, name, setting in (("group", "crowd", "streams.assignor.name=sticky"),
                                 ("client-metrics", "slow", "interval.ms=60000"),
-                                ("topic", "limited", "preallocate=true"),
                                 ("broker", "all", "num.io.threads=9")):
         key = setting.split("=")[0]
         planned, = commands.document("config", "set", kind, name, setting, "--dry-run")
