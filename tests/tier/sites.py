@@ -57,7 +57,7 @@ class Site(Cluster):
                                                          "--all") if each["key"] == key)
 
     def topics(self):
-        return {each["name"] for each in self.query("topic", "list")}
+        return {each["topic"] for each in self.query("topic", "list")}
 
     def wait_until_cold(self, topic, partition=0):
         """Until no replica has the topic's first segment."""
