@@ -19,7 +19,7 @@ class Site(Cluster):
         super().__init__(folder / name, nodes, {
             "remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{self.store}",
             "remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200,
-            "log.initial.task.delay.ms": 0, "moldau.cores": 1,
+            "moldau.cores": 1,
             "transaction.state.log.num.partitions": 1, "transaction.state.log.min.isr": 1,
             "transaction.state.log.replication.factor": 1, **(settings or {})})
 

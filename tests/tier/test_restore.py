@@ -27,7 +27,8 @@ def test_a_restore_only_adds_and_can_be_repeated(folder):
         old.write("plain", NUMBERS)
         old.run("group", "reset", "g", "-t", "orders", "--to", 40, "--execute")
         old.run("quota", "set", "--user", "ann", "produce=1MB")
-        old.run("config", "set", "broker", "all", "num.partitions=4", "log.retention.bytes=9000000")
+        old.run("config", "set", "broker", "all", "log.retention.bytes=9000000",
+                "max.connections.per.ip=5000")
         old.run("link", "create", "in", "--source", old.bootstrap, "--topics", "none")
         expect(found(old.tier("sync"), "not-tiered", "plain"), "sync names what is not tiered")
         backup = old.objects("0001-*")[-1]
@@ -57,6 +58,7 @@ def test_a_restore_only_adds_and_can_be_repeated(folder):
         expect(new.read("table") == ["1", "2"] and new.read("plain") == [], "the other topics")
         expect(new.setting("orders", "retention.ms") == "-1", "the old default is kept")
         expect(committed(new, "g") == {("orders", 0): 40}, "the offsets")
+        expect("5000" in new.run("config", "describe", "broker", "all").stdout, "the setting")
         expect(new.query("quota", "list") == quotas, "the quotas")
         expect(new.query("link", "describe", "in")["state"] == "paused", "the link")
         new.write("orders", ["more"])

@@ -4,6 +4,7 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <tuple>
 
 #include <fmt/core.h>
 
@@ -129,7 +130,8 @@ void print_tier_topics(const TierResult& result) {
 
 void print_tier_partitions(const TierResult& result) {
   std::vector<TierResult::Partition> partitions = result.partitions;
-  std::ranges::stable_sort(partitions, {}, &TierResult::Partition::topic);
+  std::ranges::sort(partitions, {},
+                    [](const auto& one) { return std::tie(one.topic, one.partition_index); });
   Table table({"TOPIC", ">PARTITION", ">EARLIEST", ">COPIED", ">END", ">IN-STORE", ">NOT-COPIED"});
   for (const auto& one : partitions) {
     table.add({one.topic.value(), std::to_string(one.partition_index.value()),
@@ -175,12 +177,11 @@ void print_tier_restore(const TierResult& result, const TierOptions& options) {
   std::cout << ".\n";
 }
 
-void print_tier_findings(const TierResult& result) {
-  std::vector<TierResult::Finding> findings = result.findings;
-  std::ranges::stable_sort(findings, {}, &TierResult::Finding::unsafe);
-  for (TierResult::Finding& finding : findings) {
-    std::ranges::replace(finding.kind, '-', ' ');
-    const std::string kind = escaped(finding.kind);
+void print_tier_findings(const TierResult& result, bool unsafe) {
+  for (const TierResult::Finding& finding : result.findings) {
+    if (finding.unsafe != unsafe) continue;
+    std::string kind = escaped(finding.kind);
+    std::ranges::replace(kind, '-', ' ');
     std::cout << (finding.unsafe ? coloured("PROBLEM", Colour::kRed) + " " + kind : kind) << ": "
               << escaped(finding.subject) << ": " << escaped(finding.text) << "\n";
   }
@@ -215,7 +216,8 @@ void print_tier(const TierResult& result, const TierOptions& options) {
   } else {
     print_tier_status(result, options);
   }
-  print_tier_findings(result);
+  print_tier_findings(result, false);
+  print_tier_findings(result, true);
   const std::string_view verdict = lists ? "Nothing was restored. Name a cluster with --from."
                                          : tier_verdict(options.command, client::is_safe(result));
   if (!verdict.empty()) std::cout << verdict << "\n";

@@ -193,7 +193,8 @@ rt::Task<> restore_links(Job* job, const wire::TierBackup* backup) {
       settings[std::string(names::kPaused)] = "true";
       Change change{.of_link = true, .name = link.name};
       change.expected.push_back({.name = std::string(names::kId), .value = std::nullopt});
-      for (const auto& [name, value] : settings) change.settings.push_back({name, value});
+      for (const auto& [name, value] : settings)
+        change.settings.push_back({.name = name, .value = value});
       problem = (co_await change_cluster(job, std::vector(1, change))).front().error_message;
     }
     if (id_here() != config::text_at(settings, names::kId)) {
@@ -233,7 +234,7 @@ rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
     }
   }
   co_await add_all_items(job, std::move(others), true);
-  std::ranges::stable_partition(acls, denies);
+  std::ranges::partition(acls, denies);
   co_await add_all_items(job, std::move(acls), false);
 }
 
@@ -244,7 +245,7 @@ rt::Task<> restore_cluster_acls(Job* job, const wire::TierBackup* backup) {
     if (item && guards_cluster(*item)) acls.push_back(std::move(*item));
   }
   job->begin_phase("restoring the ACLs of the cluster", acls.size());
-  std::ranges::stable_partition(acls, denies);
+  std::ranges::partition(acls, denies);
   co_await add_all_items(job, std::move(acls), false);
 }
 
