@@ -264,7 +264,7 @@ def test_a_failing_store_shows_everywhere(folder):
         result = site.tier("sync", "--timeout", 2, status=1)
         expect(found(result, "behind", "orders-0") and found(result, "backup"), result)
         expect(site.tier("status", status=1)["partitions"][0]["bytes_behind"] > 0, "status")
-        for place in (lambda: site.run("check", status=None).stdout,
+        for place in (lambda: site.run("check", "--json", status=None).stdout,
                       lambda: site[1].get("/v1/cluster")[1]):
             site.wait("both findings are shown", lambda place=place: all(
                 rule in place() for rule in ("tier-store", "tier-backup")))

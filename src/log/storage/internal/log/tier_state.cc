@@ -21,6 +21,8 @@ rt::Task<Result<void>> make_room_for_note(LogState* log) {
   Result<void> made;
   if (!log->directory_exists && !log->left()) made = co_await make_directory_anew(log);
   log->gate.reopen();
+  // An append that came meanwhile has found the gate closed.
+  if (!log->left()) log->committer->resume(*log);
   co_return made;
 }
 
