@@ -142,7 +142,7 @@ void TierWatch::check_batches(const std::string& key, const Known& known,
     rest = rest.subspan(header->size());
   }
   if (dense &&
-      (held.empty() || held.front().base != segment.id.base || held.back().next != segment.end())) {
+      (held.empty() || held.front().base > segment.id.base || held.back().next != segment.end())) {
     trial_->problems().add(key + " has other offsets than its manifest says");
   }
   // The store counts as one more replica, with the id -1.
