@@ -58,6 +58,7 @@ void TierWatch::changed(const std::string& key) {
     if (exists) return take_manifest(prefix, object->second.bytes.span());
     return trial_->problems().add(key + " is deleted, so an old leader could write it again");
   }
+  if (!tier::parse_object_key(key)) return;
   if (exists) {
     const auto [first, fresh] = versions_.emplace(key, object->second.version);
     if (first->second != object->second.version) trial_->problems().add(key + " is overwritten");
@@ -201,8 +202,7 @@ std::string TierWatch::orphan() const {
   const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
   for (const auto& [key, object] : bucket_->objects()) {
     const std::string prefix = folder_of_key(key);
-    if (!prefix.starts_with(cluster) || !tier::is_partition_prefix(prefix)) continue;
-    if (key == tier::manifest_key(prefix)) continue;
+    if (!prefix.starts_with(cluster) || !tier::parse_object_key(key)) continue;
     const auto id = partitions_.find(prefix);
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
       return key + " belongs to a deleted topic";

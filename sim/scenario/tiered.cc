@@ -64,7 +64,8 @@ void tier_workload(WorkloadOptions& options, base::Rng& rng) {
 }
 
 ClusterShape tier_shape(base::Rng& rng) {
-  ClusterShape shape{.bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)},
+  ClusterShape shape{.light_load = true,
+                     .bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)},
                      .table = true};
   shape.more.emplace_back("remote.log.storage.system.enable", "true");
   shape.more.emplace_back("remote.log.manager.task.interval.ms", one_of(rng, {"100", "500"}));

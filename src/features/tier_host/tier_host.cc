@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -24,6 +25,8 @@ constexpr base::Duration kProofPauseMin = std::chrono::milliseconds(100);
 constexpr base::Duration kProofPauseMax = std::chrono::seconds(2);
 // Neither the marker nor the list of deleted topics is read more often.
 constexpr base::Duration kStoreLookMin = std::chrono::seconds(1);
+// An upload that its leader has given up may still arrive, so a topic is erased twice.
+constexpr base::Duration kEraseAgainAfter = std::chrono::minutes(2);
 constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
 
 rt::Task<> begin_on_loop(ReplicaManager* replicas) {
@@ -234,8 +237,7 @@ class TierHost final : public Feature {
       }
       request.from = std::move(page.next);
     } while (!request.from.empty());
-    co_return co_await store().remove(
-        tier::deletions_prefix(broker_->cluster_id()) + topic.to_string(), limit);
+    co_return objects::Result<void>();
   }
 
   // A topic that cannot be erased does not keep the others from it.
@@ -243,15 +245,25 @@ class TierHost final : public Feature {
     const objects::Page page = CO_TRY(co_await store().list(
         {.prefix = tier::deletions_prefix(broker_->cluster_id())}, {.token = scope_.token()}));
     objects::Result<void> outcome;
+    std::map<base::TopicId, base::Instant> still_noted;
     for (const objects::Entry& entry : page.entries) {
       const std::optional<base::Uuid> id = base::Uuid::parse(last_name(entry.key));
       if (!id || broker_->image()->topic(base::TopicId(*id)) != nullptr) continue;
-      auto erased = co_await erase_topic(base::TopicId(*id));
+      const base::TopicId topic(*id);
+      if (const auto first = erased_.find(topic); first != erased_.end()) {
+        still_noted.insert(*first);
+        if (loop().now() < first->second + kEraseAgainAfter) continue;
+      }
+      auto erased = co_await erase_topic(topic);
+      if (erased && !still_noted.emplace(topic, loop().now()).second) {
+        erased = co_await store().remove(entry.key, {.token = scope_.token()});
+      }
       // Another broker does the same.
       if (!erased && erased.error().kind != objects::Error::Kind::kConditionFailed) {
         outcome = std::move(erased);
       }
     }
+    erased_ = std::move(still_noted);
     co_return outcome;
   }
 
@@ -284,7 +296,8 @@ class TierHost final : public Feature {
   tiering::Trouble trouble_;
   tiering::Trouble told_;  // to the loops
   Health health_;
-  std::set<base::TopicId> deleted_;  // the store does not know of them yet
+  std::set<base::TopicId> deleted_;                // the store does not know of them yet
+  std::map<base::TopicId, base::Instant> erased_;  // once, at that time
   rt::Signal changed_;
   rt::Scope scope_;  // last: its frames use the members above
 };
