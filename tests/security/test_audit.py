@@ -113,8 +113,6 @@ def change_topics(cluster):
     yield "CreatePartitions", "gave topic b more partitions"
     cluster.run("topic", "delete", "b")
     yield "DeleteTopics", "deleted topic b"
-    cluster.run("tier", "sync")
-    yield "ManageTier", "began a sync of the tier"
 
 
 def change_groups(cluster):
@@ -215,6 +213,15 @@ def change_links(cluster):
         yield "ManageLink", f"forgot the copies in cluster {east.id} for topic a"
 
 
+def change_tier(cluster):
+    """On a cluster of its own, because the tier raises moldau.version."""
+    settings = AUDITED | {"remote.log.storage.system.enable": "true"}
+    with Cluster(cluster.folder / "tiered", 1, settings) as tiered:
+        tiered.run("tier", "sync")
+        wait_for_entry(tiered, "began a sync of the tier", request="ManageTier")
+    return {"ManageTier"}
+
+
 def test_every_route_is_accounted_for(folder):
     settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                 "super.users": "User:ANONYMOUS", "moldau.console.write": "true"}
@@ -244,7 +251,6 @@ def test_every_api_is_accounted_for(folder):
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true", "super.users": "User:ANONYMOUS",
         "delegation.token.secret.key": "of-tokens",
-        "remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{folder}/store",
         "inter.broker.listener.name": "PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
         "listener.security.protocol.map":
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -261,6 +267,7 @@ def test_every_api_is_accounted_for(folder):
         for api, detail in caused:
             wait_for_entry(cluster, detail, request=api)
         declared = {api for api, _ in caused} | set(" ".join(NO_ADMIN_CHANGE.values()).split())
+        declared |= change_tier(cluster)
         served = names_of_apis(node)
         expect(served == declared, f"declare whether these APIs are audited: {served ^ declared}")
 

@@ -152,6 +152,34 @@ def test_a_transaction_without_its_marker_is_aborted_and_named(folder):
         expect([each["offset"] for each in records] == [0, 1, 3], records)
 
 
+def producer_ids(site, topic):
+    """Of the batches on the disk."""
+    return {int.from_bytes(path.read_bytes()[43:51])
+            for path in (site[1].data / f"{topic}-0").glob("*.log") if path.stat().st_size > 0}
+
+
+@thorough
+def test_many_segments_come_back_and_producer_ids_are_raised(folder):
+    many = [f"{number:0200}" for number in range(400)]
+    with Site(folder, "old") as old:
+        old.create_topic("orders", 1)
+        old.write("orders", many, "--batch-bytes", 300)
+        old.run("config", "set", "topic", "orders", "remote.storage.enable=true",
+                "internal.segment.bytes=200")
+        old.tier("sync")
+        expect(old.objects("*.page"), "the manifest has pages")
+        old.run("topic", "fork", "orders", "fork")
+        expect(old.read("fork") == many, "the fork")
+        highest = max(producer_ids(old, "orders"))
+    for name, options in (("copy", []), ("heir", ["--take-over"])):
+        with Site(folder, name) as new:
+            new.write("early", ["its broker has leased low ids"])
+            new.restore(old, "--topic", "orders", *options)
+            expect(new.read("orders") == many and not new.tier("check")["findings"], name)
+            new.write("late", ["x"])
+            expect(min(producer_ids(new, "late")) > highest + 1000, "producer ids")
+
+
 @thorough
 def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
     with Site(folder, "old", 3) as old, Site(folder, "new") as new, Site(folder, "late") as late:
@@ -163,13 +191,14 @@ def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
         expect(len(found(result, "changed", "orders")) == 2, result)
         expect(new.objects("*.log") == [] and new.read("orders") == NUMBERS, "nothing is copied")
         expect(committed(new, "g")["orders", 2] == 100, "the offsets")
+        taken = old.objects("*.log")
         old.write("orders", ["zombie"], "-p", 2)
         expect(new.id in str(old.tier("sync", "--timeout", 2, status=1)), "the old one is fenced")
-        expect(new.id in found(late.restore(old, "--take-over", status=1), "not-restored")[0],
-               "objects have one owner")
+        refused = late.restore(old, "--take-over", status=1)
+        expect(new.id in found(refused, "not-restored", "orders")[0], refused)
         new.tier("check")
         new.run("topic", "delete", "orders")
-        new.wait("the old objects are deleted", lambda: old.objects("*.log") == [])
+        new.wait("the old objects are deleted", lambda: not any(path.exists() for path in taken))
         expect(found(new.restore(old, "--take-over", status=1), "not-restored", "orders"),
                "deleted objects are not restored")
 
@@ -218,6 +247,26 @@ def test_a_restore_goes_on_after_crashes_through_one_address(folder):
             expect(command.returncode == 0 and "Restored 1 topic" in output, output)
             expect(copies() <= made + 2, "it does not copy everything again")
             expect(len(new.read("orders")) == 400, "the records")
+
+
+@thorough
+def test_a_restore_outlives_the_broker_that_runs_it(folder):
+    with S3Server(folder) as s3, Proxy(s3) as proxy:
+        with Site(folder, "old", 1, s3.settings()) as old:
+            old.tiered("orders")
+            old.write("orders", NUMBERS)
+            old.tier("sync")
+        with Site(folder, "new", 3, s3.settings(proxy)) as new:
+            proxy.rule = lambda request: (
+                proxy.stall if "x-amz-copy-source" in request.fields else proxy.forward)(request)
+            with subprocess.Popen([MOLDAU, "tier", "restore", "--from", old.id, "-b",
+                                   new.bootstrap], stdout=subprocess.DEVNULL,
+                                  stderr=subprocess.PIPE, text=True) as command:
+                expect("copying bytes" in command.stderr.readline(), "it shows its progress")
+                next(node for node in new if "began to restore" in node.log.read_text()).kill()
+                proxy.heal()
+                errors = command.communicate()[1]
+            expect(command.returncode == 0 and new.read("orders") == NUMBERS, errors)
 
 
 @thorough
