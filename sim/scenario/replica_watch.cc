@@ -174,6 +174,12 @@ void ReplicaWatch::look_at_image(std::size_t server) {
 // A replica that has heard of later changes may rightly have dropped its log.
 void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies& copies) {
   const replica::Replica& core = *leader.replica();
+  // A restored partition begins with what the store has. Any replica reads that before it leads.
+  const storage::Log& log = *leader.log();
+  if (log.options().tiered && log.options().fork_epoch > base::LeaderEpoch(0) &&
+      log.epoch_for_offset(core.high_watermark() - 1) < log.options().fork_epoch) {
+    return;
+  }
   for (const base::BrokerId member : core.isr()) {
     const auto copy = copies.find(server_of(member));
     if (copy == copies.end()) continue;

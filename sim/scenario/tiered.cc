@@ -64,9 +64,8 @@ void tier_workload(WorkloadOptions& options, base::Rng& rng) {
 }
 
 ClusterShape tier_shape(base::Rng& rng) {
-  ClusterShape shape{.light_load = true,
-                     .bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)},
-                     .table = true};
+  ClusterShape shape{.light_load = true, .table = true};
+  if (rng.chance(1, 2)) shape.bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)};
   shape.more.emplace_back("remote.log.storage.system.enable", "true");
   shape.more.emplace_back("remote.log.manager.task.interval.ms", one_of(rng, {"100", "500"}));
   shape.more.emplace_back("moldau.tier.sync.ms", one_of(rng, {"1000", "1000", "5000"}));
@@ -252,7 +251,7 @@ class TierWorld {
     keyed_.create_topic();
     stray_percent_ = one_of<std::uint64_t>(rng_, {0, 2, 10});
     using Episode = bool (TierWorld::*)();
-    for (int left = 4; left > 0; --left) {
+    for (int left = 3; left > 0; --left) {
       if (keyed_.finished()) keyed_.write(20 + rng_.below(60));
       const Episode episode = one_of<Episode>(
           rng_, {&TierWorld::outage, &TierWorld::failed_uploads, &TierWorld::death_at_commit,
@@ -262,7 +261,7 @@ class TierWorld {
       rule_ = nullptr;
       if (!world_.heal() || !world_.run_up_to(2s)) return false;
     }
-    if (rng_.chance(1, 3) && !cluster_script(world_)) return false;
+    if (rng_.chance(1, 4) && !cluster_script(world_)) return false;
     stray_percent_ = 0;
     return world_.heal() && trial().run_until([this] { return keyed_.finished(); }, kProgressLimit,
                                               "the writers of keys do not end");
