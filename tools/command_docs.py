@@ -25,6 +25,7 @@ SECTIONS = [
     ("Records", ["produce", "consume", "get", "schema", "logs", "sql"]),
     ("Topics and groups", ["topic", "group", "txn"]),
     ("Other clusters and regions", ["link", "residency"]),
+    ("Object storage", ["tier"]),
     ("Security", ["security", "user", "acl"]),
     ("Settings and quotas", ["config", "quota"]),
     ("What a cluster does", ["cluster", "quorum", "metrics", "check"]),
