@@ -131,8 +131,8 @@ rt::Task<client::ClientResult<bool>> ConsumeRun::reached_share_ends(std::uint64_
         told ? start->offset >= end || start->unfinished == 0 : empty_fetches >= kEmptyFetchesOfEnd;
     if (!done) co_return false;
   }
-  // A new group begins in a partition with its first fetch.
-  co_return printed_ > 0 || empty_fetches > 0 || !starts->empty();
+  // A new group begins in a partition with its first fetch, which also finds a truncation.
+  co_return printed_ > 0 || empty_fetches > 0;
 }
 
 }  // namespace moldau::cmd

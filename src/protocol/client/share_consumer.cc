@@ -19,8 +19,10 @@ constexpr std::int32_t kLeavingShareEpoch = -1;
 constexpr base::Duration kUnassignedBeatMin = std::chrono::milliseconds(50);
 
 ClientError without_share_groups(ClientError error) {
-  if (error.kind == ClientErrorKind::kUnsupported ||
-      error.code == wire::ErrorCode::kUnsupportedVersion) {
+  const bool lacks = error.kind == ClientErrorKind::kUnsupported ||
+                     error.code == wire::ErrorCode::kUnsupportedVersion;
+  // Our brokers name the command themselves.
+  if (lacks && !error.message.contains("features upgrade")) {
     error.message +=
         "; an older cluster gets share groups by `moldau cluster features upgrade "
         "--release-version 4.4`";
