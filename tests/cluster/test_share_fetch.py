@@ -66,6 +66,27 @@ def check_admin_changes(queue):
     ann.hang_up()
 
 
+def reset(queue):
+    queue.cluster.run("group", "reset", queue.name, "--share", "--topic", queue.name, "--to",
+                      "beginning", "--execute")
+
+
+def make_anew(queue):
+    """Each such group has the same state epoch."""
+    queue.cluster.run("group", "delete", queue.name)
+    reset(queue)
+
+
+def check_a_group_that_is_made_anew(cluster):
+    queue = Queue(cluster, "anew")
+    queue.produce(10)
+    ann, = members(queue, cluster[1], "ann")
+    for _ in range(2):
+        make_anew(queue)
+        same(ann.fetch(), [(0, 9, 1)])
+        same(ann.acknowledge([(1, 9, ACCEPT)], epoch=-1), 0)
+
+
 def check_transactions(cluster):
     queue = Queue(cluster, "committed", 1, "share.isolation.level=read_committed")
     node = cluster[1]
@@ -117,6 +138,7 @@ def check_starts_and_limits(cluster):
 def test_one_node(folder):
     with Cluster(folder, 1, FAST | {"group.share.max.share.sessions": 3}) as cluster:
         check_admin_changes(check_locks(cluster))
+        check_a_group_that_is_made_anew(cluster)
         check_transactions(cluster)
         check_starts_and_limits(cluster)
         cluster[1].stop()
@@ -124,6 +146,63 @@ def test_one_node(folder):
 
 def fetch_until_records(cluster, member, **given):
     return cluster.wait("records come", lambda: member.fetch_all(wait=500, **given))
+
+
+@thorough
+def test_a_reset_after_changes_of_leader(folder):
+    with Cluster(folder, 3, FAST) as cluster:
+        queue = Queue(cluster, "work")
+        queue.produce(10)
+        for _ in range(2):
+            cluster.leader("work").stop()
+            ann, = members(queue, cluster.leader("work"), "ann")
+            same(fetch_until_records(cluster, ann), {0: [(0, 9, 1)]})
+            same(ann.acknowledge([(0, 9, ACCEPT)], epoch=-1), 0)
+            cluster.start()
+            cluster.wait_for_full_isr("work")
+            reset(queue)
+
+
+@thorough
+def test_a_state_that_stays_loaded_follows_the_admin(folder):
+    with Cluster(folder, 1, FAST) as cluster:
+        node = cluster[1]
+        idle, anew, late = (Queue(cluster, name) for name in ("idle", "anew", "late"))
+        gone = Queue(cluster, "gone", 1, "errors.deadletterqueue.topic.name=dlq.gone")
+        make_anew(late)
+        member = {queue: members(queue, node, "ann")[0] for queue in (idle, anew, late, gone)}
+        make_anew(anew)
+        anew.set("share.record.lock.duration.ms=8000")
+        for queue, ann in member.items():
+            queue.produce(10)
+            same(ann.fetch(), [(0, 9, 1)])
+        same(member[idle].acknowledge([(0, 9, ACCEPT)]), 0)
+        same(member[anew].acknowledge([(0, 8, ACCEPT)]), 0)
+        same(member[gone].acknowledge([(0, 9, REJECT)], epoch=-1), 0)
+        make_anew(anew)  # The lock of offset 9 expires in the new group's time.
+        make_anew(late)
+        reset(idle)
+        cluster.wait("the letters wait", lambda: node.metric("moldau_share_dead_letters_waiting"))
+        cluster.run("group", "delete", "gone")
+        same(fetch_until_records(cluster, member[idle]), {0: [(0, 9, 1)]})
+        expect(member[late].acknowledge([(0, 9, ACCEPT)]) != 0, "the new group has accepted them")
+        same([anew.start_offset(), late.start_offset()], [0, 0])
+        cluster.wait("the deleted group's letters are no finding", lambda: (
+            "dead-letters" not in cluster.run("check", "--json", status=None).stdout))
+
+
+@thorough
+def test_letters_stay_due_when_the_level_falls(folder):
+    with Cluster(folder, 1, FAST) as cluster:
+        queue = Queue(cluster, "work", 1, "errors.deadletterqueue.topic.name=dlq.work")
+        queue.produce(2)
+        ann, = members(queue, cluster[1], "ann")
+        same(ann.fetch(), [(0, 1, 1)])
+        same(ann.acknowledge([(0, 1, REJECT)]), 0)
+        cluster.run("cluster", "features", "downgrade", "share.version=1")
+        cluster.create_topic("dlq.work", 1, "--config", "errors.deadletterqueue.group.enable=true")
+        cluster.wait("the records are archived", lambda: queue.start_offset() == 2)
+        same(len(queue.letters("dlq.work")), 2)
 
 
 def test_one_address_and_a_killed_leader(folder):
@@ -233,6 +312,9 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
                 {"name": "min.insync.replicas", "value": "1"},
                 {"name": "unclean.leader.election.enable", "value": "true"}])
         cluster.wait_for_full_isr("work")
+        first.stop()  # so that the state is of a later leader epoch than 0
+        cluster.start()
+        cluster.wait_for_full_isr("work")
         queue = Queue(cluster, "work", is_new=False)
         queue.produce(5)
         second.stop()
@@ -272,7 +354,7 @@ def test_an_edge_a_large_batch_and_a_quota(folder):
         same(bob.fetch(acks=[(102, 111, ACCEPT)]), [])
         expect(bob.response["throttle_time_ms"] > 0, bob.response)
         same(queue.start_offset(), 112)
-        cluster.run("quota", "unset", "--client", "test", "consume")
+        cluster.run("quota", "remove", "--client", "test")
         same(fetch_until_records(cluster, ann), {0: [(112, 121, 1)]})
         # The leader keeps the session of this connection, and must look at the state all the same.
         queue.coordinate("AlterShareGroupOffsets", 0, topic_name="work", partition_index=0,

@@ -36,6 +36,8 @@ rt::Task<> SharePartition::run() {
       co_await check();
     } else if (deliveries_ != nullptr && deliveries_->stored_version() < deliveries_->version()) {
       co_await store();
+    } else if (deliveries_ != nullptr && now() >= next_summary_) {
+      co_await compare_summary();
     } else {
       sleeps_until_ = next_look();
       co_await work_.wait(sleeps_until_, scope.token());
@@ -55,7 +57,7 @@ bool SharePartition::is_idle() const {
 
 base::Instant SharePartition::next_look() const {
   if (deliveries_ == nullptr) return now() + kUnloadedStay;
-  const base::Instant at = std::min(now() + kShareIdleTime / 4, deliveries_->wake_at());
+  const base::Instant at = std::min(next_summary_, deliveries_->wake_at());
   return ahead_.size() > 0 ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
 }
 

@@ -23,6 +23,9 @@ namespace moldau::broker::share_leader {
 
 // Without a request, a lock or anything to write for so long, the state is unloaded.
 inline constexpr base::Duration kShareIdleTime = std::chrono::seconds(60);
+// An admin may change the state of an empty group while a share session or a dead letter keeps it
+// loaded. After so long without a call, the leader asks the coordinator for a summary.
+inline constexpr base::Duration kSummaryPause = std::chrono::seconds(15);
 inline constexpr std::size_t kReadAheadBytesMax = std::size_t{4} << 20;
 // What no fetch takes for so long is dropped.
 inline constexpr base::Duration kReadAheadTime = std::chrono::seconds(1);
@@ -110,12 +113,14 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // share_partition_state.cc
   rt::Task<> load();
   void fail_load(Problem why);
-  // These three are true when the load is still the same, and this broker leads. Otherwise they
+  // These four are true when the load is still the same, and this broker leads. Otherwise they
   // have unloaded the state, or run() begins the step again.
   rt::Task<bool> succeeded(const ShareStateResult* result, std::uint64_t load);
   rt::Task<bool> is_untruncated(const ShareState* state, base::Offset epoch_end);
   rt::Task<bool> choose_start(ShareState* state);
+  rt::Task<bool> is_current();
   rt::Task<> check();
+  rt::Task<> compare_summary();
   rt::Task<> store();
 
   // share_partition_letters.cc
@@ -131,6 +136,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   Problem problem_;         // of the last unload
   base::Instant may_load_at_;
   base::Instant used_at_;
+  base::Instant current_at_;  // when the coordinator last had this state
+  base::Instant next_summary_;
   base::LeaderEpoch leader_epoch_{-1};
   std::int32_t state_epoch_ = 0;
   base::Offset stored_start_{-1};

@@ -62,8 +62,8 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(std::si
   LetterOrder order{key_.group, partition->topic(), key_.partition,
                     deliveries_->dead_letters(kLettersInBatchMax)};
   if (order.letters.empty()) co_return {};
-  // Otherwise the group has no such topic any more.
-  if (const auto settings = settings_; settings->rules.dead_letters) {
+  // Otherwise the group has no such topic any more. What is due stays due at a lower share.version.
+  if (const auto settings = settings_; !settings->own.dead_letter_topic.empty()) {
     ApiContext* shard = &shares_->shard();
     const auto target = co_await find_letter_target(shard, settings->own, id());
     if (!target) co_return std::unexpected(LetterFailure{target.error()});

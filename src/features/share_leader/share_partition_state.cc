@@ -12,6 +12,10 @@ namespace {
 constexpr base::Duration kCoordinatorPause = std::chrono::milliseconds(100);
 // Fetches get the error of a load for so long, unless a new session comes.
 constexpr base::Duration kFailedLoadPause = std::chrono::milliseconds(500);
+// A group that was deleted and made anew may have the same state epoch, which then fences nothing.
+// So a write after such a pause compares the state first.
+constexpr base::Duration kUncomparedWritePause = std::chrono::seconds(5);
+constexpr base::Duration kSummaryPatience = std::chrono::seconds(1);
 
 // Nothing when another attempt may succeed. The codes are those that Kafka's leader gives.
 std::optional<Problem> lasting_problem(const ShareStateResult& result) {
@@ -70,7 +74,11 @@ void SharePartition::fail_load(Problem why) {
 rt::Task<bool> SharePartition::succeeded(const ShareStateResult* result, std::uint64_t load) {
   if (load != load_) co_return false;
   const bool leads = led_partition() != nullptr;
-  if (result->error == wire::ErrorCode::kNone && leads) co_return true;
+  if (result->error == wire::ErrorCode::kNone && leads) {
+    current_at_ = now();
+    next_summary_ = now() + kSummaryPause;
+    co_return true;
+  }
   if (!leads) {
     unload({wire::ErrorCode::kNotLeaderOrFollower});
   } else if (std::optional<Problem> problem = lasting_problem(*result)) {
@@ -79,6 +87,11 @@ rt::Task<bool> SharePartition::succeeded(const ShareStateResult* result, std::ui
       shares_->log().write(
           base::LogLevel::kError,
           "cannot use the share coordinator of {}: this broker lacks ClusterAction", {name()});
+    } else if (result->error == wire::ErrorCode::kInvalidRequest) {
+      shares_->log().write(base::LogLevel::kWarn,
+                           "cannot deliver {}: its share coordinator says \"{}\"; unless the "
+                           "group was deleted, give it start offsets with moldau group reset",
+                           {name(), result->message});
     }
     altered ? unload(std::move(*problem)) : fail_load(std::move(*problem));
   } else {
@@ -109,9 +122,12 @@ rt::Task<> SharePartition::load() {
   const bool succeeds = stored_epoch < leader_epoch_;
   if (succeeds && read.state.start_offset != base::kNoOffset) {
     read = co_await states.read(key_, stored_epoch);
-    if (!co_await succeeded(&read, load)) co_return;
-    if (!co_await is_untruncated(&read.state, end_of_epoch(*led_partition(), stored_epoch))) {
-      co_return;
+    if (load != load_) co_return;
+    // Initializing stores the epoch 0, and keeps the fence. Such a state belongs to no epoch.
+    if (read.error != wire::ErrorCode::kFencedLeaderEpoch) {
+      if (!co_await succeeded(&read, load)) co_return;
+      const base::Offset epoch_end = end_of_epoch(*led_partition(), stored_epoch);
+      if (!co_await is_untruncated(&read.state, epoch_end)) co_return;
     }
   }
   read = co_await states.read(key_, leader_epoch_);
@@ -124,8 +140,23 @@ rt::Task<> SharePartition::load() {
                                       succeeds ? replica->epoch_start() : replica->log_end())) {
     co_return;
   }
-  stored_start_ = read.state.start_offset;
-  deliveries_ = std::make_unique<share::Deliveries>(stored_of(read.state), settings_->rules);
+  const share::Stored stored = stored_of(read.state);
+  auto deliveries = std::make_unique<share::Deliveries>(stored, settings_->rules);
+  // Before any delivery. After a crash "latest" would be another offset, and is_current() tells
+  // this state from a new one by the mark.
+  if (std::ranges::none_of(stored.ranges, &share::StoredRange::is_end_mark)) {
+    read =
+        co_await states.write(key_, state_of(deliveries->unstored(), state_epoch_, leader_epoch_));
+    if (!co_await succeeded(&read, load)) co_return;
+  }
+  if (!settings_->rules.dead_letters && !settings_->own.dead_letter_topic.empty()) {
+    shares_->log().write(base::LogLevel::kWarn,
+                         "{} gets no dead letters, because the feature share.version is below 2; "
+                         "run moldau cluster features upgrade share.version=2",
+                         {name()});
+  }
+  stored_start_ = stored.start;
+  deliveries_ = std::move(deliveries);
   phase_ = Phase::kServing;
   wake_waiters();
 }
@@ -149,7 +180,6 @@ rt::Task<bool> SharePartition::is_untruncated(const ShareState* state, base::Off
   co_return false;
 }
 
-// The choice is stored before any delivery. After a crash "latest" would be another offset.
 rt::Task<bool> SharePartition::choose_start(ShareState* state) {
   using Kind = config::ShareOffsetReset::Kind;
   const std::uint64_t load = load_;
@@ -171,27 +201,48 @@ rt::Task<bool> SharePartition::choose_start(ShareState* state) {
       start = std::min(start, first->offset);
     }
   }
-  const share::Deliveries fresh({.start = start, .complete = 0, .ranges = {}}, settings_->rules);
-  *state = state_of(fresh.unstored(), state_epoch_, leader_epoch_);
-  const ShareStateResult result = co_await shares_->shard().share_states().write(key_, *state);
-  co_return co_await succeeded(&result, load);
+  state->start_offset = start;
+  state->batches.clear();
+  co_return true;
 }
 
 // The state epoch alone does not show it: a group that was deleted and made anew may have the same.
-rt::Task<> SharePartition::check() {
+rt::Task<bool> SharePartition::is_current() {
   const std::uint64_t load = load_;
   const ShareStateResult read = co_await shares_->shard().share_states().read(key_, leader_epoch_);
-  if (!co_await succeeded(&read, load)) co_return;
+  if (!co_await succeeded(&read, load)) co_return false;
   const base::Offset start = read.state.start_offset;
-  if (read.state.state_epoch != state_epoch_ || start < stored_start_ ||
-      start > deliveries_->start()) {
-    co_return unload({wire::ErrorCode::kNotLeaderOrFollower});
+  // Ours has at least its mark.
+  if (read.state.state_epoch == state_epoch_ && !read.state.batches.empty() &&
+      start >= stored_start_ && start <= deliveries_->start()) {
+    co_return true;
   }
+  unload({wire::ErrorCode::kNotLeaderOrFollower});
+  co_return false;
+}
+
+rt::Task<> SharePartition::check() {
+  if (!co_await is_current()) co_return;
   phase_ = Phase::kServing;
   wake_waiters();
 }
 
+// Unlike a read it writes no record, but it may come from a deposed coordinator.
+rt::Task<> SharePartition::compare_summary() {
+  const std::uint64_t load = load_;
+  const ShareStateResult summary =
+      co_await shares_->shard().share_states().summarize(key_, kSummaryPatience);
+  next_summary_ = now() + kSummaryPause;
+  if (load != load_ || summary.error != wire::ErrorCode::kNone) co_return;
+  if (summary.state.state_epoch != state_epoch_ || summary.state.start_offset < stored_start_) {
+    phase_ = Phase::kChecking;
+  }
+}
+
 rt::Task<> SharePartition::store() {
+  if (now() - current_at_ > kUncomparedWritePause) {
+    if (!co_await is_current()) co_return;
+  }
   const std::uint64_t load = load_;
   const std::uint64_t version = deliveries_->version();
   const base::Offset start = deliveries_->start();
@@ -206,6 +257,8 @@ rt::Task<> SharePartition::store() {
   } else {
     deliveries_->stored(version);
     stored_start_ = start;
+    current_at_ = now();
+    next_summary_ = now() + kSummaryPause;
   }
   stored_.notify_all();
   if (failed) co_await succeeded(&result, load);
