@@ -1,5 +1,6 @@
 """Tiered topics with real processes and librdkafka, in a directory and on an S3 server."""
 
+import shutil
 import socket
 import struct
 import subprocess
@@ -7,6 +8,7 @@ import time
 
 from stores import Proxy, S3Server
 from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
+from sites import Site
 
 CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/tiered_user.py"]
 ON = {"remote.log.storage.system.enable": "true", "moldau.tier.sync.ms": 400,
@@ -317,3 +319,67 @@ def test_limits_and_lags_hold_copies_back(folder):
             cluster.run("config", "set", "topic", topic, setting)
             cluster.wait(f"{topic} is copied",
                          lambda topic=topic: offset(cluster, topic, LATEST_TIERED) == 917)
+
+
+def large(name, count):
+    return [f"{name}{number}".ljust(100_000, ".") for number in range(count)]
+
+
+@thorough
+def test_a_failback_cuts_a_tail_that_is_only_in_the_store(folder):
+    common, lost, later = large("common", 15), large("lost", 25), large("later", 25)
+    with Site(folder, "eu", 2) as eu, Site(folder, "us") as us:
+        create(eu, "t", {**TIERED, "local.retention.ms": 1, "min.insync.replicas": 1}, "-r", 2)
+        eu.write("t", common)
+        us.run("link", "create", "eu", "--source", eu.bootstrap, "--topics", "t")
+        us.wait("all is mirrored", lambda: us.read("t") == common)
+        us.run("link", "delete", "eu")
+        eu.write("t", lost)
+        eu.wait("the tail is only in the store",
+                lambda: all(first_local(node, "t") == 40 for node in eu))
+        us.run("link", "failover", "eu")
+        us.write("t", later)
+        eu.run("link", "create", "us", "--source", us.bootstrap, "--topics", "t")
+        eu.wait("it mirrors", lambda: offset(eu, "t", LATEST) == offset(us, "t", LATEST)
+                and eu.read("t") == common + later)
+        side = next(name for name in eu.topics() if name.startswith("t.diverged"))
+        expect(eu.read(side) == lost, "the side topic")
+        eu.wait_for_full_isr("t")
+        eu.wait("both replicas leave the new records to the store",
+                lambda: all(first_local(node, "t") >= 40 for node in eu))
+        expect(eu.read("t") == common + later, "the records in the store")
+        eu.tier("check", "--read-all")
+
+
+@thorough
+def test_an_unclean_leader_and_an_old_disk_go_on_where_the_store_ends(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], in_directory(folder)) as cluster:
+        settings = {**TIERED, "unclean.leader.election.enable": "true", "min.insync.replicas": 1}
+        create(cluster, "t", settings, "-r", 2)
+        create(cluster, "sole", TIERED, "--replication-factor", 1)
+        values = large("first", 5)
+        for topic in ("t", "sole"):
+            cluster.run("produce", topic, text="\n".join(values))
+        holder = cluster.leader("sole")
+        behind = next(node for node in (cluster[2], cluster[3]) if node is not holder)
+        holder.stop()
+        shutil.copytree(holder.data, folder / "old")
+        cluster.start()
+        cluster.wait_for_full_isr("t", "sole")
+        behind.stop()
+        values += large("second", 25)
+        for topic in ("t", "sole"):
+            cluster.run("produce", topic, text="\n".join(values[5:]))
+            cluster.wait("the store has all",
+                         lambda topic=topic: offset(cluster, topic, EARLIEST_PENDING) == 30)
+        holder.stop()
+        holder.erase()
+        shutil.copytree(folder / "old", holder.data)
+        cluster.start(behind)
+        cluster.leader("t")
+        cluster.start()
+        for topic in ("t", "sole"):
+            cluster.wait_for_full_isr(topic)
+            cluster.run("produce", topic, text="last")
+            read = cluster.run("consume", topic, "--from", "beginning", "--exit").stdout.split()
+            expect(read == [*values, "last"], f"{topic} has {len(read)} records")
