@@ -299,18 +299,22 @@ class TierWorld {
     return trial().run_while([this] { return watch_.orphan(); }, 30s, "an object stays orphaned");
   }
 
-  bool command(wire::ManageTierRequest request) {
+  // After a crash the operator may have to run it again.
+  bool command(const wire::ManageTierRequest& request, bool may_repeat = false) {
     const std::string name = "job " + std::to_string(request.command) + " of moldau tier";
     Node& machine = world_.operator_machine();
     std::optional<TierOutcome> outcome;
     rt::Scope scope(machine.loop(0));
-    scope.spawn(run_tier_command(&trial().world(), &scope.loop(), std::move(request), &outcome));
+    scope.spawn(run_tier_command(&trial().world(), &scope.loop(), request, &outcome));
     static_cast<void>(trial().run_until([&] { return outcome.has_value(); }, kProgressLimit,
                                         name + " does not end"));
     if (!outcome) {
       machine.crash(CrashKind::kProcess);  // The frames of the job may only go on a dead loop.
       machine.restart();
       return false;
+    }
+    if (may_repeat && !(*outcome && client::is_safe(**outcome))) {
+      return trial().run_for(1s) && trial().wait_until_serving() && command(request);
     }
     if (!*outcome) trial().problems().add(name + " fails: " + outcome->error().message);
     for (const auto& finding : outcome->value_or(wire::ManageTierResponse()).findings) {
@@ -331,7 +335,8 @@ class TierWorld {
     trial().start();
     if (!trial().wait_until_serving()) return false;
     // A restore can be repeated after a crash of the broker that runs it.
-    if (rng_.chance(1, 2)) {
+    const bool interrupted = rng_.chance(1, 2);
+    if (interrupted) {
       const std::size_t server = rng_.below(world_.servers().brokers());
       trial().world().after(up_to(rng_, 20 * bucket_.latency_max), [this, server] {
         world_.crash(server, CrashKind::kPower);
@@ -339,7 +344,7 @@ class TierWorld {
       });
     }
     trial().mark(request.take_over ? "restored by a take-over" : "restored by copies");
-    return command(request) && trial().run_for(1s) && trial().wait_until_serving();
+    return command(request, interrupted) && trial().run_for(1s) && trial().wait_until_serving();
   }
 
   KeyedLoadOptions keyed_options() {
