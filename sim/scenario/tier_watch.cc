@@ -51,6 +51,9 @@ base::Offset TierWatch::copied(const base::TopicIdPartition& id) const {
 
 void TierWatch::changed(const std::string& key) {
   const std::string prefix = folder_of_key(key);
+  if (prefix == tier::deletions_prefix(trial_->servers().cluster_id())) {
+    noted_.insert(key.substr(prefix.size()));
+  }
   if (!tier::is_partition_prefix(prefix)) return;
   const auto object = bucket_->objects().find(key);
   const bool exists = object != bucket_->objects().end();
@@ -156,6 +159,7 @@ void TierWatch::check_batches(const std::string& key, const Known& known,
 
 void TierWatch::look() {
   next_look_ = trial_->world().after(kTierLookEvery, [this] { look(); });
+  if (!noted_.empty()) trial_->mark("deletion noted in the store");
   const auto image = trial_->servers().newest_image();
   for (const auto& [id, copies] : trial_->watch().all_copies()) {
     if (!is_tiered_here(*copies.begin()->second) || image->partition(id) == nullptr) continue;
@@ -205,6 +209,9 @@ std::string TierWatch::orphan() const {
     if (!prefix.starts_with(cluster) || !tier::parse_object_key(key)) continue;
     const auto id = partitions_.find(prefix);
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
+      // The objects stay when all replicas crash before the store has taken a note of the deletion.
+      const auto is_its = [&prefix](const std::string& topic) { return prefix.contains(topic); };
+      if (std::ranges::none_of(noted_, is_its)) continue;
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);

@@ -51,6 +51,7 @@ class TierWatch {
   std::set<std::string> checked_;                             // keys of batches
   std::map<std::string, base::TopicIdPartition> partitions_;  // by prefix
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
+  std::set<std::string> noted_;                               // ids of deleted topics
   EventQueue::Ticket next_look_;
 };
 

@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 13> kTierMarks = {
+inline constexpr std::array<std::string_view, 14> kTierMarks = {
     "leader moved",
     "disk emptied",
     "partition reassigned",
@@ -19,6 +19,7 @@ inline constexpr std::array<std::string_view, 13> kTierMarks = {
     "deposed leader reaches the store",
     "new leader waits for its manifest",
     "upload for a deleted topic",
+    "deletion noted in the store",
     "bucket applies a write late",
     "bucket garbled a range",
     "restored by copies",
