@@ -2,7 +2,7 @@
 
 usage: tiered_user.py write BOOTSTRAP TOPIC FIRST COUNT   transactions of 50; it aborts every third
        tiered_user.py read BOOTSTRAP TOPIC OFFSET         prints the committed numbers up to the end
-       tiered_user.py search BOOTSTRAP TOPIC NUMBER       prints the offset of that record, by its time
+       tiered_user.py search BOOTSTRAP TOPIC NUMBER       finds that record by its time
 """
 
 import sys
