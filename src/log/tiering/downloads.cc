@@ -13,6 +13,8 @@ constexpr std::int64_t kIndexPart = -2;
 constexpr std::size_t kEntryBytesMin = std::size_t{32} << 10;
 constexpr std::size_t kSegmentInPageBytes = 600;
 constexpr std::size_t kWindowBytesMax = std::size_t{32} << 20;
+// What is downloaded ahead comes in requests of up to this size: four chunks.
+constexpr std::size_t kRangeBytesMax = 5 * tier::kChunkBytes - 1;
 // A reader has so long to come for what was downloaded.
 constexpr base::Duration kKeptForReader = std::chrono::seconds(2);
 // Readers get a download's error for so long, and then it is tried again.
@@ -76,7 +78,18 @@ Download* Downloads::chunk(const Asker& asker, const tier::Segment& segment, std
   const Key key{asker->id(), segment.id.nonce, static_cast<std::int64_t>(chunk)};
   const auto [entry, is_new] =
       find_or_add(chunks_, key, segment.chunks[chunk].bytes, ahead ? nullptr : &asker);
-  if (is_new) scope_.spawn(get_chunk(entry, asker->archive(scope_.token()), segment, chunk));
+  if (!is_new) return entry;
+  std::size_t upto = chunk + 1;
+  for (std::size_t bytes = segment.chunks[chunk].bytes;
+       ahead && upto < segment.chunks.size() &&
+       bytes + segment.chunks[upto].bytes <= kRangeBytesMax;
+       bytes += segment.chunks[upto++].bytes) {
+    const Key next{key.partition, key.nonce, static_cast<std::int64_t>(upto)};
+    if (!find_or_add(chunks_, next, segment.chunks[upto].bytes, nullptr).is_new) break;
+  }
+  tier::Segment part = segment;
+  part.chunks.resize(upto);
+  scope_.spawn(get_chunk(entry, asker->archive(scope_.token()), std::move(part), chunk));
   return entry;
 }
 
@@ -95,15 +108,30 @@ Download* Downloads::index(const Asker& asker, const tier::Segment& segment, boo
   return entry;
 }
 
+// One request gets the chunks from `chunk` to the last that `segment` has. All have their entries.
 rt::Task<> Downloads::get_chunk(Entry* entry, Archive archive, tier::Segment segment,
                                 std::size_t chunk) {
-  co_await pace_->admit(segment.chunks[chunk].bytes, scope_.token());
-  auto bytes = co_await archive.read_chunk(std::move(segment), chunk);
-  if (bytes) {
-    counters_.bytes += bytes->size();
-    entry->chunk = std::move(*bytes);
+  tier::Segment joined = segment;
+  joined.chunks.resize(chunk + 1);
+  for (std::size_t i = chunk + 1; i < segment.chunks.size(); ++i) {
+    tier::add_chunk(joined.chunks, segment.chunks[i], SIZE_MAX);
   }
-  end(*entry, bytes ? nullptr : &bytes.error());
+  co_await pace_->admit(joined.chunks.back().bytes, scope_.token());
+  const auto bytes = co_await archive.read_chunk(std::move(joined), chunk);
+  if (bytes) counters_.bytes += bytes->size();
+  Key key = entry->key;
+  for (std::size_t i = chunk, position = 0; i < segment.chunks.size(); ++i, ++key.part) {
+    Entry& each = *chunks_.by_key.at(key);
+    const std::size_t size = segment.chunks[i].bytes;
+    // Each chunk leaves the cache by itself, and must free its memory then.
+    if (bytes) {
+      each.chunk = size == bytes->size()
+                       ? *bytes
+                       : base::SharedBytes::copy_of(bytes->span().subspan(position, size));
+    }
+    position += size;
+    end(each, bytes ? nullptr : &bytes.error());
+  }
 }
 
 rt::Task<> Downloads::get_page(Entry* entry, Archive archive, tier::PageRef page) {
