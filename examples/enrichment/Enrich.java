@@ -1,5 +1,5 @@
-// The join of enrich.sql in Kafka Streams, exactly once. It also counts each airport's departures in
-// a store, of which other instances can keep standbys. It runs until it is stopped.
+// The join of enrich.sql in Kafka Streams, exactly once. It also counts each airport's departures
+// in a store, of which other instances can keep standbys. It runs until it is stopped.
 //
 // usage: Enrich BOOTSTRAP OUTPUT_TOPIC STATE_FOLDER [SETTING=VALUE...]
 

@@ -323,7 +323,8 @@ public final class Load {
     stored.forEach((topic, numbers) -> readers.add(new Reader("the log", topic, numbers)));
     spawn(() -> {
       var consumer = consumer(Map.of());
-      consumer.assign(stored.keySet().stream().flatMap(name -> consumer.partitionsFor(name).stream())
+      consumer.assign(stored.keySet().stream()
+          .flatMap(name -> consumer.partitionsFor(name).stream())
           .map(each -> new TopicPartition(each.topic(), each.partition())).toList());
       while (true) {
         for (ConsumerRecord<Integer, Integer> record : consumer.poll(POLL)) {
@@ -335,8 +336,11 @@ public final class Load {
     });
     awaitReaders();
     int sent = acknowledged.get(PLAIN).copy().cardinality();
-    if (!counts.isEmpty() && counted() != sent) fail("Streams counted " + counted() + " of " + sent);
-    return sent + " records, and " + acknowledged.get(TXN).copy().cardinality() + " in transactions";
+    if (!counts.isEmpty() && counted() != sent) {
+      fail("Streams counted " + counted() + " of " + sent);
+    }
+    int committed = acknowledged.get(TXN).copy().cardinality();
+    return sent + " records, and " + committed + " in transactions";
   }
 
   private void run(String[] arguments) throws Exception {

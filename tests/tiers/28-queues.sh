@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# share groups with real clients; kills, one address, an edge, ACLs and limits when the tier is named
+# share groups with real clients; when named, also kills, one address, an edge, ACLs and limits
 source "$(dirname "$0")/lib.sh"
 need build java go kcat node python rust
 choice=()

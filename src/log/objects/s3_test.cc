@@ -82,7 +82,7 @@ std::expected<StoreSettings, std::string> settings_of(const config::Values& set,
   for (const auto& [name, value] : set) properties.set("moldau.tier." + name, value);
   config::apply_aws_variables(environment, properties);
   config::BrokerConfig config = config::load(properties).config;
-  config.log.working_directory = "/home/me";
+  config.log.working_directory = "/opt/moldau";
   return read_settings(config);
 }
 
@@ -92,8 +92,8 @@ config::Values key_variables() {
 
 TEST(StoreSettings, TheDefaultLiesBesideTheFirstDataDirectory) {
   for (const auto& [data, path] : {std::pair{"/srv/data/,/b", "/srv/data-tier"},
-                                   {"data", "/home/me/data-tier"},
-                                   {".", "/home/me-tier"}}) {
+                                   {"data", "/opt/moldau/data-tier"},
+                                   {".", "/opt/moldau-tier"}}) {
     EXPECT_EQ(std::get<DirectorySettings>(settings_of({}, {}, data).value()).path, path);
   }
 }

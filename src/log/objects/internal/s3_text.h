@@ -41,7 +41,7 @@ struct ServerError {
 };
 // S3's <Error>, or STS's <ErrorResponse>. The texts are printable.
 [[nodiscard]] std::optional<ServerError> parse_error(std::string_view xml);
-// The text of /root/child; nothing when it is missing or empty.
+// The text of `child` in the element `root`; nothing when it is missing or empty.
 [[nodiscard]] std::optional<std::string> parse_child(std::string_view xml, const char* root,
                                                      const char* child);
 
