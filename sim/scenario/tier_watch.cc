@@ -169,6 +169,9 @@ void TierWatch::look() {
       start = std::max(start, copy->log()->log_start_offset());
     }
     const base::Offset stored = copied(id);
+    if (stored > base::Offset(0) && !manifests_.at(prefix_of(id)).manifest.pages.empty()) {
+      trial_->mark("manifest with pages");
+    }
     if (stored >= base::Offset(0) && start > stored) trial_->mark("log start passed the manifest");
     for (const auto& [server, copy] : copies) {
       const base::Offset local = copy->log()->local_log_start_offset();

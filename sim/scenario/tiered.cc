@@ -41,11 +41,20 @@ TierConfigs tier_configs(base::Rng& rng) {
   return configs;
 }
 
+// With `paged` each batch is a segment, so that manifests get pages.
+template <bool paged>
 void tier_workload(WorkloadOptions& options, base::Rng& rng) {
+  if (paged) {
+    options.value_bytes_max = 40;
+    options.batch_bytes = 150;
+    options.pause_max /= 5;
+  }
   const auto tiered = [&rng](std::string_view name, std::int32_t partitions) {
     WorkloadTopic topic{.name = base::TopicName(name), .partitions = partitions};
     topic.configs = tier_configs(rng);
-    topic.configs.emplace_back("internal.segment.bytes", one_of(rng, {"1500", "4000"}));
+    if (paged) topic.configs.back() = {"local.retention.bytes", "1"};
+    topic.configs.emplace_back("internal.segment.bytes",
+                               paged ? "200" : one_of(rng, {"1500", "4000"}));
     topic.configs.emplace_back("index.interval.bytes", "500");
     return topic;
   };
@@ -54,8 +63,9 @@ void tier_workload(WorkloadOptions& options, base::Rng& rng) {
       "retention.ms",
       rng.chance(1, 2) ? "-1" : std::to_string(std::numeric_limits<std::int64_t>::max()));
   WorkloadTopic retained = tiered("retained", 1);
-  retained.retention_bytes = kTierRetentionBytes;
-  retained.configs.emplace_back("retention.bytes", std::to_string(kTierRetentionBytes));
+  const std::uint64_t retention_bytes = (paged ? 5 : 1) * kTierRetentionBytes;
+  retained.retention_bytes = retention_bytes;
+  retained.configs.emplace_back("retention.bytes", std::to_string(retention_bytes));
   WorkloadTopic trimmed = tiered("trimmed", 1);
   trimmed.trimmed = true;
   options.topics = {std::move(kept), std::move(retained), std::move(trimmed)};
@@ -63,14 +73,14 @@ void tier_workload(WorkloadOptions& options, base::Rng& rng) {
   options.shared_topic = tiered("shared", 1);
 }
 
-ClusterShape tier_shape(base::Rng& rng) {
+ClusterShape tier_shape(bool paged, base::Rng& rng) {
   ClusterShape shape{.light_load = true, .table = true};
   if (rng.chance(1, 2)) shape.bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)};
   shape.more.emplace_back("remote.log.storage.system.enable", "true");
   shape.more.emplace_back("remote.log.manager.task.interval.ms", one_of(rng, {"100", "500"}));
   shape.more.emplace_back("moldau.tier.sync.ms", one_of(rng, {"1000", "1000", "5000"}));
   shape.more.emplace_back("log.segment.delete.delay.ms", one_of(rng, {"0", "1000", "4000"}));
-  shape.change_workload = &tier_workload;
+  shape.change_workload = paged ? &tier_workload<true> : &tier_workload<false>;
   return shape;
 }
 
@@ -88,9 +98,11 @@ class TierWorld {
  public:
   explicit TierWorld(const WorldOptions& options)
       : rng_(options.seed ^ kTierStream),
-        world_(options, tier_shape(rng_)),
+        paged_(rng_.chance(1, 8)),
+        world_(options, tier_shape(paged_, rng_)),
         bucket_(trial().world()),
         watch_(trial(), bucket_) {
+    trial().count_open_files(!paged_);
     bucket_.if_match_creates = rng_.chance(1, 2);
     bucket_.page_entries = one_of<std::size_t>(rng_, {7, 1000});
     bucket_.latency_max = one_of<base::Duration>(rng_, {1ms, 15ms, 40ms});
@@ -358,6 +370,7 @@ class TierWorld {
   }
 
   base::Rng rng_;
+  bool paged_;
   ClusterWorld world_;
   Bucket bucket_;
   TierWatch watch_;

@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 14> kTierMarks = {
+inline constexpr std::array<std::string_view, 15> kTierMarks = {
     "leader moved",
     "disk emptied",
     "partition reassigned",
@@ -20,6 +20,7 @@ inline constexpr std::array<std::string_view, 14> kTierMarks = {
     "new leader waits for its manifest",
     "upload for a deleted topic",
     "deletion noted in the store",
+    "manifest with pages",
     "bucket applies a write late",
     "bucket garbled a range",
     "restored by copies",
