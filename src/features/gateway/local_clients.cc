@@ -84,7 +84,10 @@ client::ClientResult<std::optional<client::ChannelSecurity>> LocalClients::login
   }
   const config::AccessSettings& access = shard_->broker().config().access;
   const std::string name = principal.to_string();
-  if (!access.acls || std::ranges::count(access.super_users, name) > 0) {
+  // The other broker may have an authorizer although this node has none.
+  const bool guarded =
+      access.acls || !access.super_users.empty() || !shard_->image()->acls().empty();
+  if (!guarded || std::ranges::count(access.super_users, name) > 0) {
     return brokers_->settings().security;
   }
   const std::string why = "broker " + std::to_string(peer->id.value()) +
