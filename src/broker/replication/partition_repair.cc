@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "metadata/node_kind.h"
 #include "metadata/withdrawn_directory.h"
 #include "replica/repair.h"
 #include "replication/partition.h"
@@ -53,6 +54,33 @@ rt::Task<> wait_before_next_look(rt::Loop* loop, Partition* partition) {
   FetchWatch stopping(look);
   partition->watch(stopping);
   co_await look.wait();
+}
+
+bool has_controller_of_kafka(const metadata::Image& image) {
+  for (const auto& [id, controller] : image.controllers()) {
+    if (metadata::runs_kafka(controller.features)) return true;
+  }
+  return false;
+}
+
+// A controller of Apache Kafka elects by the directories from before a report. So it records the
+// replica's return and leaves the partition without a leader, until it hears the same again.
+rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partition,
+                                   const replica::PartitionState* state) {
+  while (!state->stopped() && !state->withdrawn() && !partition->handed_over()) {
+    const ImagePtr image = replicas->image();
+    const metadata::Partition* registration = image->partition(partition->id());
+    const storage::Log* log = partition->log();
+    if (registration == nullptr || registration->has_leader() || log == nullptr ||
+        !registration->replicas.contains(replicas->node_id()) || !has_controller_of_kafka(*image)) {
+      co_return;
+    }
+    if (!replicas->is_offline(*registration)) {
+      replicas->tell_directory(partition->id(), log->directory_id());
+      co_return;
+    }
+    co_await wait_before_next_look(&replicas->loop(), partition);
+  }
 }
 
 }  // namespace
@@ -195,6 +223,7 @@ rt::Task<> Partition::repair() {
       state_.step(Event::kRepaired);
       apply(core().step(replica::LogChanged{log_offsets()}, now()));
       replicas_->partitions().follow(*this, *registration);
+      co_await repeat_return_for_kafka(replicas_, this, &state_);
       co_return;
     }
     if (!state_.stopped()) co_await wait_before_next_look(&replicas_->loop(), this);
