@@ -137,6 +137,25 @@ void settings_of_kafka_brokers(const ReplaceFacts& facts, Findings& found) {
   }
 }
 
+// Whoever drops an authorizer that Moldau cannot load opens that broker to everybody.
+void brokers_without_authorizer(const ReplaceFacts& facts, Findings& found) {
+  std::vector<std::string> open;
+  for (const auto& [id, broker] : facts.check.brokers) {
+    const auto name = broker.in_force.find("authorizer.class.name");
+    if (name == broker.in_force.end() || name->second.empty()) {
+      open.push_back(std::to_string(id.value()));
+    }
+  }
+  if (open.empty() || open.size() == facts.check.brokers.size()) return;
+  found.push_back({.gravity = Gravity::kDanger,
+                   .rule = "authorizer-differs",
+                   .where = "broker " + some_of(open),
+                   .what = "only some brokers have an authorizer",
+                   .why = "A broker without one refuses nobody. If it runs Moldau, it may pass "
+                          "requests of HTTP and syslog to Kafka's brokers with its own login.",
+                   .fix = "give all nodes the same authorizer.class.name and super.users"});
+}
+
 // Brokers first, which is the easiest step to take back. The active controller goes last, so that
 // the quorum elects only once.
 std::vector<ReplaceStep> replacement_order(const ReplaceFacts& facts) {
@@ -169,6 +188,7 @@ std::vector<std::string> beyond_requests(const std::vector<ReplaceStep>& order) 
   lines.emplace_back(
       "certificates, passwords, JAAS files and config providers, which Kafka does not show; a node "
       "that cannot use them ends at its start, and Kafka can start there again");
+  lines.emplace_back("topics that this user may not describe, which a broker does not list");
   lines.emplace_back("options and agents of the JVM, and whatever reads JMX or Kafka's log files");
   lines.emplace_back(
       "records in the formats from before Kafka 0.11, which a leader of Moldau does not copy to a "
@@ -198,9 +218,9 @@ ReplaceVerdict judge_replacement(const ReplaceFacts& facts) {
     verdict.not_checked.emplace_back("everything else");
     return verdict;
   }
-  for (const auto rule :
-       {&unserved_levels, &untested_release, &topics_in_kafkas_tier, &nodes_that_are_down,
-        &unsafe_restarts, &client_metrics, &settings_of_kafka_brokers}) {
+  for (const auto rule : {&unserved_levels, &untested_release, &topics_in_kafkas_tier,
+                          &nodes_that_are_down, &unsafe_restarts, &client_metrics,
+                          &brokers_without_authorizer, &settings_of_kafka_brokers}) {
     rule(facts, verdict.findings);
   }
   verdict.order = replacement_order(facts);

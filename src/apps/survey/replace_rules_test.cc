@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "config/broker_config.h"
+
 namespace moldau::survey {
 namespace {
 
@@ -60,6 +62,19 @@ Lines with_logins(Lines more) {
                {"listener.security.protocol.map", "IN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
                {"sasl.mechanism.inter.broker.protocol", "PLAIN"}});
   return more;
+}
+
+TEST(ReplaceRules, AllBrokersHaveAnAuthorizerOrNone) {
+  const auto guard_up_to = [](int last) {
+    return obstacles_after([&](CheckFacts& check) {
+      for (auto& [id, broker] : check.brokers) {
+        broker.in_force["authorizer.class.name"] = id.value() <= last ? "com.example.A" : "";
+      }
+    });
+  };
+  EXPECT_EQ(guard_up_to(0), RuleNames());
+  EXPECT_EQ(guard_up_to(2), RuleNames{"danger authorizer-differs"});
+  EXPECT_EQ(guard_up_to(3), RuleNames());
 }
 
 TEST(ReplaceRules, BrokersComeFirstAndTheActiveControllerLast) {
