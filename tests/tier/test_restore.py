@@ -116,6 +116,76 @@ def test_check_names_missing_damaged_and_orphaned_objects(folder):
         expect(found(site.tier("check"), "orphaned", "orders-0"), "orphaned")
 
 
+@thorough
+def test_a_later_run_gets_or_names_what_the_store_has_got_since(folder):
+    with Site(folder, "old") as old, Site(folder, "new") as new:
+        for topic in ("done", "halfway"):
+            old.tiered(topic, 2)
+            old.write(topic, ["first"], "-p", 0)
+        old.write("done", ["other"], "-p", 1)
+        old.tier("sync")
+        before = set(old.objects("*.log"))
+        old.write("halfway", ["other"], "-p", 1)
+        old.tier("sync")
+        (segment,) = set(old.objects("*.log")) - before
+        with moved_away(segment):
+            expect(found(new.restore(old, status=1), "not-restored", "halfway"), "it lacks one")
+        taken = new.restore(old, "--topic", "done", "--take-over", status=1)
+        expect("not taken over" in found(taken, "not-restored", "done")[0], taken)
+        for topic in ("done", "halfway"):
+            old.write(topic, ["second"], "-p", 0)
+        old.tier("sync")
+        result = new.restore(old, status=None)
+        expect(sorted(new.read("halfway")) == ["first", "other", "second"], "the newer record")
+        expect("newer records" in found(result, "not-restored", "done")[0], result)
+        new.run("topic", "delete", "done")
+        new.restore(old)
+        expect(sorted(new.read("done")) == ["first", "other", "second"], "the remedy works")
+
+
+@thorough
+def test_a_topic_of_an_earlier_life_does_not_replace_its_successor(folder):
+    with Site(folder, "old") as old:
+        old.tiered("base")
+        old.tier("sync")
+        backups = old.objects("0001-*")
+        old.tiered("newer")
+        old.write("newer", ["first"])
+        old.tier("sync")
+        old.lose()
+    for path in set(old.objects("0001-*")) - set(backups):
+        path.unlink()
+    with Site(folder, "again", cluster_id=old.id) as again:
+        again.restore(old, "--take-over")
+        again.write("newer", ["second"])
+        again.tier("sync")
+        again.lose()
+    with Site(folder, "third") as third:
+        third.restore(old, "--life", 2)
+        expect(third.read("newer") == ["first", "second"], "the second life's records")
+
+
+@thorough
+def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
+    with Site(folder, "old", 1, ACLS) as old:
+        # Without any of its topics, it cannot tell that it has written the first backups.
+        old.tiered("mistake")
+        old.write("mistake", ["x"])
+        old.tier("sync")
+        old.run("topic", "delete", "mistake")
+        old.wait("the deletion is in the store", lambda: not old.objects("*.log"))
+        old.tiered("orders")
+        old.write("orders", NUMBERS)
+        old.run("acl", "allow", "ann", "read", "topic:orders")
+        old.tier("sync")
+    with Site(folder, "heir", 1, ACLS) as heir:
+        heir.restore(old, "--take-over")
+    with Site(folder, "open") as new:
+        result = new.restore(old, status=1)
+        expect("no authorizer" in found(result, "not-restored", "ACLs")[0], result)
+        expect(heir.id in found(result, "note", "orders")[0], result)
+
+
 def open_transaction(site, topic, value):
     """Leaves a producer that has written the value, and commits when its input is closed."""
     end = site.query("topic", "describe", topic, "--offsets")[0]["partitions"][0]["latest"]

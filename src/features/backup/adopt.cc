@@ -143,14 +143,17 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest)
 
 rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
   tiering::Stored made = CO_TRY(co_await to_.load());
-  if (made.version) {
-    if (made.manifest.state != tier::State::kLive) {
-      co_return tiering::refusal("the new topic was deleted meanwhile");
-    }
+  if (made.manifest.state != tier::State::kLive) {
+    co_return tiering::refusal("the new topic was deleted meanwhile");
+  }
+  tiering::Stored old = CO_TRY(co_await from_.load());
+  // The old cluster may have gone on since an earlier run has made it.
+  const bool outdated = !terms_.end && old.version && old.manifest.end != made.manifest.end &&
+                        made.manifest.leader_epoch == base::kNoLeaderEpoch;
+  if (made.version && !outdated) {
     job_->step(made.manifest.bytes());
     co_return std::move(made.manifest);
   }
-  tiering::Stored old = CO_TRY(co_await from_.load());
   if (old.manifest.state == tier::State::kDeleted || old.manifest.state == tier::State::kOff) {
     co_return tiering::refusal("its records were deleted from the store meanwhile");
   }

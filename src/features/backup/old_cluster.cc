@@ -1,7 +1,6 @@
 #include "backup/old_cluster.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -35,6 +34,7 @@ class OldClusterReader {
     std::string problem = {};
   };
 
+  rt::Task<bool> has_records(const NewestBackup* found);
   // False when there are several, and the request names none of them.
   rt::Task<Outcome<bool>> choose_backup();
   rt::Task<Outcome<void>> find_candidates();
@@ -52,6 +52,19 @@ class OldClusterReader {
   std::vector<Candidate> candidates_;
 };
 
+// A cluster that has deleted all its topics begins a new life, too.
+rt::Task<bool> OldClusterReader::has_records(const NewestBackup* found) {
+  if (!found->backup) co_return true;
+  for (const auto& topic : found->backup->topics) {
+    if (!topic.tiered) continue;
+    const tiering::Archive archive =
+        job_->archive(tier::partition_prefix(from_, {topic.topic_id, base::PartitionIndex(0)}));
+    const auto stored = co_await archive.load();
+    if (!stored || stored->manifest.state != tier::State::kDeleted) co_return true;
+  }
+  co_return false;
+}
+
 rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
   broker::BrokerServices* node = job_->node();
   Shelf shelf = job_->shelf(from_);
@@ -60,11 +73,8 @@ rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
     co_return std::unexpected("this broker cannot learn the newest metadata from a controller");
   }
   const std::int32_t wanted = job_->request().life;
-  const auto has_records = [](const NewestBackup& found) {
-    return !found.backup ||
-           std::ranges::any_of(found.backup->topics, &wire::TierBackup::Topic::tiered);
-  };
   std::vector<NewestBackup> lives;
+  std::vector<NewestBackup> without_records;
   for (const auto& [life, numbers] : shelf.lives()) {
     NewestBackup found = CO_TRY(co_await shelf.newest(life));
     bool own = false;
@@ -74,9 +84,11 @@ rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
       for (const auto& topic : found.backup->topics) strangers_.insert(topic.topic_id);
       strangers_.insert(found.backup->deleted_topics.begin(), found.backup->deleted_topics.end());
     }
-    if (!own && (wanted < 0 || wanted == life)) lives.push_back(std::move(found));
+    if (own || (wanted >= 0 && wanted != life)) continue;
+    const bool worth = co_await has_records(&found);
+    (worth ? lives : without_records).push_back(std::move(found));
   }
-  if (std::ranges::any_of(lives, has_records)) std::erase_if(lives, std::not_fn(has_records));
+  if (lives.empty()) lives = std::move(without_records);
   if (lives.size() == 1) chosen_ = std::move(lives.front());
   co_return lives.size() == 1 || (lives.empty() && wanted < 0);
 }
@@ -154,17 +166,18 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
           job_->archive(tier::partition_prefix(from_, {topic.id, base::PartitionIndex(index)}));
       stored = CO_TRY(outcome_of(co_await archive.load()));
     }
-    if (!stored.version) {
-      candidate->stored.without_manifest.push_back(static_cast<std::size_t>(index));
-    } else if (stored.manifest.state == tier::State::kDeleted) {
+    if (!stored.version) continue;
+    if (stored.manifest.state == tier::State::kDeleted) {
       candidate->deleted = true;
       break;
-    } else if (stored.manifest.state == tier::State::kOff) {
-      topic.tiered = false;
-      break;
-    } else {
-      take_manifest(*candidate, stored.manifest);
     }
+    if (stored.manifest.state == tier::State::kOff) {
+      topic.tiered = false;
+      candidate->stored.ends.clear();
+      break;
+    }
+    take_manifest(*candidate, stored.manifest);
+    candidate->stored.ends[static_cast<std::size_t>(index)] = stored.manifest.end;
   }
   co_return Outcome<void>();
 }
@@ -196,13 +209,14 @@ std::vector<StoredTopic> OldClusterReader::settle() {
     }
     const auto [at, added] = by_name.try_emplace(topic.name, candidate.stored);
     if (added) continue;
+    // One that the backup lacks need not be newer: it may be of an earlier life.
     const auto age = [](const StoredTopic& one) {
-      return std::pair(!one.topic.in_force, one.synced);
+      return std::pair(one.synced, one.topic.in_force.has_value());
     };
     if (age(candidate.stored) > age(at->second)) std::swap(candidate.stored, at->second);
     job_->remark(
         word::kNote, "topic " + name,
-        "an older topic of this name, with the id " + topic.id.to_string() + ", counts as deleted");
+        "another topic of this name, with the id " + topic.id.to_string() + ", counts as deleted");
   }
   std::vector<StoredTopic> topics;
   for (auto& [name, stored] : by_name) topics.push_back(std::move(stored));

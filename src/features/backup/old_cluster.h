@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,8 +18,8 @@ struct StoredTopic {
   std::uint64_t bytes = 0;
   base::Timestamp synced{0};  // of its newest manifest
   base::ProducerId highest_producer_id{-1};
-  std::vector<std::size_t> without_manifest = {};  // partitions
-  std::string heir = {};                           // a cluster that has taken it over
+  std::map<std::size_t, base::Offset> ends = {};  // of the partitions that have a manifest
+  std::string heir = {};                          // a cluster that has taken it over
 };
 
 struct OldCluster {

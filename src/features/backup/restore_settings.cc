@@ -219,12 +219,14 @@ rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
   }
   std::vector<metadata::AccessItem> others;
   std::vector<metadata::AccessItem> acls;
+  bool has_acls = false;
   for (const base::SharedBytes& bytes : backup->access) {
     auto item = metadata::decode_item(bytes.text());
     if (!item) {
       job->alarm(word::kNotRestored, "a user, quota or ACL", "this release cannot read it");
       continue;
     }
+    has_acls = has_acls || std::holds_alternative<metadata::Acl>(*item);
     if (guards_cluster(*item)) continue;
     const auto here = metadata::find_item(*job->node()->image(), *item);
     if (here && metadata::encode_item(*here) != bytes.text()) {
@@ -232,6 +234,11 @@ rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
     } else {
       (std::holds_alternative<metadata::Acl>(*item) ? acls : others).push_back(std::move(*item));
     }
+  }
+  if (has_acls && job->node()->config().layers.get("authorizer.class.name").value_or("").empty()) {
+    job->alarm(word::kNotRestored, "the protection of the ACLs",
+               "this broker has no authorizer, so every client may do everything; set "
+               "authorizer.class.name and super.users on the nodes, and restart them");
   }
   co_await add_all_items(job, std::move(others), true);
   std::ranges::partition(acls, denies);

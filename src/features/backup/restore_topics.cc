@@ -38,6 +38,7 @@ struct Restoration {
   std::optional<objects::Version> version;  // of the note
   Attempt attempt;
   bool exists = false;
+  bool from_earlier_run = false;
   std::string problem;  // why it is not restored
 
   [[nodiscard]] const OldTopic& old() const { return stored->topic; }
@@ -85,6 +86,7 @@ class TopicRestore {
   rt::Task<> announce_nth(std::size_t index);
   rt::Task<> create_upto(std::size_t end);
   rt::Task<> create_all();
+  void tell_if_outdated(const Restoration& topic);
   void tell(const Restoration& topic);
   rt::Task<> await_serving(const RestoredTopics* restored);
 
@@ -153,6 +155,7 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
     for (const Attempt& attempt : topic->note.attempts) {
       topic->attempt = attempt;
       topic->exists = topic->id() == present->id;
+      topic->from_earlier_run = topic->exists;
       if (topic->exists) co_return Outcome<void>();
     }
     co_return std::unexpected(
@@ -165,7 +168,8 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
   const bool take_over = job_->request().take_over;
   if (take_over && !topic->stored->heir.empty() && topic->stored->heir != node->cluster_id()) {
     co_return std::unexpected("cluster " + topic->stored->heir +
-                              " has taken it over: restore from that cluster");
+                              " has taken it over: restore from that cluster, or, if that is "
+                              "lost before its restore has ended, without --take-over");
   }
   // An id that a topic may have had is never used again: that topic's deletion would hit this one.
   if (!topic->note.attempts.empty()) topic->attempt = topic->note.attempts.back();
@@ -285,6 +289,30 @@ rt::Task<> TopicRestore::create_all() {
   }
 }
 
+void TopicRestore::tell_if_outdated(const Restoration& topic) {
+  const std::string subject = "topic " + topic.old().name.value();
+  const std::string& heir = topic.stored->heir;
+  if (!heir.empty() && !topic.attempt.take_over) {
+    job_->remark(
+        word::kNote, subject,
+        "cluster " + heir + " has taken it over; what was written there since is not here");
+  }
+  if (!topic.from_earlier_run || !topic.old().tiered) return;
+  const auto& noted = topic.attempt.partitions;
+  const bool has_more = std::ranges::any_of(topic.stored->ends, [&noted](const auto& one) {
+    return one.second > (one.first < noted.size() ? noted[one.first].end_offset : base::Offset(0));
+  });
+  if (has_more) {
+    job_->alarm(word::kNotRestored, subject,
+                "it is from an earlier restore, and the store has got newer records of it since; "
+                "to get them, delete the topic here and run the restore again");
+  } else if (job_->request().take_over && !topic.attempt.take_over) {
+    job_->alarm(word::kNotRestored, subject,
+                "it is a copy from an earlier restore, so it was not taken over, and the old "
+                "cluster may go on copying");
+  }
+}
+
 void TopicRestore::tell(const Restoration& topic) {
   const OldTopic& old = topic.old();
   const std::string subject = "topic " + old.name.value();
@@ -294,6 +322,7 @@ void TopicRestore::tell(const Restoration& topic) {
     return;
   }
   job_->count("topics");
+  tell_if_outdated(topic);
   if (!old.tiered) job_->remark(word::kNotTiered, old.name.value(), "it is back without records");
   if (old.name.view() == metadata::kSchemasTopic) {
     job_->remark(word::kNote, subject,
@@ -316,7 +345,7 @@ void TopicRestore::tell(const Restoration& topic) {
          .end_offset = partition.end_offset,
          .stored_bytes = partition.stored_bytes,
          .aborted = static_cast<std::int32_t>(partition.open.size())});
-    if (std::ranges::binary_search(topic.stored->without_manifest, i)) {
+    if (!topic.stored->ends.contains(i)) {
       job_->alarm(word::kNotRestored, partition_text(old.name, i),
                   "the store has no manifest of it, so it begins empty");
     }
