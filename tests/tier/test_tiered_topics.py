@@ -383,3 +383,24 @@ def test_an_unclean_leader_and_an_old_disk_go_on_where_the_store_ends(folder):
             cluster.run("produce", topic, text="last")
             read = cluster.run("consume", topic, "--from", "beginning", "--exit").stdout.split()
             expect(read == [*values, "last"], f"{topic} has {len(read)} records")
+
+
+@thorough
+def test_a_node_that_goes_back_to_a_copy_of_its_disk_keeps_both_the_store_and_new_records(folder):
+    with Cluster(folder, 1, in_directory(folder)) as cluster:
+        node, values = cluster[1], []
+        create(cluster, "t", TIERED)
+        for run in range(5):
+            values.append(f"run{run}")
+            cluster.run("produce", "t", text=values[-1])
+            cluster.wait("the store has all",
+                         lambda: offset(cluster, "t", EARLIEST_PENDING) == len(values))
+            node.stop()
+            if run == 0:
+                shutil.copytree(node.data, folder / "old")
+            if run == 3:
+                node.erase()
+                shutil.copytree(folder / "old", node.data)
+            cluster.start()
+        read = cluster.run("consume", "t", "--from", "beginning", "--exit").stdout.split()
+        expect(read == values, read)

@@ -141,10 +141,16 @@ void Partition::withdraw(std::string_view cause) {
     fence_directory_ =
         other_offline_directory(registration->directory_of(replicas_->node_id()), *log_);
   }
-  LOG_WARN(replicas_->loop().log(), "replication",
-           "this replica of {topic}-{partition} leaves the ISR, and another one leads: {error}; it "
-           "copies what it lacks as soon as it can",
-           topic_, id_.partition, cause);
+  if (replicated_) {
+    LOG_WARN(replicas_->loop().log(), "replication",
+             "this replica of {topic}-{partition} leaves the ISR, and another one leads: {error}; "
+             "it copies what it lacks as soon as it can",
+             topic_, id_.partition, cause);
+  } else {
+    LOG_WARN(replicas_->loop().log(), "replication",
+             "the only replica of {topic}-{partition} asks to be elected again: {error}", topic_,
+             id_.partition, cause);
+  }
   replicas_->loop().mark("replica withdrew");
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
   replicas_->tell_directory(id_, metadata::withdrawn_from(log_->directory_id()));

@@ -16,6 +16,19 @@ constexpr base::Duration kTierTickMax = std::chrono::milliseconds(500);
 constexpr base::Duration kTierTickMin = std::chrono::milliseconds(10);
 constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(500);
 
+bool may_assign_directories(const metadata::Image& image) {
+  const auto version = image.metadata_version();
+  return version && version->directory_assignment();
+}
+
+rt::Task<bool> has_later_manifest(tiering::Tier* tier, base::TopicIdPartition id,
+                                  base::LeaderEpoch epoch) {
+  if (tier == nullptr || !tier->read_trouble().empty()) co_return false;
+  const tiering::Archive archive = tier->archive(id, {.timeout = std::chrono::seconds(1)});
+  const auto stored = co_await archive.load();
+  co_return stored && stored->manifest.leader_epoch > epoch;
+}
+
 }  // namespace
 
 TieredPartition::TieredPartition(TieredPartitions& all, Partition& partition)
@@ -219,6 +232,10 @@ rt::Task<> Partition::look_at_store(std::unique_ptr<Use> use, bool must) {
   const tiering::Look look = must ? tiering::Look::kMust : tiering::Look::kTry;
   if (!state_.stopped() && co_await tier_->log().catch_up(tier_->facts(epoch), look)) {
     tier_->looked_for = epoch;
+  } else if (!state_.stopped() && !replicated_ && may_assign_directories(*replicas_->image()) &&
+             co_await has_later_manifest(replicas_->tier(), id_, epoch)) {
+    // The metadata has gone back, and only elections raise the leader epoch.
+    if (!replicated_) withdraw("the store's manifest has a later leader epoch than the metadata");
   } else if (!state_.stopped()) {
     rt::TimedEvent pause(replicas_->loop(), now() + kLookAgainAfter);
     FetchWatch stopping(pause);

@@ -118,9 +118,12 @@ rt::Task<storage::Result<T>> RemoteView::complete(std::function<Step<T>()> attem
 
 rt::Task<> RemoteView::load(std::shared_ptr<RemoteView> view, rt::StopToken token) {
   const Archive archive = view->archive(token);
+  const std::shared_ptr<const tier::Manifest> before = view->manifest_;
   auto stored = co_await archive.load();
   view->load_error_ = stored ? "" : stored.error().message;
   if (stored && stored->version) {
+    // The sequence goes back with a store that is put back from a copy, or begun anew.
+    if (view->manifest_ == before) view->forget();
     view->publish(std::make_shared<const tier::Manifest>(std::move(stored->manifest)));
   }
   view->loading_ = false;

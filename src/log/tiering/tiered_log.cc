@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "config/residency.h"
+#include "tiering/same_batches.h"
 
 namespace moldau::tiering {
 namespace {
@@ -243,7 +244,8 @@ TieredLog::Done TieredLog::check_is_ours(const tier::Manifest& stored, base::Lea
   if (stored.state == tier::State::kDeleted) return refusal("the store has the topic as deleted");
   if (stored.leader_epoch > epoch) {
     return refusal("the manifest was written in the later leader epoch " +
-                   std::to_string(stored.leader_epoch.value()));
+                   std::to_string(stored.leader_epoch.value()) +
+                   ", by another leader or before the cluster went back to older metadata");
   }
   return {};
 }
@@ -277,8 +279,9 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     tier::discard_all(stored, local_start, garbage_due(*visit));
     co_return stored;
   }
-  const base::Offset common =
-      tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
+  const base::Offset common = CO_TRY(
+      co_await same_upto({log_, &visit->store(), &stored},
+                         tier::common_end(stored, log_->epochs().entries(), log_->end_offset())));
   if (common < stored.end) {
     LOG_WARN(tier_->loop().log(), "tier",
              "the leader of {topic}-{partition} lacks the offsets from {offset} to {end} that the "

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
 #include "record/control.h"
+#include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -29,14 +30,27 @@ Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& b
   return batches;
 }
 
-// A log that has gone on under a later leader than the manifest's keeps its records.
-rt::Task<Result<bool>> lacks_records_of(storage::Log* log, const tier::Manifest* stored) {
+// A log that has gone on under a later leader than the manifest's keeps its records. So does a sole
+// replica that has gone on in another way: it has acknowledged them.
+rt::Task<Result<bool>> lacks_records_of(Copies copies, bool sole) {
+  storage::Log* log = copies.log;
+  const tier::Manifest* stored = copies.manifest;
   const base::Offset end = log->end_offset();
   if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
+  if (sole && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
   const storage::TierAccess access(*log);
   CO_TRY(of_log(co_await access.load()));
   co_return log->epoch_for_offset(end - 1).value_or(base::kNoLeaderEpoch) <=
       stored->highest_epoch();
+}
+
+// Where the metadata is as old as the disk, new producers get the ids of those in the store, and
+// their first batches would pass for repeats.
+Result<base::SharedBytes> without_idle_producers(const storage::Seed& seed) {
+  auto producers = tier::producers_of({.producers = seed.producers}, seed.offset);
+  if (!producers) return refusal(producers.error());
+  producers->remove_expired(base::Timestamp(0), INT64_MIN);
+  return logstate::encode_producer_snapshot(*producers);
 }
 
 }  // namespace
@@ -74,12 +88,18 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const Archive hasty = tier_->archive(id_, {.token = visit->token(), .timeout = left});
   const Stored stored = CO_TRY(co_await (*look == Look::kTry ? hasty : visit->store()).load());
   const tier::Manifest& found = stored.manifest;
-  if (found.leader_epoch > visit->facts.epoch) CO_TRY(check_is_ours(found, visit->facts.epoch));
+  if (found.leader_epoch > visit->facts.epoch) {
+    *look = Look::kMust;
+    CO_TRY(check_is_ours(found, visit->facts.epoch));
+  }
   const bool partial = access_.standing() == storage::Standing::kPartial;
   const bool usable = stored.version &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
-  const bool has_less = CO_TRY(co_await lacks_records_of(log_, &found));
+  // A log that ends before the store waits for it, since it would give out the same offsets again.
+  if (usable && log_->end_offset() < found.end) *look = Look::kMust;
+  const bool has_less =
+      CO_TRY(co_await lacks_records_of({log_, &visit->store(), &found}, visit->facts.sole));
   if (usable && (partial || has_less)) {
     *look = Look::kMust;
     LOG_INFO(tier_->loop().log(), "tier",
@@ -90,6 +110,9 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
       CO_TRY(co_await download(visit, found));
     } else {
       storage::Seed seed = CO_TRY(co_await seed_at(visit, found, found.end));
+      if (visit->facts.sole && access_.standing() == storage::Standing::kKnown) {
+        seed.producers = CO_TRY(without_idle_producers(seed));
+      }
       CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
     }
   } else if (partial) {

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "tier/names.h"
+#include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -285,6 +286,10 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   const base::Offset local_start = log_->local_log_start_offset();
   if (upto <= local_start) co_return Done();
   CO_TRY(co_await check_objects(visit, fresh.get(), {local_start, upto}));
+  if (CO_TRY(co_await differs_at({log_, &visit->store(), fresh.get()}, upto - 1))) {
+    co_return refusal("the store has another record than this replica at offset " +
+                      std::to_string(upto.value() - 1));
+  }
   if (visit->stop->stop_requested()) co_return stopped();
   if (past != log_->past_changes()) co_return Done();
   view_->publish(fresh);

@@ -240,6 +240,49 @@ TEST(TieredLog, PrefersTheStoreToAShorterLogUnlessThatIsNewer) {
   }
 }
 
+// A cluster that has gone back to older metadata gives out its leader epochs again.
+TEST(TieredLog, KeepsItsRecordsWhereTheStoreHasOthersOfTheSameEpoch) {
+  for (const int count : {10, 60}) {
+    World world;
+    Replica first(world);
+    Replica second(world);
+    Values written;
+    first.fill(23, &written);
+    second.follow(first, Offset(23));
+    first.fill(30);
+    ASSERT_TRUE(first.sync());
+    for (int i = 0; i < count; ++i) {
+      const std::string value(130, 'n');
+      written[second.append({.key = "k", .value = value}).base_offset] = value;
+    }
+    second.visit(false);
+    EXPECT_LE(second.local_start(), Offset(23));
+    ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kTry)));
+    second.fill(30, &written);
+    ASSERT_TRUE(second.sync());
+    EXPECT_GT(second.local_start(), Offset(50));
+    EXPECT_EQ(second.read_all(), written) << count;
+  }
+}
+
+TEST(TieredLog, ReadsFromAStoreThatHasBegunAnew) {
+  World world;
+  Replica replica(world);
+  for (int i = 0; i < 10; ++i) {
+    replica.fill(10);
+    ASSERT_TRUE(replica.sync());
+  }
+  world.bucket.objects().clear();
+  const Offset start = replica.log().end_offset();
+  ASSERT_TRUE(replica.run(replica.log().delete_records_to(start)));
+  Values written;
+  replica.fill(30, &written);
+  replica.sync();
+  ASSERT_TRUE(replica.sync());
+  ASSERT_GT(replica.local_start(), start);
+  EXPECT_EQ(replica.read_all(), written);
+}
+
 TEST(TieredLog, BeginsAFollowerWithTheProducersOfTheStore) {
   World world;
   Replica leader(world);
