@@ -44,15 +44,6 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool sole) {
       stored->highest_epoch();
 }
 
-// Where the metadata is as old as the disk, new producers get the ids of those in the store, and
-// their first batches would pass for repeats.
-Result<base::SharedBytes> without_idle_producers(const storage::Seed& seed) {
-  auto producers = tier::producers_of({.producers = seed.producers}, seed.offset);
-  if (!producers) return refusal(producers.error());
-  producers->remove_expired(base::Timestamp(0), INT64_MIN);
-  return logstate::encode_producer_snapshot(*producers);
-}
-
 }  // namespace
 
 Look TieredLog::look_for(const Election& election) const {
@@ -110,9 +101,6 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
       CO_TRY(co_await download(visit, found));
     } else {
       storage::Seed seed = CO_TRY(co_await seed_at(visit, found, found.end));
-      if (visit->facts.sole && access_.standing() == storage::Standing::kKnown) {
-        seed.producers = CO_TRY(without_idle_producers(seed));
-      }
       CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
     }
   } else if (partial) {
