@@ -99,6 +99,8 @@ rt::Task<Result<void>> Log::load_unless_prepared() {
     outcome = co_await load_files();
   }
   log.gate.reopen();
+  // Another caller may have loaded it first, and its append has found the gate closed.
+  if (log.prepared && !log.left() && log.has_unwritten()) log.committer->resume(log);
   co_return outcome;
 }
 
