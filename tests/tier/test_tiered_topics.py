@@ -404,3 +404,40 @@ def test_a_node_that_goes_back_to_a_copy_of_its_disk_keeps_both_the_store_and_ne
             cluster.start()
         read = cluster.run("consume", "t", "--from", "beginning", "--exit").stdout.split()
         expect(read == values, read)
+
+
+@thorough
+def test_a_cluster_that_goes_back_to_copies_of_its_disks_serves_and_copies_again(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], in_directory(folder)) as cluster:
+        create(cluster, "t", {**TIERED, "min.insync.replicas": 1}, "-r", 2)
+        values = []
+
+        def write(value):
+            values.append(value)
+            cluster.run("produce", "t", text=value)
+            cluster.wait("the store has all",
+                         lambda: offset(cluster, "t", EARLIEST_PENDING) == len(values))
+
+        def copy_and_start(node):
+            node.stop()
+            shutil.copytree(node.data, folder / f"old-{node.id}")
+            cluster.start()
+            cluster.wait_for_full_isr("t")
+
+        write("first")
+        for node in (cluster[2], cluster[3], cluster[1]):
+            copy_and_start(node)
+        for run in range(7):
+            cluster.leader("t").stop()
+            cluster.start()
+            cluster.wait_for_full_isr("t")
+            write(f"run{run}")
+        for node in (cluster[2], cluster[3], cluster[1]):
+            node.stop()
+            node.erase()
+            shutil.copytree(folder / f"old-{node.id}", node.data)
+        cluster.start()
+        cluster.run("cluster", "elect", "--execute", status=None)
+        write("last")
+        read = cluster.run("consume", "t", "--from", "beginning", "--exit").stdout.split()
+        expect(read == values, read)

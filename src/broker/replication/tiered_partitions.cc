@@ -16,17 +16,22 @@ constexpr base::Duration kTierTickMax = std::chrono::milliseconds(500);
 constexpr base::Duration kTierTickMin = std::chrono::milliseconds(10);
 constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(500);
 
-bool may_assign_directories(const metadata::Image& image) {
-  const auto version = image.metadata_version();
-  return version && version->directory_assignment();
-}
-
-rt::Task<bool> has_later_manifest(tiering::Tier* tier, base::TopicIdPartition id,
+// Whether this broker is to lead in an epoch that the store has left behind, and can give it up.
+rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartition id,
                                   base::LeaderEpoch epoch) {
-  if (tier == nullptr || !tier->read_trouble().empty()) co_return false;
+  const auto is_current = [&] {
+    const ImagePtr image = replicas->image();
+    const auto version = image->metadata_version();
+    const metadata::Partition* registration = image->partition(id);
+    return version && version->directory_assignment() && registration != nullptr &&
+           registration->leader_epoch == epoch;
+  };
+  const tiering::Tier* tier = replicas->tier();
+  if (tier == nullptr || !tier->read_trouble().empty() || !is_current()) co_return false;
   const tiering::Archive archive = tier->archive(id, {.timeout = std::chrono::seconds(1)});
   const auto stored = co_await archive.load();
-  co_return stored && stored->manifest.leader_epoch > epoch;
+  if (!stored) co_return false;
+  co_return stored->manifest.leader_epoch > epoch&& is_current();
 }
 
 }  // namespace
@@ -232,10 +237,9 @@ rt::Task<> Partition::look_at_store(std::unique_ptr<Use> use, bool must) {
   const tiering::Look look = must ? tiering::Look::kMust : tiering::Look::kTry;
   if (!state_.stopped() && co_await tier_->log().catch_up(tier_->facts(epoch), look)) {
     tier_->looked_for = epoch;
-  } else if (!state_.stopped() && !replicated_ && may_assign_directories(*replicas_->image()) &&
-             co_await has_later_manifest(replicas_->tier(), id_, epoch)) {
+  } else if (!state_.stopped() && co_await is_behind_manifest(replicas_, id_, epoch)) {
     // The metadata has gone back, and only elections raise the leader epoch.
-    if (!replicated_) withdraw("the store's manifest has a later leader epoch than the metadata");
+    withdraw("the store's manifest has a later leader epoch than the metadata");
   } else if (!state_.stopped()) {
     rt::TimedEvent pause(replicas_->loop(), now() + kLookAgainAfter);
     FetchWatch stopping(pause);
