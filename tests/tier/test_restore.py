@@ -168,12 +168,6 @@ def test_a_topic_of_an_earlier_life_does_not_replace_its_successor(folder):
 @thorough
 def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
     with Site(folder, "old", 1, ACLS) as old:
-        # Without any of its topics, it cannot tell that it has written the first backups.
-        old.tiered("mistake")
-        old.write("mistake", ["x"])
-        old.tier("sync")
-        old.run("topic", "delete", "mistake")
-        old.wait("the deletion is in the store", lambda: not old.objects("*.log"))
         old.tiered("orders")
         old.write("orders", NUMBERS)
         old.run("acl", "allow", "ann", "read", "topic:orders")
@@ -184,6 +178,23 @@ def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
         result = new.restore(old, status=1)
         expect("no authorizer" in found(result, "not-restored", "ACLs")[0], result)
         expect(heir.id in found(result, "note", "orders")[0], result)
+
+
+@thorough
+def test_a_life_whose_topics_are_all_deleted_needs_no_choice(folder):
+    with Site(folder, "old") as old:
+        # Without any of its topics, it cannot tell that it has written the first backups.
+        old.tiered("mistake")
+        old.write("mistake", ["x"])
+        old.tier("sync")
+        old.run("topic", "delete", "mistake")
+        old.wait("the deletion is in the store", lambda: not old.objects("*.log"))
+        old.tiered("orders")
+        old.write("orders", NUMBERS)
+        old.tier("sync")
+    with Site(folder, "new") as new:
+        new.restore(old)
+        expect(new.read("orders") == NUMBERS and "mistake" not in new.topics(), "the last life")
 
 
 def open_transaction(site, topic, value):
