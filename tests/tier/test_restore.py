@@ -108,6 +108,8 @@ def test_check_names_missing_damaged_and_orphaned_objects(folder):
         segment = site.objects("*.log")[0]
         with moved_away(segment):
             expect(segment.name in found(site.tier("check", status=1), "missing")[0], "missing")
+        with moved_away(site.objects("manifest")[0]):
+            site.tier("sync", "--timeout", 2, status=1)
         whole = segment.read_bytes()
         segment.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
         expect("offsets 0 to" in found(site.tier("check", status=1), "damaged")[0], "damaged")
@@ -273,6 +275,7 @@ def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
         expect(new.objects("*.log") == [] and new.read("orders") == NUMBERS, "nothing is copied")
         expect(committed(new, "g")["orders", 2] == 100, "the offsets")
         taken = old.objects("*.log")
+        expect(new.id in str(old.tier("sync", "--timeout", 2, status=1)), "also without a write")
         old.write("orders", ["zombie"], "-p", 2)
         expect(new.id in str(old.tier("sync", "--timeout", 2, status=1)), "the old one is fenced")
         refused = late.restore(old, "--take-over", status=1)

@@ -11,6 +11,7 @@
 #include "backup/job.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "tier/names.h"
 
 namespace moldau::backup {
 namespace {
@@ -98,6 +99,36 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
     job->alarm(word::kStore, "backup", told.error());
 }
 
+// A leader with nothing to copy goes by the manifest that it remembers.
+struct ManifestProof {
+  rt::Task<> read_nth(std::size_t index);
+
+  Job* job = nullptr;
+  std::vector<std::pair<base::TopicIdPartition, Goal>> copied;
+  bool store_failed = false;  // it would take its time for each partition
+};
+
+rt::Task<> ManifestProof::read_nth(std::size_t index) {
+  if (store_failed) co_return;
+  const base::TopicIdPartition id = copied[index].first;
+  const Goal& goal = copied[index].second;
+  const tiering::Archive archive =
+      job->archive(tier::partition_prefix(job->node()->cluster_id(), id));
+  const auto stored = co_await archive.load();
+  job->step();
+  if (job->node()->image()->topic(id.topic_id) == nullptr) co_return;
+  if (!stored) {
+    store_failed = store_failed || stored.error().kind != objects::Error::Kind::kRefused;
+    job->alarm(word::kStore, goal.name, stored.error().message);
+  } else if (stored->manifest.state == tier::State::kTakenOver) {
+    job->alarm(word::kStore, goal.name, "cluster " + stored->manifest.heir + " has taken it over");
+  } else if (!stored->version || stored->manifest.end < goal.offset) {
+    job->alarm(word::kMissing, goal.name,
+               tier::manifest_key(archive.prefix()) +
+                   " is not in the store, or lacks what its leader has copied");
+  }
+}
+
 }  // namespace
 
 rt::Task<Outcome<void>> tell_status(Job* job) {
@@ -152,6 +183,13 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
   for (const base::TopicIdPartition& id : behind) {
     job->alarm(word::kBehind, goals.at(id).name, why_behind(goals.at(id)));
   }
+  ManifestProof proof{.job = job};
+  for (const auto& [id, goal] : goals) {
+    if (!std::ranges::binary_search(behind, id)) proof.copied.emplace_back(id, goal);
+  }
+  job->begin_phase("reading the manifests", proof.copied.size());
+  co_await for_each_index(job, proof.copied.size(), kStoreCallsAtOnce, &proof,
+                          &ManifestProof::read_nth);
   goals.merge(late);
   tell_partitions(*job, goals);
   tell_untiered(*job);
