@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "config/residency.h"
+#include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 
 namespace moldau::tiering {
@@ -92,6 +93,11 @@ Status TieredLog::status() const {
     status.stored_segments = stored->segment_count();
     const base::Timestamp known = std::max(stored->synced, leading.caught_up);
     if (known > base::Timestamp(0)) whole_at = known;
+    if (status.error.empty() && is_worse_than_backup(*log_, *stored)) {
+      status.error =
+          "the local log has lost records that the store may have, so its backup is only appended "
+          "to. Restart this broker to read them back";
+    }
   }
   const base::Offset from = std::max(status.copied_upto, status.log_start);
   if (from >= status.stable_end) return status;
@@ -273,6 +279,10 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
   const bool needs_store = access_.relies_on_store() && log_->log_start_offset() < local_start;
   if (!leading_.version && needs_store) {
     co_return lacks("the store has no manifest of the partition", local_start);
+  }
+  if (!leading_.version) {
+    CO_TRY(co_await check_has_no_objects(&tier_->store(), visit->store().prefix(), base::Offset(0),
+                                         {.token = visit->token()}));
   }
   if (!leading_.version || stored.state == tier::State::kOff) {
     stored.state = tier::State::kLive;

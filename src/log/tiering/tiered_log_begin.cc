@@ -7,6 +7,8 @@
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
 #include "record/control.h"
+#include "rt/sleep.h"
+#include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
 
@@ -15,6 +17,8 @@ namespace {
 
 // A sole replica that has no reason to doubt its log waits so long for the store at its start.
 constexpr base::Duration kTryFor = std::chrono::seconds(2);
+constexpr base::Duration kProbeWaitMax = std::chrono::seconds(10);
+constexpr base::Duration kProbeLook = std::chrono::milliseconds(20);
 constexpr std::size_t kDownloadReadBytes = std::size_t{2} << 20;
 
 Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& bytes) {
@@ -30,6 +34,14 @@ Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& b
   return batches;
 }
 
+// At a start the store may be read before it is known to be fit for writing.
+rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
+  const base::Instant deadline = tier->loop().now() + kProbeWaitMax;
+  while (!tier->trouble().empty() && tier->loop().now() < deadline &&
+         co_await rt::sleep_for(tier->loop(), kProbeLook, token)) {
+  }
+}
+
 // A log that has gone on under a later leader than the manifest's keeps its records. So does a sole
 // replica that has gone on in another way: it has acknowledged them.
 rt::Task<Result<bool>> lacks_records_of(Copies copies, bool sole) {
@@ -37,6 +49,10 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool sole) {
   const tier::Manifest* stored = copies.manifest;
   const base::Offset end = log->end_offset();
   if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
+  // A download drops the log first.
+  if (end == stored->end && is_backup(*log) && !CO_TRY(co_await is_whole(copies.archive, stored))) {
+    co_return false;
+  }
   if (sole && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
   const storage::TierAccess access(*log);
   CO_TRY(of_log(co_await access.load()));
@@ -76,9 +92,18 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   CO_TRY(open_archive(*visit, false));
   const base::Duration left =
       std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
-  const Archive hasty = tier_->archive(id_, {.token = visit->token(), .timeout = left});
-  const Stored stored = CO_TRY(co_await (*look == Look::kTry ? hasty : visit->store()).load());
+  objects::Limit limit{.token = visit->token()};
+  if (*look == Look::kTry) limit.timeout = left;
+  const Archive hasty = tier_->archive(id_, limit);
+  Stored stored = CO_TRY(co_await hasty.load());
   const tier::Manifest& found = stored.manifest;
+  if (!stored.version) {
+    // It would give out their offsets again.
+    const Done none =
+        co_await check_has_no_objects(&tier_->store(), hasty.prefix(), log_->end_offset(), limit);
+    if (!none && none.error().kind == objects::Error::Kind::kRefused) *look = Look::kMust;
+    CO_TRY(none);
+  }
   if (found.leader_epoch > visit->facts.epoch) {
     *look = Look::kMust;
     CO_TRY(check_is_ours(found, visit->facts.epoch));
@@ -86,6 +111,17 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool partial = access_.standing() == storage::Standing::kPartial;
   const bool usable = stored.version &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
+  const bool may_mend = usable && visit->facts.sole && !partial && is_backup(*log_);
+  // Only a loaded log knows its losses.
+  if (may_mend) CO_TRY(of_log(co_await access_.load()));
+  if (may_mend && is_worse_than_backup(*log_, found) && log_->end_offset() > found.end) {
+    // Once the store has the rest, the log is downloaded. Else it leads as it is.
+    co_await wait_for_probe(tier_, visit->token());
+    log_->set_high_watermark(log_->durable_end());
+    wanted_ = log_->end_offset();
+    while (co_await lead(visit) && std::exchange(visit->more, false)) continue;
+    stored = CO_TRY(co_await visit->store().load());
+  }
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
   // A log that ends before the store waits for it, since it would give out the same offsets again.
   if (usable && log_->end_offset() < found.end) *look = Look::kMust;

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "tier/names.h"
+#include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
 
@@ -29,8 +30,18 @@ class HeldCompaction {
   storage::TierAccess access_;
 };
 
-bool is_backup(const storage::Log& log) {
-  return log.options().cleanup_compact && log.log_start_offset() == log.local_log_start_offset();
+bool is_cleaner_than_backup(const storage::Log& log, const tier::Manifest& stored) {
+  return is_backup(log) && log.cleaned_upto() > stored.compacted_upto &&
+         !is_worse_than_backup(log, stored);
+}
+
+std::unexpected<objects::Error> keeps_backup() {
+  return refusal(
+      "the local log has lost records that the store may have, and does not replace its backup");
+}
+
+std::unexpected<objects::Error> cannot_copy(base::Offset from) {
+  return refusal("the local log yields no batch to copy at offset " + std::to_string(from.value()));
 }
 
 }  // namespace
@@ -61,8 +72,8 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
 
 rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
   if (manifest().end >= stable_end()) leading_.caught_up = tier_->loop().wall_now();
-  const bool cleaned = is_backup(*log_) && log_->cleaned_upto() > manifest().compacted_upto &&
-                       tier_->loop().now() >= leading_.rewrite_at;
+  const bool cleaned =
+      is_cleaner_than_backup(*log_, manifest()) && tier_->loop().now() >= leading_.rewrite_at;
   if (!cleaned && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
   CO_TRY(co_await claim(visit));
   const HeldCompaction held(access_);
@@ -76,34 +87,44 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
   const base::Offset stable = stable_end();
   const storage::CompactionMarks marks = log_->compaction_marks();
   const base::Offset before = manifest().end;
-  // The log start has passed the manifest's end since the expiry.
   if (before < log_->local_log_start_offset()) {
-    visit->more = log_->log_start_offset() > before;
+    if (log_->log_start_offset() <= before) co_return cannot_copy(before);
+    // The log start has passed the manifest's end since the expiry.
+    visit->more = true;
     co_return Done();
   }
   // What would be appended may lack a tombstone for a record that the store has.
-  const bool must_rewrite = marks.purged_upto > before;
-  const bool rewrites =
-      is_backup(*log_) && (must_rewrite || (log_->cleaned_upto() > manifest().compacted_upto &&
-                                            tier_->loop().now() >= leading_.rewrite_at));
+  const bool must_rewrite = is_backup(*log_) && marks.purged_upto > before;
+  const bool rewrites = must_rewrite || (is_cleaner_than_backup(*log_, manifest()) &&
+                                         tier_->loop().now() >= leading_.rewrite_at);
   tier::Manifest next = manifest();
   if (rewrites) {
     // The records that have replaced older ones must all be in the same commit.
     const base::Offset needed = std::max({before, log_->cleaned_upto(), marks.purged_upto});
-    if (stable < std::min(needed, log_->end_offset())) co_return Done();
+    const base::Offset least = std::min(needed, log_->end_offset());
+    if (stable < least) co_return Done();
     tier::discard_all(next, log_->log_start_offset(), base::Timestamp(0));
-    CO_TRY(co_await append_segments(visit, &next, {stable, stable}, SIZE_MAX));
-    const bool damaged = log_->lost_from().value_or(before) < before;
+    // Reading may be what finds the damage.
+    if (!is_worse_than_backup(*log_, manifest())) {
+      CO_TRY(co_await append_segments(visit, &next, {stable, stable}, SIZE_MAX));
+    }
+    if (is_worse_than_backup(*log_, manifest())) co_return keeps_backup();
+    if (next.end < least) co_return cannot_copy(next.end);
     for (std::size_t i = manifest().garbage.size(); i < next.garbage.size(); ++i) {
-      next.garbage[i].due = damaged ? began + tier::kRescueMs : garbage_due(*visit);
+      next.garbage[i].due = garbage_due(*visit);
     }
     next.purged_upto = std::min(marks.purged_upto, next.end);
     leading_.rewrite_at = tier_->loop().now() + tier_->settings().sync_time;
     tier_->loop().mark("compacted log copied anew");
   } else {
     const tier::CopyPlan planned = plan(*visit, expired);
+    // The high watermark may lie inside a batch for a while.
+    const bool has_batch =
+        planned.all_upto > before && (planned.all_upto < stable || stable == log_->end_offset());
     CO_TRY(co_await append_segments(visit, &next, planned, kSegmentsInCommit));
-    if (next.end == before) co_return Done();
+    if (next.end == before) {
+      co_return has_batch && log_->log_start_offset() <= before ? cannot_copy(before) : Done();
+    }
     visit->more = visit->more || next.end < planned.full_upto;
   }
   // Short of what is cleaned, it is still to be rewritten.

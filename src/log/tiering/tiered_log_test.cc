@@ -499,6 +499,83 @@ TEST(TieredLog, BringsNoDeletedKeyBackFromABackupThatWasBehind) {
   EXPECT_EQ(restored.read_all(), written);
 }
 
+TEST(TieredLog, KeepsObjectsWhoseManifestIsLostWithTheDisk) {
+  World world;
+  Values written;
+  {
+    Replica lost(world);
+    lost.fill(55, &written);
+    ASSERT_TRUE(lost.sync());
+  }
+  auto manifest = world.bucket.objects().extract(tier::manifest_key(World::prefix()));
+  const std::vector<std::string> keys = world.keys("");
+  Replica replica(world);
+  replica.epoch = LeaderEpoch(1);
+  EXPECT_FALSE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kTry)));
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_FALSE(replica.visit());
+    world.simulation.run_for(11min);
+  }
+  EXPECT_TRUE(replica.tiered().status().error.contains("but no manifest"));
+  ASSERT_EQ(world.keys(""), keys);
+  world.bucket.objects().insert(std::move(manifest));
+  ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kMust)));
+  EXPECT_EQ(replica.read_all(), written);
+}
+
+rt::Task<> spoil_first_batch(rt::Disk* disk, std::string directory) {
+  const auto file =
+      co_await disk->open(directory + "/00000000000000000000.log", rt::OpenMode::kReadWrite);
+  const auto spoiled = co_await disk->write_at(file.value(), record::kBatchHeaderBytes + 8,
+                                               base::as_bytes("spoiled"));
+  EXPECT_TRUE(spoiled.has_value());
+}
+
+TEST(TieredLog, MendsACompactedLogFromItsBackupInsteadOfReplacingThat) {
+  for (const bool backup_is_whole : {true, false}) {
+    World world;
+    world.config.cleanup_compact = true;
+    world.config.cleanup_delete = false;
+    world.config.min_cleanable_dirty_ratio = 0.01;
+    Replica replica(world);
+    replica.append({.key = "precious", .value = "only once"});
+    replica.fill(3);
+    ASSERT_TRUE(replica.sync());
+    const tier::Segment first = world.manifest().segments.front();
+    replica.restart(true);
+    replica.run(spoil_first_batch(&replica.loop().disk(), replica.log().path()));
+    ASSERT_FALSE(replica.read_all().value().contains(Offset(0)));
+    replica.fill(40);
+    world.simulation.run_for(11min);
+    ASSERT_GT(replica.log().cleaned_upto(), Offset(4));
+    ASSERT_TRUE(replica.sync());
+    EXPECT_EQ(world.manifest().segments.front(), first);
+    EXPECT_EQ(world.manifest().end, Offset(44));
+    EXPECT_TRUE(replica.tiered().status().error.contains("has lost records"));
+
+    const Offset newest = replica.append({.key = "new", .value = "not copied"}).base_offset;
+    if (!backup_is_whole) world.bucket.objects().erase(world.keys(".log").front());
+    replica.restart(true);
+    ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kTry)));
+    Values values = replica.read_all().value();
+    EXPECT_EQ(values[Offset(0)], backup_is_whole ? "only once" : "");
+    EXPECT_EQ(values[newest], "not copied");
+    ASSERT_TRUE(replica.sync());
+    EXPECT_EQ(replica.tiered().status().error.empty(), backup_is_whole);
+  }
+}
+
+TEST(TieredLog, ReportsAGapBetweenTheManifestAndItsLocalStart) {
+  World world;
+  Replica replica(world);
+  replica.fill(55);
+  ASSERT_TRUE(replica.sync());
+  replica.fill(30);
+  ASSERT_TRUE(replica.run(storage::TierAccess(replica.log()).offload(Offset(70))));
+  EXPECT_FALSE(replica.sync());
+  EXPECT_TRUE(replica.tiered().status().error.contains("offset 55"));
+}
+
 TEST(TieredLog, DeletesItsObjectsWhenTurnedOffAndBeginsAgain) {
   World world;
   Replica replica(world);

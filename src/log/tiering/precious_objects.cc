@@ -1,0 +1,58 @@
+#include "tiering/precious_objects.h"
+
+#include <utility>
+
+#include "base/result.h"
+#include "tier/names.h"
+
+namespace moldau::tiering {
+namespace {
+
+rt::Task<Result<void>> read_every_chunk(const Archive* archive, const tier::Manifest* stored) {
+  const std::vector<tier::Segment> segments = CO_TRY(co_await archive->all_segments(*stored));
+  for (const tier::Segment& segment : segments) {
+    for (std::size_t chunk = 0; chunk < segment.chunks.size(); ++chunk) {
+      CO_TRY(co_await archive->read_chunk(segment, chunk));
+    }
+  }
+  co_return Result<void>();
+}
+
+}  // namespace
+
+rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
+                                            base::Offset from, objects::Limit limit) {
+  objects::ListRequest request{.prefix = prefix};
+  do {
+    objects::Page page = CO_TRY(co_await store->list(request, limit));
+    for (const objects::Entry& entry : page.entries) {
+      const auto id = tier::parse_object_key(entry.key);
+      if (!id || id->base < from) continue;
+      co_return refusal("the store has objects in " + prefix +
+                        " but no manifest. Put the manifest back, or give up their records by "
+                        "moving the objects out of that folder");
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return Result<void>();
+}
+
+bool is_backup(const storage::Log& log) {
+  return log.options().cleanup_compact && log.log_start_offset() == log.local_log_start_offset();
+}
+
+bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored) {
+  return is_backup(log) && stored.start < stored.end &&
+         log.lost_from().value_or(stored.end) < stored.end;
+}
+
+rt::Task<Result<bool>> is_whole(const Archive* archive, const tier::Manifest* stored) {
+  using enum objects::Error::Kind;
+  const Result<void> read = co_await read_every_chunk(archive, stored);
+  if (read || read.error().kind == kAbsent || read.error().kind == kRefused) {
+    co_return read.has_value();
+  }
+  co_return std::unexpected(read.error());
+}
+
+}  // namespace moldau::tiering
