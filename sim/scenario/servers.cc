@@ -24,7 +24,7 @@ storage::LogStoreOptions draw_store_options(base::Rng& rng) {
   storage::LogStoreOptions options;
   if (rng.chance(1, 2)) options.checkpoint_bytes = 500 + rng.below(5'000);
   if (rng.chance(1, 2)) options.recovery_point_bytes = 1'000 + rng.below(20'000);
-  if (rng.chance(1, 4)) options.open_files_max = 4 + rng.below(8);
+  options.open_files_max = rng.chance(1, 4) ? 4 + rng.below(8) : 256;
   if (rng.chance(1, 2)) options.staged_round_bytes = rng.below(2'000);
   return options;
 }

@@ -102,6 +102,27 @@ TEST(OpenFiles, OfAReplayStayOpenOrAreSynced) {
   EXPECT_NE(recovered.error().message.find("cannot sync /data/t-9/"), std::string::npos);
 }
 
+TEST(OpenFiles, OfTheReplaysOfAllDirectoriesShareOneLimit) {
+  World world(1, {.store = {.open_files_max = 8}}, 1);
+  for (const std::uint64_t number : {8U, 9U, 10U}) {
+    const std::string path = "/disk" + std::to_string(number);
+    world.options().log_dirs.push_back(path);
+    const auto formatted = world.run(
+        0, format_directory(world.node->disk(), {.path = path,
+                                                 .cluster_id = std::string(kClusterId),
+                                                 .node_id = base::BrokerId(1),
+                                                 .directory_id = base::DirectoryId(uuid(number))}));
+    ASSERT_TRUE(formatted.has_value());
+  }
+  world.start();
+  world.simulation.run_for(2s);  // The journals get ready.
+  const std::size_t other_files = world.node->open_files();
+  for (int i = 0; i < 40; ++i) fill(world, *world.open("t", i), 1);
+  world.crash(sim::CrashKind::kProcess);
+  world.start();
+  EXPECT_LE(world.node->open_files(), other_files + 8);
+}
+
 TEST(OpenFiles, FollowTheLimitOfTheProcess) {
   constexpr int kLogs = 200;
   constexpr std::size_t kLimit = 64;

@@ -226,7 +226,10 @@ rt::Task<Result<JournalOutcome>> StorageState::discard_one(std::size_t index,
 rt::Task<Result<JournalOutcome>> StorageState::replay_one(std::size_t index,
                                                           JournalEvidence evidence) {
   Journal& journal = states[index]->journal;
-  JournalReplay replay(journal.loop(), journal, *directories[index], options.store);
+  // The files of all replays stay open together.
+  LogStoreOptions limits = options.store;
+  limits.open_files_max /= directories.size();
+  JournalReplay replay(journal.loop(), journal, *directories[index], limits);
   ReplayOutcome outcome = CO_TRY(co_await replay.run());
   take_over(index, outcome);
   if (outcome.entries > 0) {
