@@ -1,6 +1,7 @@
 """`moldau tier`: status, check, sync and restore."""
 
 import json
+import shutil
 import subprocess
 
 from harness import MOLDAU, expect, thorough
@@ -116,6 +117,48 @@ def test_check_names_missing_damaged_and_orphaned_objects(folder):
         segment.write_bytes(whole)
         segment.with_name("stray.log").write_text("x")
         expect(found(site.tier("check"), "orphaned", "orders-0"), "orphaned")
+
+
+@thorough
+def test_a_damaged_compacted_log_is_mended_at_the_next_start(folder):
+    with Site(folder, "site") as site:
+        def write(key):
+            site.write("table", [f"{key}:{key}"], "--key-separator", ":")
+
+        site.tiered("table", 1, "cleanup.policy=compact")
+        write("a")
+        write("b")
+        site.tier("sync")
+        (node,) = site
+        node.stop()
+        segment = node.data / "table-0" / f"{0:020}.log"
+        spoiled = bytearray(segment.read_bytes())
+        spoiled[65] ^= 1
+        segment.write_bytes(spoiled)
+        node.start()
+        expect(site.read("table") == ["b"], "the damage is not found")
+        expect("lost records" in found(site.tier("status", status=1), "behind")[0], "no finding")
+        write("c")
+        node.stop()
+        node.start()
+        expect(site.read("table") == ["a", "b", "c"], site.read("table"))
+
+
+@thorough
+def test_check_tells_how_to_delete_a_topic_whose_note_was_lost(folder):
+    with Site(folder, "site") as site:
+        site.tiered("orders")
+        site.write("orders", NUMBERS)
+        site.tier("sync")
+        topic = site.objects("*.log")[0].parent.parent
+        left = shutil.copytree(topic, topic.with_name("bGVmdC1vdmVyLXRvcGljcw"))
+        (text,) = found(site.tier("check"), "orphaned")
+        expect("topic orders" in text, text)
+        note = site.store / text.split()[-1]
+        note.parent.mkdir(exist_ok=True)
+        note.touch()
+        site.wait("the objects are deleted", lambda: not any(left.rglob("*.log")))
+        expect(any(topic.rglob("*.log")), "the living topic has lost its objects")
 
 
 @thorough

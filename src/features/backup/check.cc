@@ -210,6 +210,16 @@ rt::Task<Outcome<void>> Check::check_other_folders() {
     const bool has_records = std::ranges::any_of(
         page.entries, [](const auto& entry) { return !entry.key.ends_with("/manifest"); });
     if (!has_records) continue;
+    if (stored && stored->version && stored->manifest.leader_epoch >= base::LeaderEpoch(0)) {
+      job_->remark(
+          word::kOrphaned, folder,
+          fmt::format("it has records of a topic {} whose id this cluster does not have: "
+                      "a deleted one, or one of an earlier cluster with this id. To have "
+                      "them deleted, create the empty object {}{}",
+                      stored->manifest.topic.view(),
+                      tier::deletions_prefix(job_->node()->cluster_id()), uuid->to_string()));
+      continue;
+    }
     job_->remark(word::kOrphaned, folder,
                  "it belongs to no topic of this cluster: to one that is being deleted, to a fork "
                  "or restore that has not ended, or to an earlier cluster with this id");
