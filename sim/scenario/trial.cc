@@ -279,7 +279,7 @@ void Trial::check_limits(std::size_t server) {
                 static_cast<std::size_t>(broker.config().log.tail_cache_bytes) +
                     storage.pending_bytes + batches_max * kCacheEntryBytes + kOverBytesMax);
   }
-  if (counts_files_) check_limit("open files", servers_.machine(server).open_files(), files);
+  check_limit("open files", servers_.machine(server).open_files(), files);
 }
 
 void Trial::check_limit(std::string_view of, std::size_t used, std::size_t max) {

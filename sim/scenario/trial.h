@@ -94,9 +94,6 @@ class Trial {
   // A broker that ends with one of these texts in its reason is started again, under any faults.
   void excuse_ends(std::vector<std::string> reasons) { excused_ends_ = std::move(reasons); }
 
-  // Logs of hundreds of tiny segments pass the limit of open files after a crash.
-  void count_open_files(bool counts) { counts_files_ = counts; }
-
   // At the end, when no client is left.
   [[nodiscard]] WorldReport report(std::uint64_t acknowledged, std::uint64_t crashes);
 
@@ -122,7 +119,6 @@ class Trial {
   std::optional<FaultPlan> faults_;  // from their beginning to their end
   std::vector<std::string> excused_ends_;
   bool hurt_ = false;  // since the processes began there were faults that hurt
-  bool counts_files_ = true;
 };
 
 }  // namespace moldau::sim

@@ -1,5 +1,6 @@
 """Tiered topics with real processes and librdkafka, in a directory and on an S3 server."""
 
+import re
 import shutil
 import socket
 import struct
@@ -11,6 +12,7 @@ from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
 from sites import Site
 
 CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/tiered_user.py"]
+METRICS = ROOT / "docs/reference/metrics.md"
 ON = {"remote.log.storage.system.enable": "true", "moldau.tier.sync.ms": 400,
       "transaction.state.log.num.partitions": 1, "offsets.topic.num.partitions": 1}
 TIERED = {"remote.storage.enable": "true", "segment.bytes": 1 << 20, "retention.ms": -1,
@@ -122,6 +124,9 @@ def test_a_topic_lives_in_a_directory_from_its_creation_to_its_deletion(folder):
         expect_all(cluster, "t", 1500)
         expect(client(cluster, "search", "t", 30) == [30], "the search by time")
         expect(node.metric('moldau_tier_stored_bytes{topic="t"}') > 6e6, "the stored bytes")
+        told = set(re.findall(r"^\| `(moldau_tier_\w+)`", METRICS.read_text(), re.MULTILINE))
+        cluster.wait("/metrics has the tier's metrics of the manual, and no other", lambda: told
+                     == set(re.findall(r"# TYPE (moldau_tier_\w+)", node.get("/metrics")[1])))
 
         before = len(stored(folder))
         cluster.run("topic", "trim", "t", "--before", 612, "--execute")
