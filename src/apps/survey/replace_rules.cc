@@ -16,7 +16,8 @@ namespace {
 // What Kafka 4.0 supports: the oldest release that the tests replace.
 constexpr std::int16_t kOldestTestedKafka = 25;
 constexpr std::string_view kCopyInstead =
-    "copy the topics to a new cluster with `moldau link create NAME --source HOST:PORT`";
+    "copy the topics to a new cluster with `moldau link create NAME --source HOST:PORT --topics "
+    "PATTERN`";
 
 // Kafka hides the value of a key that it does not know.
 bool runs_moldau(const CheckFacts& facts, base::BrokerId id) {
