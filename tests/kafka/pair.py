@@ -59,11 +59,12 @@ def end(pid):
 
 
 class Kafka:
-    def __init__(self, home, folder, port, properties):
-        self.folder, self.port = folder, port
+    def __init__(self, home, folder, port, properties, levels):
+        self.folder, self.port, self.levels = folder, port, levels
         self.properties = [*PROPERTIES, *properties]
         command = [HERE / "start.sh", home, folder, str(port), *self.properties]
-        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1", "KAFKA_OPTS": WHOLE_LOG4J}
+        environment = {**os.environ, "HEAP": "512m", "BRIEF": "1", "KAFKA_OPTS": WHOLE_LOG4J,
+                       "FORMAT": " ".join(levels)}
         self.starting = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
 
     def server_properties(self):
@@ -103,8 +104,8 @@ class Moldau:
         path = folder / "server.properties"
         path.write_text(config, encoding="utf-8")
         with open(folder / "server.log", "wb") as log:
-            subprocess.run([binary, "storage", "format", "-t", CLUSTER_ID, "-c", path], check=True,
-                           stdout=log, stderr=log)
+            subprocess.run([binary, "storage", "format", "-t", CLUSTER_ID, "-c", path,
+                            *kafka.levels], check=True, stdout=log, stderr=log)
             self.process = subprocess.Popen(
                 [binary, "start", "-c", path, "--override", "moldau.http.listener="], stdout=log,
                 stderr=log, start_new_session=True)
@@ -129,12 +130,13 @@ class Moldau:
 
 
 @contextlib.contextmanager
-def running(moldau_binary, kafka_home, folder, properties=()):
-    """Both, ready, on empty directories under the folder; a Moldau that died is an error."""
+def running(moldau_binary, kafka_home, folder, properties=(), levels=()):
+    """Both, ready, on empty directories under the folder; a Moldau that died is an error.
+    `levels` are options with which both directories are formatted."""
     # Whoever ends us for taking too long ends them too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     theirs, _, ours, _ = ports.free_ports(4)
-    kafka = Kafka(kafka_home, folder / "kafka", theirs, properties)
+    kafka = Kafka(kafka_home, folder / "kafka", theirs, properties, levels)
     moldau = None
     try:
         moldau = Moldau(moldau_binary, folder / "moldau", ours, kafka)

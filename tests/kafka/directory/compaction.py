@@ -28,11 +28,12 @@ class Table:
     def __init__(self, place):
         self.place, self.common = place, place.properties.read_text()
         self.folder = place.data / f"{TABLE}-0"
-        self.newest, self.written = {}, 0
+        self.newest, self.written, self.who = {}, 0, None
 
     def start(self, who, settings):
         self.place.properties.write_text(self.common + settings)
         self.place.start(who)
+        self.who = who
 
     def put(self, count):
         values = [(f"k{n % KEYS}", f"v{n}{'.' * 100}")
@@ -52,8 +53,10 @@ class Table:
                         "".join(f"{line}\n" for line in lines))
 
     def read(self):
+        # Kafka closes the connection when its cleaner deletes a segment that it is sending.
+        reconnect = ["-E"] if self.who == "kafka" else []
         text = self.place.kcat(["-C", "-t", TABLE, "-p", "0", "-o", "beginning", "-e", "-Z",
-                                "-f", "%o %k %s\n"])
+                                "-f", "%o %k %s\n", *reconnect])
         return [line.split(" ", 2) for line in text.splitlines()]
 
     def check(self, where):

@@ -24,6 +24,8 @@ from side import Side, ToolError  # noqa: E402
 from table import read_table  # noqa: E402
 
 # A snapshot of the metadata after each change, for the metadata shell.
+# The tools are those of Kafka 4.3, whose metadata shell loads no later level.
+LEVELS = ["--release-version", "4.3"]
 PROPERTIES = ["metadata.log.max.record.bytes.between.snapshots=1"]
 
 
@@ -49,7 +51,7 @@ def compare(options, folder):
     classes = folder / "classes"
     subprocess.run([f"{options.tools_home}/bin/javac.sh", "-d", classes, HERE / "Tools.java"],
                    check=True)
-    with pair.running(options.moldau, options.kafka_home, folder, PROPERTIES) as brokers:
+    with pair.running(options.moldau, options.kafka_home, folder, PROPERTIES, LEVELS) as brokers:
         sides = [Side(broker, options.tools_home, classes) for broker in brokers]
         try:
             return len(rows), run_table(*sides, rows)
