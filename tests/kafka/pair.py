@@ -59,7 +59,7 @@ def end(pid):
 
 
 class Kafka:
-    def __init__(self, home, folder, port, properties, levels):
+    def __init__(self, home, folder, port, properties, levels=()):
         self.folder, self.port, self.levels = folder, port, levels
         self.properties = [*PROPERTIES, *properties]
         command = [HERE / "start.sh", home, folder, str(port), *self.properties]

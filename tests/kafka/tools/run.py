@@ -23,9 +23,9 @@ from judge import judge, summary  # noqa: E402
 from side import Side, ToolError  # noqa: E402
 from table import read_table  # noqa: E402
 
-# A snapshot of the metadata after each change, for the metadata shell.
 # The tools are those of Kafka 4.3, whose metadata shell loads no later level.
 LEVELS = ["--release-version", "4.3"]
+# A snapshot of the metadata after each change, for the metadata shell.
 PROPERTIES = ["metadata.log.max.record.bytes.between.snapshots=1"]
 
 
