@@ -135,7 +135,7 @@ rt::Task<Outcome<void>> add_items(Job* job, std::span<const metadata::AccessItem
     change.access.push_back({.after = base::SharedBytes::copy_of(metadata::encode_item(item))});
   }
   if (!change.access.empty()) {
-    const auto results = co_await change_cluster(job, std::vector(1, std::move(change)));
+    const auto results = co_await change_cluster(job, std::vector(1, change));
     if (results.front().error_code != wire::ErrorCode::kNone &&
         !std::ranges::all_of(items, is_here)) {
       co_return std::unexpected(results.front().error_message);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <tuple>
 
 #include "base/assert.h"
 #include "base/crc32c.h"
@@ -43,8 +44,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const tier::ObjectId id = tier::page_ref(page->segments.front().id, *page).id;
     ASSERT(tier::parse_object_key(tier::object_key("a/b/0/", id, tier::kPageSuffix)).has_value());
   }
-  static_cast<void>(read_as<tier::Index>("MTIX", bytes));
-  static_cast<void>(read_as<tier::Marker>("MTMK", bytes));
+  std::ignore = read_as<tier::Index>("MTIX", bytes);
+  std::ignore = read_as<tier::Marker>("MTMK", bytes);
   static_cast<void>(tier::parse_object_key(base::as_text(bytes)));
   return 0;
 }

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "config/topic_config.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
@@ -86,7 +87,10 @@ class TieredLog {
     bool more = false;
 
     [[nodiscard]] rt::StopToken token() const { return rt::StopToken(*stop); }
-    [[nodiscard]] const Archive& store() const { return archive.value(); }
+    [[nodiscard]] const Archive& store() const {
+      ASSERT(archive.has_value());
+      return *archive;
+    }
     [[nodiscard]] const config::TopicConfig& config() const { return *facts.config; }
   };
   // What a leader remembers.

@@ -84,10 +84,11 @@ rt::Task<> ask_as(World* world, Sharer* member, Request request, std::int16_t ve
 rt::Task<> produce_shared(World* world, const SharedQueue* queue) {
   record::BatchBuilder builder({});
   for (std::int64_t count = world->rng.between(3, 6); count > 0; --count) {
-    static_cast<void>(builder.add({.timestamp = base::Timestamp(1'000),
-                                   .key = {},
-                                   .value = base::as_bytes("work"),
-                                   .headers = {}}));
+    const auto added = builder.add({.timestamp = base::Timestamp(1'000),
+                                    .key = {},
+                                    .value = base::as_bytes("work"),
+                                    .headers = {}});
+    ASSERT(added.has_value());
   }
   record::CodecContexts contexts;
   wire::ProduceRequest request;

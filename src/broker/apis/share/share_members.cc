@@ -8,6 +8,7 @@
 
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
+#include "apis/records/share_member.h"
 #include "apis/security/allowed_operations.h"
 #include "apis/share/share_work.h"
 #include "rt/call_all.h"
@@ -18,9 +19,6 @@ namespace {
 
 using ShareBeatResponse = wire::ShareGroupHeartbeatResponse;
 using ShareDescription = wire::ShareGroupDescribeResponse::DescribedGroup;
-
-// A UUID with its dashes.
-constexpr std::size_t kShareMemberIdBytesMax = 36;
 
 ShareBeatResponse refused_share_beat(wire::ErrorCode error,
                                      std::optional<std::string> message = {}) {
