@@ -79,7 +79,7 @@ TEST(Requests, MetadataOfVersionsThatKnowNamesOnly) {
 }
 
 // With one partition and no compaction they would be of no use to their coordinators.
-TEST(Requests, OfTheInternalTopicsOnlyThoseInUseAreCreatedByBeingAskedFor) {
+TEST(Requests, TheInternalTopicsAreCreatedByBeingAskedFor) {
   OneBroker node(3);
   for (const char* name : {"__consumer_offsets", "__transaction_state", "__share_group_state"}) {
     EXPECT_EQ(metadata(node, about(name)).topics.at(0).error_code,
@@ -88,7 +88,8 @@ TEST(Requests, OfTheInternalTopicsOnlyThoseInUseAreCreatedByBeingAskedFor) {
   EXPECT_EQ(metadata(node, about("ordinary")).topics.at(0).error_code,
             ErrorCode::kUnknownTopicOrPartition);
   const auto all = metadata(node, {.topics = std::nullopt});
-  ASSERT_EQ(all.topics.size(), 3U);
+  ASSERT_EQ(all.topics.size(), 4U);
+  EXPECT_GT(metadata(node, about("__share_group_state")).topics.at(0).partitions.size(), 1U);
   EXPECT_GT(metadata(node, about("__transaction_state")).topics.at(0).partitions.size(), 1U);
   EXPECT_EQ(metadata(node, about("ordinary")).topics.at(0).partitions.size(), 1U);
   EXPECT_GT(metadata(node, about("__consumer_offsets")).topics.at(0).partitions.size(), 1U);
