@@ -136,7 +136,8 @@ void add_share_offset(ShareOffsetsTold& told, const base::TopicName& topic,
 void list_named_shares(ApiContext& shard, const RequestContext& context,
                        const metadata::Image& image, const ShareOffsetsAsked& asked,
                        ShareOffsetsTold& told, std::set<base::TopicIdPartition>& places) {
-  for (const auto& topic : asked.topics.value()) {
+  ASSERT(asked.topics.has_value());
+  for (const auto& topic : *asked.topics) {
     const bool allowed = may(shard, context, Operation::kDescribe, topic.topic_name);
     const metadata::Topic* known = allowed ? image.topic(topic.topic_name.view()) : nullptr;
     for (const base::PartitionIndex index : topic.partitions) {
