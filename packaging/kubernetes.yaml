@@ -66,7 +66,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.6.0
+          image: moldau:0.6.1
           env:
             - name: NAMESPACE
               valueFrom:

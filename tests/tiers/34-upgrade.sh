@@ -22,7 +22,7 @@ if [ -n "${MOLDAU_RELEASED:-}" ]; then
   roll rolling "$(realpath -e "$MOLDAU_RELEASED")"
   finish
 fi
-for release in 0.5.0 0.4.0 0.3.0 0.2.1 0.2.0 0.1.0; do
+for release in 0.6.0 0.5.0 0.4.0 0.3.0 0.2.1 0.2.0 0.1.0; do
   if binary=$(tests/upgrade/released.sh "$release"); then
     roll "from-$release" "$binary"
   else

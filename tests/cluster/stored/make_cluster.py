@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.5.0) tests/cluster/stored/make_cluster.py b46eaf4f
+usage: MOLDAU=$(tests/upgrade/released.sh 0.6.0) tests/cluster/stored/make_cluster.py 7b8dc9ff
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
